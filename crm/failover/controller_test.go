@@ -390,7 +390,7 @@ func TestSteadyStateWritesNothing(t *testing.T) {
 // TestEventsAreNotLost: what the store refuses is recorded later, once.
 func TestEventsAreNotLost(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
-		flaky := &flakyStore{Store: w.store, failures: 3}
+		flaky := &flakyStore{Store: w.store, until: time.Now().Add(3 * time.Second)}
 		c, err := New(w.cfg, Deps{Store: flaky, Inventory: w.inv, Mover: w, Metrics: metrics.NewSet()})
 		if err != nil {
 			w.t.Fatal(err)
@@ -402,26 +402,27 @@ func TestEventsAreNotLost(t *testing.T) {
 		for n := range 6 {
 			w.health("c"+strconv.Itoa(n), model.ClusterUnhealthy)
 		}
-		w.pass(time.Second / 2)
+		w.pass(2 * time.Second)
 		w.expect("while the store fails", w.events(), nil)
 		w.pass(10 * time.Second)
 		w.expect("afterwards", w.events(), named("Alarm cluster/* FailoverBraked"))
 	})
 }
 
-// flakyStore refuses the first events; of the second refusal nobody knows that
-// it was none.
+// flakyStore refuses writes for a time, however many rounds the controller makes in it. Then it
+// commits one write and loses the answer.
 type flakyStore struct {
 	*memory.Store
-	failures int
+	until      time.Time
+	answerLost bool
 }
 
 func (s *flakyStore) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
-	if s.failures == 0 {
+	if s.answerLost {
 		return s.Store.Apply(ctx, req)
 	}
-	s.failures--
-	if s.failures == 0 {
+	if time.Now().After(s.until) {
+		s.answerLost = true
 		if _, err := s.Store.Apply(ctx, req); err != nil {
 			return storage.Result{}, err
 		}

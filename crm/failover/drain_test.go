@@ -143,7 +143,7 @@ func TestDrainThatIsTakenBack(t *testing.T) {
 // TestEndOfADrainIsNotLost: neither when the store refuses it for a while.
 func TestEndOfADrainIsNotLost(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
-		w.through = &flakyStore{Store: w.store, failures: 5}
+		w.through = &flakyStore{Store: w.store, until: time.Now().Add(4 * time.Second)}
 		defer w.lead(1)()
 		w.putCluster("c0", draining)
 		w.pass(1500 * time.Millisecond)
