@@ -76,11 +76,14 @@ func (m *Manager) Hold(ctx context.Context) bool {
 // leads it, and returns when the first start is over or ctx ends. It must not be part
 // of a leader run: a restore ends those.
 func (m *Manager) RunInitial(ctx context.Context) {
+	var failed error
 	for m.Undecided(ctx) != "" {
 		pause := initialPause
 		if st := m.deps.Store.Status(); st.Role == storage.RoleLeader && st.Ready {
 			if err := m.restoreInitial(ctx); err != nil && ctx.Err() == nil {
-				m.deps.Logger.Error("newest backup was not restored; it will be tried again", "err", err)
+				failed = err
+				m.deps.Logger.Error("newest backup was not restored; it will be tried again. "+
+					"Add a backup that is intact, or turn backup.restore_if_empty off to begin empty", "err", err)
 				pause = wait.Jitter(min(m.cfg.Retry, 10*time.Second), 0.2)
 			}
 		}
@@ -88,6 +91,23 @@ func (m *Manager) RunInitial(ctx context.Context) {
 			return
 		}
 	}
+	if failed != nil && m.writtenFirst(ctx) {
+		m.deps.Logger.Warn("no backup was restored, and none will be: a client wrote to the cluster first. "+
+			"To replace its state, run oprc-pm cluster snapshot restore FILE --force", "err", failed)
+	}
+}
+
+// writtenFirst tells whether the cluster holds documents that no restore brought.
+func (m *Manager) writtenFirst(ctx context.Context) (written bool) {
+	_, err := m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		if restored, err := r.Get(storage.RestoredKey); err != nil || restored != nil {
+			return err
+		}
+		what, err := storage.HoldsDocuments(r)
+		written = what != ""
+		return err
+	})
+	return written && err == nil
 }
 
 func (m *Manager) restoreInitial(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -179,4 +180,33 @@ func TestInitialRestoreOfNothing(t *testing.T) {
 	if m.Undecided(t.Context()) != "" || !slices.Equal(reasons(t, fresh), []string{ReasonNoBackup}) {
 		t.Errorf("without any backup: undecided %q, events %v", m.Undecided(t.Context()), reasons(t, fresh))
 	}
+}
+
+// TestInitialRestoreCancelledByAWrite: the log says that the node no longer waits for a backup.
+func TestInitialRestoreCancelledByAWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := NewDirectory(t.TempDir())
+		put(t, d, "pm.backup", []byte("OPRCBKUP\x01 and no more"))
+		fresh := newStore(t, 0)
+		m := newManager(t, fresh, func(c *Config) { c.RestoreIfEmpty, c.Retry = true, time.Second }, d)
+		var log bytes.Buffer
+		m.deps.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			m.RunInitial(t.Context())
+		}()
+		synctest.Wait()
+		c, err := storage.NewPutPackage(model.Package{Name: "early"}, storage.Upsert, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		apply(t, fresh, c)
+		<-done
+		for _, want := range []string{"turn backup.restore_if_empty off", "a client wrote to the cluster first"} {
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("the log does not say %q:\n%s", want, log.String())
+			}
+		}
+	})
 }
