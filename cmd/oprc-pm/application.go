@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -70,23 +69,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 		a.stored[d.ID] = d
 	}
 	if result.Status == "updated" && a.set.switches != nil {
-		return a.tellRolledBack(ctx, pkg.Name)
-	}
-	return nil
-}
-
-// tellRolledBack names deployments of a changed package that the files leave at an earlier
-// revision.
-func (a *application) tellRolledBack(ctx context.Context, pkg string) error {
-	present, err := a.c.ListDeployments(ctx, url.Values{"package_name": {pkg}})
-	if err != nil {
-		return fmt.Errorf("list deployments of package/%s: %w", pkg, err)
-	}
-	for _, d := range present {
-		described := slices.ContainsFunc(a.set.Deployments, func(own model.Deployment) bool { return own.Key == d.Key })
-		if text := manifest.StaysAt(d); text != "" && !described {
-			a.p.warn("deployment/"+d.Key, text)
-		}
+		return a.p.tellRolledBack(ctx, a.c, pkg.Name, a.set.hasDeployment)
 	}
 	return nil
 }

@@ -68,6 +68,8 @@ func conditionText(d model.Deployment) string {
 		return string(d.Condition) + " (old)"
 	case d.Summary().State == model.StateUnconfirmed:
 		return string(d.Condition) + " (unconfirmed)"
+	case d.Condition == model.DeploymentDown && d.Summary().State == model.StateDegraded:
+		return string(d.Condition) + " (degraded)" // it runs in some of its clusters
 	}
 	return string(d.Condition)
 }

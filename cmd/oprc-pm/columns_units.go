@@ -21,7 +21,7 @@ var unitColumns = []column[model.UnitStatus]{
 	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return age(now, &u.LastTransitionTime) }},
 	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return shorten(unitText(u), 60) }},
 	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return uintText(u.Generation) }},
-	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return uintText(u.Revision) }},
+	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return unitRevision(u) }},
 	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", true, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
 	{"CRM ID", true, func(u model.UnitStatus, _ time.Time) string { return u.CRMID }},
@@ -38,11 +38,19 @@ var unitDetailColumns = []column[model.UnitStatus]{
 		if u.Revision == 0 {
 			return ""
 		}
-		return uintText(u.Revision)
+		return unitRevision(u)
 	}},
 	{"ATTEMPTS", false, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", false, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
 	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return shorten(unitText(u), 120) }},
+}
+
+// unitRevision is the revision of a unit, marked while its cluster has not taken the change.
+func unitRevision(u model.UnitStatus) string {
+	if u.Runs != "" {
+		return uintText(u.Revision) + " (pending)"
+	}
+	return uintText(u.Revision)
 }
 
 // until is how long it still takes to t, for people.

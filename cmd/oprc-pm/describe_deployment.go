@@ -90,6 +90,9 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 	for _, way := range next[1:] {
 		fields = append(fields, "", way)
 	}
+	if text := manifest.StaysAt(dep); text != "" {
+		fields = append(fields, "Note", "it "+text)
+	}
 	d.fields(append(fields, "Created", d.when(dep.CreatedAt), "Updated", d.when(dep.UpdatedAt), "Changed by", senderText(dep.ChangedBy),
 		"Delete since", d.when(dep.DeletionRequestedAt), "Last error", lastError)...)
 }

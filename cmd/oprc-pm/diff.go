@@ -67,6 +67,13 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 	if len(d.changed) == 0 {
 		return nil
 	}
+	// A deployment that was rolled back differs from its file.
+	described := func(key string) bool { return d.changed[export.Label(storage.KindDeployment, key)] }
+	for _, pkg := range d.updated {
+		if err := p.tellRolledBack(ctx, c, pkg, described); err != nil {
+			return err
+		}
+	}
 	if batches == 1 {
 		p.warnOfAllStakes(ctx, c, last)
 	} else if err := d.stakes(ctx, set.Documents); err != nil {
@@ -81,6 +88,8 @@ type difference struct {
 	c *client.Client
 	// changed are the KIND/NAME of those that do.
 	changed map[string]bool
+	// updated are the packages among them that the server has.
+	updated []string
 	// targets are the clusters that deployments may name.
 	targets *manifest.Targets
 }
@@ -123,6 +132,9 @@ func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, p
 	if text := manifest.Diff("server/"+label, "file/"+label, before, after); text != "" {
 		d.p.printf("%s", text)
 		d.changed[label] = true
+		if kind == storage.KindPackage && before != "" {
+			d.updated = append(d.updated, name)
+		}
 	}
 	return nil
 }

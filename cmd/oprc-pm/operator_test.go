@@ -273,3 +273,16 @@ func TestWaitingEndsWithoutAPlan(t *testing.T) {
 	}
 	equal(t, rolloutText(d, ""), "generation 2 cannot be planned; revision 1 stays where it is")
 }
+
+// TestTablesSayNoMoreThanIsKnown: neither that nothing runs, nor that a change has arrived.
+func TestTablesSayNoMoreThanIsKnown(t *testing.T) {
+	t.Parallel()
+	var d model.Deployment
+	d.Generation, d.ObservedGeneration, d.Condition = 1, 1, model.DeploymentDown
+	d.RolloutStatus = &model.RolloutStatus{Total: 2}
+	equal(t, conditionText(d), "DOWN")
+	d.RolloutStatus.Updated = 1
+	equal(t, conditionText(d), "DOWN (degraded)")
+	equal(t, unitRevision(model.UnitStatus{Revision: 10}), "10")
+	equal(t, unitRevision(model.UnitStatus{Revision: 10, Runs: "older"}), "10 (pending)")
+}

@@ -102,7 +102,7 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 	addSim(t, server, "edge-1", "--label", "zone=eu-1")
 	cli(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	r := cli(t, server, "", "drain", "edge-1", "--wait=1h").want(t, exitUnavailable)
-	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "without the labels required")
+	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "without the labels required", "oprc-pm uncordon edge-1")
 	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "being drained, but can't leave: no other cluster fits")
 	waitFor(t, "the deployment says why it stays", func() error {
 		if r := cli(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {

@@ -90,6 +90,13 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 	if err != nil {
 		return err
 	}
+	for _, pkg := range found.Packages {
+		if pkg.Would == "update" {
+			if err := p.tellRolledBack(ctx, c, pkg.ID, set.hasDeployment); err != nil {
+				return err
+			}
+		}
+	}
 	if o.output == outputJSON || o.output == outputYAML {
 		err = p.printStructured(o.output, found)
 	} else {

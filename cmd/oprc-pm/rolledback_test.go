@@ -23,6 +23,11 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
 	cli(t, server, "", "rollout", "undo", "D").want(t, exitOK)
 	const want = "warning: deployment/D: was rolled back to revision 2, and keeps the functions of that time until its own file is applied again\n"
+	for _, verb := range []string{"plan", "diff"} {
+		equal(t, cli(t, server, pkg("img:4"), verb, "-f", "-").want(t, exitFailure).err, want)
+		equal(t, cli(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, exitFailure).err, "")
+	}
+	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "it was rolled back to revision 2, and keeps")
 	equal(t, cli(t, server, pkg("img:4"), "apply", "-f", "-").want(t, exitOK).err, want)
 	if r := cli(t, server, "", "get", "units", "--deployment", "D", "-o", "yaml").want(t, exitOK); strings.Contains(r.out, "img:4") {
 		t.Errorf("it follows its package:\n%s", r.out)

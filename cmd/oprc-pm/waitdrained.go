@@ -58,7 +58,8 @@ func (p *program) waitDrained(ctx context.Context, c *client.Client, name string
 	case err != nil:
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
 	case len(stuck) > 0:
-		return timeoutf("%s can't leave %s%s", model.Counted(len(stuck), "deployment"), name, listed(stuck))
+		return timeoutf("%s can't leave %s%s\nThe drain goes on. Give them another cluster (target_envs, placement, failover), or end it: oprc-pm uncordon %s",
+			model.Counted(len(stuck), "deployment"), name, listed(stuck), name)
 	}
 	p.printf("cluster/%s drained\n", name)
 	return nil

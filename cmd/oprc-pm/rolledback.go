@@ -1,0 +1,32 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// tellRolledBack names the deployments that will not follow a changed package: they were rolled
+// back, and the files don't describe them.
+func (p *program) tellRolledBack(ctx context.Context, c *client.Client, pkg string, described func(key string) bool) error {
+	present, err := c.ListDeployments(ctx, url.Values{"package_name": {pkg}})
+	if err != nil {
+		return fmt.Errorf("list deployments of package/%s: %w", pkg, err)
+	}
+	for _, d := range present {
+		if text := manifest.StaysAt(d); text != "" && !described(d.Key) {
+			p.warn("deployment/"+d.Key, text)
+		}
+	}
+	return nil
+}
+
+// hasDeployment tells whether the files hold a deployment.
+func (s *manifests) hasDeployment(key string) bool {
+	return slices.ContainsFunc(s.Deployments, func(d model.Deployment) bool { return d.Key == key })
+}
