@@ -78,7 +78,8 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
-# A route of the Gateway API, where there are parentRefs.
+# A route of the Gateway API, where there are parentRefs. With auth.mode enforce it needs
+# Gateway API 1.4, or the experimental channel of 1.1 to 1.3.
 gateway:
   parentRefs: []
   hostnames: []
@@ -111,6 +112,9 @@ gitops:
 
 # Nodes talk among themselves, and nobody else to their ports for that.
 networkPolicy: true
+
+# OpenShift gives pods a user and a group of the project's own range: the chart then names none.
+openshift: false
 
 # Merged over the pods (metadata, spec) of the nodes; of containers, volumes, variables and
 # other lists, entries of the same name are merged.

@@ -15,10 +15,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: oprc-pm-tls-first
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -28,10 +28,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: oprc-pm-tls-first
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -46,26 +46,26 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: oprc-pm-tls-first
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
   annotations: {helm.sh/hook: "pre-install,pre-upgrade", helm.sh/hook-weight: "-10", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: oprc-pm-tls-first}
 subjects:
-  - {kind: ServiceAccount, name: oprc-pm-tls-first, namespace: oprc-pm}
+  - {kind: ServiceAccount, name: oprc-pm-tls-first, namespace: "oprc-pm"}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: oprc-pm-tls-first
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -88,12 +88,12 @@ spec:
             - tls
             - sync
             - oprc-pm
-            - --host=oprc-pm
-            - --host=oprc-pm.oprc-pm
-            - --host=oprc-pm.oprc-pm.svc
-            - --host=*.oprc-pm-peers.oprc-pm
-            - --host=localhost
-            - --host=127.0.0.1
+            - "--host=oprc-pm"
+            - "--host=oprc-pm.oprc-pm"
+            - "--host=oprc-pm.oprc-pm.svc"
+            - "--host=*.oprc-pm-peers.oprc-pm"
+            - "--host=localhost"
+            - "--host=127.0.0.1"
           resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 ---
@@ -101,10 +101,10 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -112,7 +112,7 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: oprc-pm
-      app.kubernetes.io/instance: oprc-pm
+      app.kubernetes.io/instance: "oprc-pm"
       app.kubernetes.io/component: node
   policyTypes: [Ingress]
   ingress:
@@ -121,7 +121,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: oprc-pm
-              app.kubernetes.io/instance: oprc-pm
+              app.kubernetes.io/instance: "oprc-pm"
               app.kubernetes.io/component: node
       ports: [{port: cluster}, {port: gossip}, {port: gossip-udp, protocol: UDP}]
     - ports: [{port: metrics}]
@@ -131,10 +131,10 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -143,17 +143,17 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: oprc-pm
-      app.kubernetes.io/instance: oprc-pm
+      app.kubernetes.io/instance: "oprc-pm"
       app.kubernetes.io/component: node
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -162,10 +162,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: oprc-pm-tls
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -174,10 +174,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -221,10 +221,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -235,10 +235,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: oprc-pm-tls
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -252,31 +252,31 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: oprc-pm}
 subjects:
-  - {kind: ServiceAccount, name: oprc-pm, namespace: oprc-pm}
+  - {kind: ServiceAccount, name: oprc-pm, namespace: "oprc-pm"}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: oprc-pm-tls
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: oprc-pm-tls}
 subjects:
-  - {kind: ServiceAccount, name: oprc-pm-tls, namespace: oprc-pm}
+  - {kind: ServiceAccount, name: oprc-pm-tls, namespace: "oprc-pm"}
 ---
 # For the nodes among themselves. The names must resolve before a node is ready, since none is
 # before it has met the others.
@@ -284,10 +284,10 @@ apiVersion: v1
 kind: Service
 metadata:
   name: oprc-pm-peers
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -296,7 +296,7 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/component: node
   ports:
     - {name: cluster, port: 7000}
@@ -310,10 +310,10 @@ apiVersion: v1
 kind: Service
 metadata:
   name: oprc-pm-join
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -321,7 +321,7 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/component: node
   ports:
     - {name: gossip, port: 7946, targetPort: gossip}
@@ -331,17 +331,17 @@ apiVersion: v1
 kind: Service
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 spec:
   selector:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/component: node
   ports:
     - {name: https, port: 8443, targetPort: https}
@@ -350,10 +350,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -368,7 +368,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: oprc-pm
-      app.kubernetes.io/instance: oprc-pm
+      app.kubernetes.io/instance: "oprc-pm"
       app.kubernetes.io/component: node
   template:
     metadata:
@@ -475,6 +475,7 @@ spec:
             app.kubernetes.io/instance: oprc-pm
             app.kubernetes.io/name: oprc-pm
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
       - labelSelector:
@@ -483,6 +484,7 @@ spec:
             app.kubernetes.io/instance: oprc-pm
             app.kubernetes.io/name: oprc-pm
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
       volumes:
@@ -520,16 +522,16 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 10Gi
+            storage: "10Gi"
 ---
 apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: oprc-pm-tls
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -555,11 +557,11 @@ spec:
                 - tls
                 - sync
                 - oprc-pm
-                - --host=oprc-pm
-                - --host=oprc-pm.oprc-pm
-                - --host=oprc-pm.oprc-pm.svc
-                - --host=*.oprc-pm-peers.oprc-pm
-                - --host=localhost
-                - --host=127.0.0.1
+                - "--host=oprc-pm"
+                - "--host=oprc-pm.oprc-pm"
+                - "--host=oprc-pm.oprc-pm.svc"
+                - "--host=*.oprc-pm-peers.oprc-pm"
+                - "--host=localhost"
+                - "--host=127.0.0.1"
               resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 128Mi}}
               securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

@@ -15,10 +15,10 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -26,7 +26,7 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: oprc-pm
-      app.kubernetes.io/instance: oprc-pm
+      app.kubernetes.io/instance: "oprc-pm"
       app.kubernetes.io/component: node
   policyTypes: [Ingress]
   ingress:
@@ -35,7 +35,7 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: oprc-pm
-              app.kubernetes.io/instance: oprc-pm
+              app.kubernetes.io/instance: "oprc-pm"
               app.kubernetes.io/component: node
       ports: [{port: cluster}, {port: gossip}, {port: gossip-udp, protocol: UDP}]
     - ports: [{port: metrics}]
@@ -44,10 +44,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -56,10 +56,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -88,10 +88,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -102,16 +102,16 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: oprc-pm}
 subjects:
-  - {kind: ServiceAccount, name: oprc-pm, namespace: oprc-pm}
+  - {kind: ServiceAccount, name: oprc-pm, namespace: "oprc-pm"}
 ---
 # For the nodes among themselves. The names must resolve before a node is ready, since none is
 # before it has met the others.
@@ -119,10 +119,10 @@ apiVersion: v1
 kind: Service
 metadata:
   name: oprc-pm-peers
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -131,7 +131,7 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/component: node
   ports:
     - {name: cluster, port: 7000}
@@ -144,17 +144,17 @@ apiVersion: v1
 kind: Service
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 spec:
   selector:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/component: node
   ports:
     - {name: http, port: 8080, targetPort: http}
@@ -163,10 +163,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: oprc-pm
-  namespace: oprc-pm
+  namespace: "oprc-pm"
   labels:
     app.kubernetes.io/name: oprc-pm
-    app.kubernetes.io/instance: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
     app.kubernetes.io/version: ""
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
@@ -181,7 +181,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: oprc-pm
-      app.kubernetes.io/instance: oprc-pm
+      app.kubernetes.io/instance: "oprc-pm"
       app.kubernetes.io/component: node
   template:
     metadata:
@@ -284,6 +284,7 @@ spec:
             app.kubernetes.io/instance: oprc-pm
             app.kubernetes.io/name: oprc-pm
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
       - labelSelector:
@@ -292,6 +293,7 @@ spec:
             app.kubernetes.io/instance: oprc-pm
             app.kubernetes.io/name: oprc-pm
         maxSkew: 1
+        nodeTaintsPolicy: Honor
         topologyKey: topology.kubernetes.io/zone
         whenUnsatisfiable: ScheduleAnyway
       volumes:
@@ -308,4 +310,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            storage: 1Gi
+            storage: "1Gi"

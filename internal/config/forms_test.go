@@ -347,3 +347,12 @@ func TestEveryChoiceIsTaken(t *testing.T) {
 		}
 	}
 }
+
+// TestOffArrivesAsFalse: Helm writes false, and Ansible False.
+func TestOffArrivesAsFalse(t *testing.T) {
+	t.Parallel()
+	c, err := Load("c.yaml", []byte("auth: {mode: false}"), []string{"OPRC_CLUSTER_SECURITY=False"})
+	if err != nil || c.Auth.Mode != AuthOff || c.Cluster.Security != SecurityOff {
+		t.Errorf("got %q and %q, %v, want off", c.Auth.Mode, c.Cluster.Security, err)
+	}
+}

@@ -71,7 +71,8 @@ func (s setting) set(text string) error {
 	}
 	if s.value.Kind() == reflect.String {
 		for _, word := range s.alternatives() {
-			if strings.EqualFold(word, text) {
+			// Helm, Ansible and other readers of YAML 1.1 pass off on as false.
+			if strings.EqualFold(word, text) || word == "off" && strings.EqualFold(text, "false") {
 				text = word
 			}
 		}

@@ -1,6 +1,9 @@
 {{- /* enforce where nothing else was ever said: an upgrade keeps what runs. */ -}}
 {{- define "oprc-pm.mode" -}}
-{{- if .Values.auth.mode -}}
+{{- if kindIs "bool" .Values.auth.mode -}}
+{{- /* Helm reads off without quotes as false. */ -}}
+off
+{{- else if .Values.auth.mode -}}
 {{- .Values.auth.mode -}}
 {{- else -}}
 {{- $runs := lookup "v1" "ConfigMap" .Release.Namespace (include "oprc-pm.name" .) -}}
@@ -85,7 +88,7 @@ auth:
   {{- if and (include "oprc-pm.gitopsAccount" .) (not (hasKey (dig "auth" "issuers" dict .Values.config) (include "oprc-pm.gitopsIssuer" .))) }}
   issuers:
     kubernetes:
-      url: {{ .Values.gitops.issuer }}
+      url: {{ .Values.gitops.issuer | quote }}
       audiences: [oprc-pm]
       jwks_url: https://kubernetes.default.svc/openid/v1/jwks
       jwks_token_file: /var/run/secrets/kubernetes.io/serviceaccount/token
@@ -100,18 +103,18 @@ crm:
   secrets_dir: /etc/oprc-pm/crm
   {{- end }}
   {{- if .Values.crm.url }}
-  default_cluster: {{ .Values.crm.name }}
+  default_cluster: {{ .Values.crm.name | quote }}
   clusters:
-    {{ .Values.crm.name }}:
-      base_url: {{ .Values.crm.url }}
-      kubernetes: {enabled: true, namespace: {{ .Values.crm.namespace | default .Release.Namespace }}}
+    {{ .Values.crm.name | quote }}:
+      base_url: {{ .Values.crm.url | quote }}
+      kubernetes: {enabled: true, namespace: {{ .Values.crm.namespace | default .Release.Namespace | quote }}}
   {{- end }}
 {{- end }}
 {{- with .Values.backup }}
 {{- if or .interval .s3 .restoreIfEmpty }}
 backup:
   {{- with .interval }}
-  interval: {{ . }}
+  interval: {{ . | quote }}
   {{- end }}
   restore_if_empty: {{ .restoreIfEmpty }}
   {{- $files := dict }}

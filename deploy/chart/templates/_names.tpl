@@ -10,7 +10,7 @@
 {{- /* What tells the release's nodes from all other pods. */ -}}
 {{- define "oprc-pm.nodes" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end -}}
 
@@ -18,10 +18,10 @@ app.kubernetes.io/component: node
 {{- define "oprc-pm.metadata" -}}
 {{- $ := index . 0 -}}
 name: {{ include "oprc-pm.name" $ }}{{ index . 1 }}
-namespace: {{ $.Release.Namespace }}
+namespace: {{ $.Release.Namespace | quote }}
 labels:
   app.kubernetes.io/name: {{ $.Chart.Name }}
-  app.kubernetes.io/instance: {{ $.Release.Name }}
+  app.kubernetes.io/instance: {{ $.Release.Name | quote }}
   app.kubernetes.io/version: {{ $.Chart.AppVersion | quote }}
   app.kubernetes.io/managed-by: {{ $.Release.Service }}
   helm.sh/chart: {{ printf "%s-%s" $.Chart.Name $.Chart.Version | replace "+" "_" }}
@@ -45,7 +45,7 @@ labels:
 
 {{- /* What runs with no more than "restricted" allows. */ -}}
 {{- define "oprc-pm.podSecurity" -}}
-{runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+{runAsNonRoot: true, {{ if not .Values.openshift }}runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, {{ end }}fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
 {{- end -}}
 {{- define "oprc-pm.containerSecurity" -}}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

@@ -18,19 +18,22 @@ spec:
   {{- with .Values.image.pullSecrets }}
   imagePullSecrets:
     {{- range . }}
-    - name: {{ . }}
+    - name: {{ . | quote }}
     {{- end }}
   {{- end }}
   topologySpreadConstraints:
     - maxSkew: 1
       topologyKey: kubernetes.io/hostname
       whenUnsatisfiable: DoNotSchedule
+      # Else a machine that takes no pods counts as the emptiest, and no other may take a second.
+      nodeTaintsPolicy: Honor
       labelSelector: &nodes
         matchLabels:
           {{- include "oprc-pm.nodes" . | nindent 10 }}
     - maxSkew: 1
       topologyKey: topology.kubernetes.io/zone
       whenUnsatisfiable: ScheduleAnyway
+      nodeTaintsPolicy: Honor
       labelSelector: *nodes
   containers:
     - name: oprc-pm
@@ -79,11 +82,11 @@ spec:
           - secret: {name: {{ $name }}-gossip, items: [{key: gossip.keys, path: gossip/gossip.keys}]}
           {{- end }}
           {{- with .Values.backup.secret }}
-          - secret: {name: {{ . }}, items: [{key: access_key, path: backup/access_key}, {key: secret_key, path: backup/secret_key}]}
+          - secret: {name: {{ . | quote }}, items: [{key: access_key, path: backup/access_key}, {key: secret_key, path: backup/secret_key}]}
           {{- end }}
           {{- range $cluster, $secret := .Values.crmSecrets }}
           {{- range $key := list "token" "password" "tls.crt" "tls.key" "ca.crt" "kubeconfig" }}
-          - secret: {name: {{ $secret }}, optional: true, items: [{key: {{ $key }}, path: crm/{{ $cluster }}/{{ $key }}}]}
+          - secret: {name: {{ $secret | quote }}, optional: true, items: [{key: {{ $key }}, path: crm/{{ $cluster }}/{{ $key }}}]}
           {{- end }}
           {{- end }}
 {{- end -}}

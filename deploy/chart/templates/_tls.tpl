@@ -33,7 +33,7 @@ metadata:
   {{- end }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $own }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $own }}, namespace: {{ $.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $own }}, namespace: {{ $.Release.Namespace | quote }}}
 {{- end -}}
 
 {{- /* A Job that makes what is missing and renews what is old: (list $ SUFFIX). */ -}}
@@ -50,7 +50,7 @@ template:
     {{- with $.Values.image.pullSecrets }}
     imagePullSecrets:
       {{- range . }}
-      - name: {{ . }}
+      - name: {{ . | quote }}
       {{- end }}
     {{- end }}
     containers:
@@ -66,7 +66,7 @@ template:
           - --gossip-only
           {{- else }}
           {{- range include "oprc-pm.hosts" $ | fromJsonArray }}
-          - --host={{ . }}
+          - {{ print "--host=" . | quote }}
           {{- end }}
           {{- end }}
         resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 128Mi}}

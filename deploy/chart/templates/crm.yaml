@@ -4,7 +4,7 @@
 # What `oprc-pm clusters access` prints: units are changed in place, so that no object is lost.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: {{ $name }}-crm, namespace: {{ $there }}}
+metadata: {name: {{ $name }}-crm, namespace: {{ $there | quote }}}
 rules:
 - {apiGroups: ["oaas.io"], resources: ["classruntimes"], verbs: [get, patch]}
 - {apiGroups: ["apps"], resources: ["deployments"], verbs: [get, list, create, patch, delete]}
@@ -15,8 +15,8 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: {{ $name }}-crm, namespace: {{ $there }}}
+metadata: {name: {{ $name }}-crm, namespace: {{ $there | quote }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-crm}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}

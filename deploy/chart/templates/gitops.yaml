@@ -16,7 +16,7 @@ spec:
   selector:
     matchLabels: &labels
       app.kubernetes.io/name: {{ .Chart.Name }}
-      app.kubernetes.io/instance: {{ .Release.Name }}
+      app.kubernetes.io/instance: {{ .Release.Name | quote }}
       app.kubernetes.io/component: gitops
   template:
     metadata:
@@ -28,7 +28,7 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ . }}
+        - name: {{ . | quote }}
         {{- end }}
       {{- end }}
       containers:
@@ -63,10 +63,10 @@ spec:
               {{- if eq .Values.tls.source "generate" }}
               - configMap: {name: {{ $name }}-ca, items: [{key: ca.crt, path: ca.crt}]}
               {{- else if $tls }}
-              - secret: {name: {{ .Values.gitops.caSecret | default (print $name "-api") }}, items: [{key: ca.crt, path: ca.crt}]}
+              - secret: {name: {{ .Values.gitops.caSecret | default (print $name "-api") | quote }}, items: [{key: ca.crt, path: ca.crt}]}
               {{- end }}
               {{- if .Values.gitops.tokenSecret }}
-              - secret: {name: {{ .Values.gitops.tokenSecret }}, items: [{key: token, path: token}]}
+              - secret: {name: {{ .Values.gitops.tokenSecret | quote }}, items: [{key: token, path: token}]}
               {{- else if $token }}
               # Renewed by Kubernetes, and read again.
               - serviceAccountToken: {audience: oprc-pm, expirationSeconds: 3600, path: token}
@@ -93,12 +93,12 @@ kind: ClusterRoleBinding
 metadata: {name: {{ $global }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $global }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}-gitops, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $name }}-gitops, namespace: {{ .Release.Namespace | quote }}}
 {{- range $namespace, $_ := $namespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: {{ $global }}, namespace: {{ $namespace }}}
+metadata: {name: {{ $global }}, namespace: {{ $namespace | quote }}}
 rules:
   - {apiGroups: [pm.oaas.io], resources: [opackages, oclassdeployments, oclusters], verbs: [get, list, watch, patch]}
   - {apiGroups: [pm.oaas.io], resources: [opackages/status, oclassdeployments/status, oclusters/status], verbs: [patch]}
@@ -106,9 +106,9 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: {{ $global }}, namespace: {{ $namespace }}}
+metadata: {name: {{ $global }}, namespace: {{ $namespace | quote }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $global }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}-gitops, namespace: {{ $.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $name }}-gitops, namespace: {{ $.Release.Namespace | quote }}}
 {{- end }}
 {{- end }}

@@ -6,21 +6,19 @@ kind: Ingress
 metadata:
   {{- include "oprc-pm.metadata" (list . "") | nindent 2 }}
   annotations:
-    # Watchers wait for longer than nginx does.
-    nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
+    {{- /* Watchers wait for longer than nginx does, and the nodes bound bodies themselves. */}}
+    {{- $own := dict "nginx.ingress.kubernetes.io/proxy-read-timeout" "3600" "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
     {{- if $secure }}
-    nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+    {{- $_ := set $own "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS" }}
     {{- end }}
-    {{- with .Values.ingress.annotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- mergeOverwrite $own (.Values.ingress.annotations | default dict) | toYaml | nindent 4 }}
 spec:
   {{- with .Values.ingress.className }}
-  ingressClassName: {{ . }}
+  ingressClassName: {{ . | quote }}
   {{- end }}
   {{- with .Values.ingress.tlsSecret }}
   tls:
-    - {secretName: {{ . }}, hosts: [{{ required "ingress.host is needed with ingress.tlsSecret" $.Values.ingress.host | quote }}]}
+    - {secretName: {{ . | quote }}, hosts: [{{ required "ingress.host is needed with ingress.tlsSecret" $.Values.ingress.host | quote }}]}
   {{- end }}
   rules:
     - http:
@@ -51,8 +49,17 @@ spec:
       backendRefs:
         - {name: {{ $name }}, port: {{ ternary 8443 8080 $secure }}}
 {{- if $secure }}
+{{- /* helm template knows no cluster, and gets v1. */}}
+{{- $version := "v1" }}
+{{- $served := .Capabilities.APIVersions }}
+{{- if and ($served.Has "gateway.networking.k8s.io/v1/HTTPRoute") (not ($served.Has "gateway.networking.k8s.io/v1/BackendTLSPolicy")) }}
+{{- if not ($served.Has "gateway.networking.k8s.io/v1alpha3/BackendTLSPolicy") }}
+{{- fail "gateway.parentRefs needs the kind BackendTLSPolicy, since the nodes take tokens over HTTPS only: install Gateway API 1.4 or later, or the experimental channel of 1.1 to 1.3, or use ingress.enabled" }}
+{{- end }}
+{{- $version = "v1alpha3" }}
+{{- end }}
 ---
-apiVersion: gateway.networking.k8s.io/v1
+apiVersion: gateway.networking.k8s.io/{{ $version }}
 kind: BackendTLSPolicy
 metadata:
   {{- include "oprc-pm.metadata" (list . "") | nindent 2 }}

@@ -23,11 +23,11 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.volume.storageClass }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.volume.size }}
+            storage: {{ .Values.volume.size | quote }}
 {{- if gt (int .Values.replicas) 1 }}
 ---
 # None for one replica: it could never be moved.

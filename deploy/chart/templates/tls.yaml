@@ -38,7 +38,7 @@ spec:
   secretName: {{ $name }}-nodes
   dnsNames: [server.{{ $name }}]
   usages: [digital signature, server auth, client auth]
-  issuerRef: {kind: {{ .Values.tls.issuer.kind }}, name: {{ .Values.tls.issuer.nodes }}}
+  issuerRef: {kind: {{ .Values.tls.issuer.kind }}, name: {{ .Values.tls.issuer.nodes | quote }}}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
@@ -58,5 +58,5 @@ spec:
   dnsNames: {{ $names | toJson }}
   ipAddresses: {{ $addresses | toJson }}
   usages: [digital signature, server auth]
-  issuerRef: {kind: {{ .Values.tls.issuer.kind }}, name: {{ .Values.tls.issuer.api }}}
+  issuerRef: {kind: {{ .Values.tls.issuer.kind }}, name: {{ .Values.tls.issuer.api | quote }}}
 {{- end }}

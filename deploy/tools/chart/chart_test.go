@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -49,6 +50,12 @@ func decoded(t *testing.T, objects []string) []runtime.Object {
 			t.Fatal(err)
 		}
 		if err := yaml.UnmarshalStrict([]byte(text), object); err != nil {
+			t.Errorf("%v\n%s", err, text)
+		}
+		// That reader turns numbers and truth values into text where text is wanted. An API server doesn't.
+		if asJSON, err := yaml.YAMLToJSON([]byte(text)); err != nil {
+			t.Fatal(err)
+		} else if err := json.Unmarshal(asJSON, object); err != nil {
 			t.Errorf("%v\n%s", err, text)
 		}
 		all = append(all, object)
@@ -149,6 +156,11 @@ func checkPod(t *testing.T, pod core.PodSpec) {
 			}
 		}
 	}
+	for _, spread := range pod.TopologySpreadConstraints {
+		if spread.NodeTaintsPolicy == nil || *spread.NodeTaintsPolicy != core.NodeInclusionPolicyHonor {
+			t.Errorf("the spread over %s counts machines that take no pods", spread.TopologyKey)
+		}
+	}
 	if pod.EnableServiceLinks == nil || *pod.EnableServiceLinks {
 		t.Error("Services may set the program's variables")
 	}
@@ -216,11 +228,7 @@ func TestRefusedValues(t *testing.T) {
 		"image: {tag: v1}":                       "make image PUSH=",
 		"image: {repository: example.com/pm}":    "make image PUSH=",
 	} {
-		parsed := map[string]any{}
-		if err := yaml.Unmarshal([]byte(values), &parsed); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := render(filepath.Join(top, chartDir), parsed); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := render(filepath.Join(top, chartDir), parsed(t, values)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got error %v, want %q in it", values, err, want)
 		}
 	}

@@ -79,6 +79,17 @@ var placeholder = map[string]any{"repository": "registry.example.com/oprc-pm", "
 
 // render gives the objects of a new release, in the order in which Helm would make them.
 func render(dir string, values map[string]any) ([]string, error) {
+	return target{release: "oprc-pm", namespace: namespace}.render(dir, values)
+}
+
+// target is where the chart is installed.
+type target struct {
+	release, namespace string
+	// kinds are those that the cluster has besides its own, as GROUP/VERSION/KIND.
+	kinds []string
+}
+
+func (to target) render(dir string, values map[string]any) ([]string, error) {
 	if _, named := values["image"]; !named {
 		values = maps.Clone(values)
 		values["image"] = placeholder
@@ -87,8 +98,10 @@ func render(dir string, values map[string]any) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := common.ReleaseOptions{Name: "oprc-pm", Namespace: namespace, Revision: 1, IsInstall: true}
-	all, err := util.ToRenderValues(chart, values, options, common.DefaultCapabilities)
+	options := common.ReleaseOptions{Name: to.release, Namespace: to.namespace, Revision: 1, IsInstall: true}
+	cluster := common.DefaultCapabilities.Copy()
+	cluster.APIVersions = slices.Concat(cluster.APIVersions, to.kinds)
+	all, err := util.ToRenderValues(chart, values, options, cluster)
 	if err != nil {
 		return nil, err
 	}
