@@ -44,7 +44,7 @@ Helm chart runs this with gitops.enabled.`,
 	})
 	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, and where its documents go (default: that of the access)")
 	cmd.Flags().StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` with the access to Kubernetes (default: the pod's service account)")
-	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGrace, "how long a deployment stays after an OPackage ceased to describe it")
+	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGrace, "how long a document stays after its resource ceased to describe it")
 	cmd.AddCommand(p.gitopsReleaseCommand())
 	return cmd
 }

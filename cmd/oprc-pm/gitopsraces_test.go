@@ -333,3 +333,26 @@ func TestGitopsSeesNewDocument(t *testing.T) {
 	startGitops(t, k, server)
 	awaitEvent(t, k, "shop PutBack: package/shop", "img:9")
 }
+
+// TestGitopsNewName: the document of the former name goes, as soon as nothing needs it.
+func TestGitopsNewName(t *testing.T) {
+	t.Parallel()
+	server, k := startNode(t), newKubeAPI(t)
+	startGitops(t, k, server, "--grace", "1ms")
+	k.apply("OPackage/p", shopPackage)
+	k.apply("OCluster/c", `{name: old, base_url: "http://127.0.0.1:1"}`)
+	awaitCondition(t, k, "OPackage/p", synced)
+	awaitCondition(t, k, "OCluster/c", synced)
+	cli(t, server, classDeployment(""), "apply", "-f", "-").want(t, exitOK)
+
+	k.apply("OCluster/c", `{name: new, base_url: "http://127.0.0.1:1"}`)
+	awaitEvent(t, k, "cluster/old is deleted")
+	cli(t, server, "", "get", "cluster", "old").want(t, exitNotFound)
+
+	k.apply("OPackage/p", strings.Replace(shopPackage, "name: shop", "name: store", 1))
+	contains(t, fmt.Sprint(awaitCondition(t, k, "OPackage/p", "Synced=False/Refused")["status"]), "delete package/shop")
+	cli(t, server, "", "delete", "deployment", "D").want(t, exitOK)
+	awaitCondition(t, k, "OPackage/p", synced)
+	cli(t, server, "", "get", "package", "shop").want(t, exitNotFound)
+	cli(t, server, "", "get", "package", "store").want(t, exitOK)
+}

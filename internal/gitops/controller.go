@@ -35,7 +35,7 @@ type Config struct {
 	// Client makes a client of the control plane for a project.
 	Client func(project string) (*client.Client, error)
 	Logger *slog.Logger
-	// Grace is how long a deployment stays that its resource does not describe any more: another
+	// Grace is how long a document stays that its resource does not describe any more: another
 	// one may come to do so. 0: DefaultGrace.
 	Grace time.Duration
 }
@@ -56,7 +56,7 @@ const (
 	lookAgain = 5 * time.Minute
 )
 
-// byDocument is the index of resources by the documents that they describe.
+// byDocument is the index of resources by the documents that they describe or have written.
 const byDocument = "document"
 
 // item is a resource that is to be looked at.
@@ -72,7 +72,7 @@ type controller struct {
 	mu sync.Mutex
 	// refused are resources that may be taken once something else has changed.
 	refused map[item]bool
-	// dropped is since when a resource does not describe a deployment that it has written.
+	// dropped is since when a resource does not describe a document that it has written.
 	dropped map[string]time.Time
 }
 
@@ -126,17 +126,19 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 	var told atomic.Bool
 	store := cache.NewSharedIndexInformer(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			list, err := resources.List(ctx, o)
+			return resources.List(ctx, o)
+		},
+		// Only a watch shows that all is well again: the library lists only where it has to.
+		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+			changes, err := resources.Watch(ctx, o)
 			if err == nil && told.Swap(false) {
 				c.Logger.Info("resources can be read again", "kind", kind, "namespace", namespace)
 			}
-			return list, err
-		},
-		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			return resources.Watch(ctx, o)
+			return changes, err
 		},
 	}, &unstructured.Unstructured{}, lookAgain, cache.Indexers{byDocument: func(object any) ([]string, error) {
-		return documentsOf(object.(*unstructured.Unstructured)), nil
+		o := object.(*unstructured.Unstructured)
+		return append(documentsOf(o), writtenBy(o)...), nil
 	}})
 	err := store.SetWatchErrorHandlerWithContext(func(ctx context.Context, _ *cache.Reflector, err error) {
 		switch {
@@ -182,37 +184,9 @@ func onlyStatus(was, is *unstructured.Unstructured) bool {
 		was.GetDeletionTimestamp().Equal(is.GetDeletionTimestamp()) && maps.Equal(was.GetAnnotations(), is.GetAnnotations()) && slices.Equal(was.GetFinalizers(), is.GetFinalizers())
 }
 
-// describing are the resources that describe a document, the oldest first. Those that are being
-// deleted do not count.
-func (c *controller) describing(id string) []*unstructured.Unstructured {
-	var all []*unstructured.Unstructured
-	for _, store := range c.stores {
-		found, err := store.GetIndexer().ByIndex(byDocument, id)
-		if err != nil {
-			continue // there is always this index
-		}
-		for _, object := range found {
-			if o := object.(*unstructured.Unstructured); o.GetDeletionTimestamp() == nil {
-				all = append(all, o)
-			}
-		}
-	}
-	slices.SortFunc(all, byAge)
-	return all
-}
-
-// byAge orders resources, the oldest first.
-func byAge(a, b *unstructured.Unstructured) int {
-	created, other := a.GetCreationTimestamp(), b.GetCreationTimestamp()
-	if d := created.Compare(other.Time); d != 0 {
-		return d
-	}
-	return slices.Compare([]string{a.GetNamespace(), a.GetKind(), a.GetName()}, []string{b.GetNamespace(), b.GetKind(), b.GetName()})
-}
-
-// look has the resources looked at that describe a document.
+// look has the resources looked at that describe a document, or have written it.
 func (c *controller) look(id string) {
-	for _, o := range c.describing(id) {
+	for _, o := range c.concerned(id) {
 		c.queue.Add(item{o.GetKind(), o.GetNamespace(), o.GetName()})
 	}
 }

@@ -23,12 +23,15 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	if err := r.hold(ctx, true); err != nil {
 		return 0, err
 	}
+	if err := r.takeOver(ctx); err != nil {
+		return 0, err
+	}
 	r.c.note(r.item, false)
 	set, err := Read(r.item.kind, r.spec)
 	if err != nil {
 		return 0, r.tell(ctx, r.status, isFalse(reasonInvalid, problemsOf(err)), finding{}, true)
 	}
-	rivals := r.yield(&set)
+	owners := r.yield(&set)
 	documents, wrote, err := r.settle(ctx, set)
 	next := r.status
 	if documents != nil {
@@ -61,8 +64,8 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 			ready = f.ready
 		}
 	}
-	if len(rivals) > 0 {
-		synced = isFalse(reasonOwned, strings.Join(rivals, "; "))
+	if len(owners) > 0 {
+		synced = isFalse(reasonOwned, strings.Join(owners, "; "))
 	}
 	return again, r.tell(ctx, next, synced, ready, synced.status != "True")
 }
@@ -92,23 +95,6 @@ func (r *resource) settle(ctx context.Context, wanted manifest.Set) (documents [
 		}
 	}
 	return documents, wrote, err
-}
-
-// yield takes out of the set what older resources describe as well, and says which those are.
-func (r *resource) yield(set *manifest.Set) []string {
-	var rivals []string
-	others := func(kind, name string) bool {
-		first := r.others(kind + "/" + name)
-		if len(first) == 0 || byAge(r.object, first[0]) < 0 {
-			return false
-		}
-		rivals = append(rivals, fmt.Sprintf("%s %s/%s, which is older, describes %s/%s", first[0].GetKind(), first[0].GetNamespace(), first[0].GetName(), kind, name))
-		return true
-	}
-	set.Clusters = slices.DeleteFunc(set.Clusters, func(c model.Cluster) bool { return others("cluster", c.Name) })
-	set.Packages = slices.DeleteFunc(set.Packages, func(p model.Package) bool { return others("package", p.Name) })
-	set.Deployments = slices.DeleteFunc(set.Deployments, func(d model.Deployment) bool { return others("deployment", d.Key) })
-	return rivals
 }
 
 // writtenAfter is what the status says of the documents afterwards. When one is refused, the others are
@@ -219,7 +205,7 @@ func (r *resource) wish(key string, own []model.Deployment) *model.Deployment {
 	if i := slices.IndexFunc(own, func(d model.Deployment) bool { return d.Key == key }); i >= 0 {
 		return &own[i]
 	}
-	for _, o := range r.others("deployment/" + key) {
+	if o := r.otherOwner("deployment/" + key); o != nil {
 		spec, _, _ := unstructured.NestedMap(o.Object, "spec") // it was found by what is in it
 		set, err := Read(o.GetKind(), spec)
 		if err != nil {

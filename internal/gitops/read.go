@@ -86,8 +86,8 @@ func documentsOf(object *unstructured.Unstructured) []string {
 	var ids []string
 	add := func(kind string, in any, member string) {
 		of, _ := in.(map[string]any)
-		if name, _ := of[member].(string); name != "" {
-			ids = append(ids, kind+"/"+name)
+		if name := of[member]; name != nil && name != "" {
+			ids = append(ids, fmt.Sprintf("%s/%v", kind, name))
 		}
 	}
 	switch object.GetKind() {

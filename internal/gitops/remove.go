@@ -8,6 +8,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -15,49 +16,73 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// prune deletes the deployments that the resource has written and does not describe any more. left
-// are those that are still there, also after an error: what is not in the status is forgotten. again
-// is when to look at them.
+// prune retires the documents that the resource has written and has not described for the grace
+// period. For its results see retire.
 func (r *resource) prune(ctx context.Context) (left []Written, again time.Duration, err error) {
-	described := map[string]bool{}
 	for _, id := range documentsOf(r.object) {
-		described[id] = true
+		r.c.forget(r.timer(id))
 	}
-	for _, w := range r.status.Written {
-		id := w.Kind + "/" + w.Name
-		key := string(r.object.GetUID()) + " " + id
-		if described[id] || w.Kind != "deployment" {
-			r.c.describedAgain(key)
-			continue
-		}
-		handed := false
-		if err == nil {
-			handed, err = r.handOver(ctx, w.Kind, w.Name)
-		}
-		if handed && err == nil {
-			r.c.describedAgain(key)
-			continue
-		}
-		if rest := r.c.Grace - r.c.droppedFor(key); rest > 0 {
-			left, again = append(left, w), sooner(again, rest)
-			continue
-		}
-		gone := false
-		if err == nil {
-			gone, err = r.undeploy(ctx, w.Name, "")
-		}
-		if !gone {
-			if err == nil {
+	dropped := slices.DeleteFunc(r.dropped(), func(w Written) bool {
+		// An OPackage with only deployments in it leaves its package to others, and still needs it.
+		return w.Kind != "deployment" && (r.keepsDocuments() || w.Name == fmt.Sprint(r.spec["name"]))
+	})
+	return r.retire(ctx, dropped, r.c.Grace)
+}
+
+// timer is the key of a document in controller.dropped.
+func (r *resource) timer(id string) string { return string(r.object.GetUID()) + " " + id }
+
+func (r *resource) keepsDocuments() bool { return r.object.GetAnnotations()[onDelete] == "keep" }
+
+// takeOverPause is after how long a resource looks whether the next owner has listed a document.
+const takeOverPause = time.Second
+
+// retire leaves documents to their next owner, and deletes those that find none within the grace
+// period. left are those that the status must still list, also after an error; again is when to
+// look at them.
+func (r *resource) retire(ctx context.Context, documents []Written, grace time.Duration) (left []Written, again time.Duration, err error) {
+	// By the alphabet deployments come before their package, which can't go before them.
+	slices.SortStableFunc(documents, func(a, b Written) int { return strings.Compare(a.Kind, b.Kind) })
+	for _, w := range documents {
+		gone, pause := false, latest
+		switch owner, rest := r.otherOwner(w.id()), grace-r.c.droppedFor(r.timer(w.id())); {
+		case owner != nil:
+			gone, pause = slices.Contains(writtenBy(owner), w.id()), takeOverPause
+			r.c.queue.Add(item{owner.GetKind(), owner.GetNamespace(), owner.GetName()})
+		case rest > 0:
+			pause = rest
+		case err == nil && (len(left) == 0 || left[0].Kind == w.Kind):
+			if gone, err = r.delete(ctx, w); err == nil {
 				w.From = goes
 			}
-			left, again = append(left, w), sooner(again, latest)
-			r.c.note(r.item, true)
+			if gone && r.object.GetDeletionTimestamp() == nil {
+				r.record(ctx, "Deleted", w.id()+" is deleted: this resource does not describe it any more")
+			}
+		}
+		if gone {
+			r.c.forget(r.timer(w.id()))
 			continue
 		}
-		r.c.describedAgain(key)
-		r.record(ctx, "Deleted", id+" is deleted: this resource does not describe it any more")
+		left, again = append(left, w), sooner(again, pause)
+		r.c.note(r.item, true)
 	}
 	return left, again, err
+}
+
+// delete deletes a document, and tells whether it is gone.
+func (r *resource) delete(ctx context.Context, w Written) (gone bool, err error) {
+	switch w.Kind {
+	case "deployment":
+		return r.undeploy(ctx, w.Name, r.packageOf(w.Name))
+	case "package":
+		_, err = r.api.DeletePackage(ctx, w.Name, client.WriteOptions{})
+	default:
+		_, err = r.api.DeleteCluster(ctx, w.Name, client.WriteOptions{})
+	}
+	if err != nil && !client.NotFound(err) {
+		return false, fmt.Errorf("delete %s: %w", w.id(), err)
+	}
+	return true, nil
 }
 
 // sooner is the smaller of two times; 0 is none.
@@ -80,7 +105,7 @@ func (c *controller) droppedFor(key string) time.Duration {
 	return time.Since(since)
 }
 
-func (c *controller) describedAgain(key string) {
+func (c *controller) forget(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.dropped, key)
@@ -106,8 +131,9 @@ func (r *resource) undeploy(ctx context.Context, key, pkg string) (gone bool, er
 	return false, err
 }
 
-// heirShare of the grace is how long the documents of a resource stay that is being deleted.
-const heirShare = 10
+// deletionShare of the grace period is how long the documents of a deleted resource stay. Another
+// resource may have just begun to describe them, and its watch may tell that later.
+const deletionShare = 10
 
 // remove deletes the documents of a resource that is being deleted, and then lets it go.
 func (r *resource) remove(ctx context.Context) (time.Duration, error) {
@@ -115,7 +141,7 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	if !r.held() {
 		return 0, nil
 	}
-	if r.object.GetAnnotations()[onDelete] == "keep" {
+	if r.keepsDocuments() {
 		return 0, r.letGo(ctx, "the documents stay, as its annotation says")
 	}
 	undefined, err := r.c.undefined(ctx, r.item.kind)
@@ -125,101 +151,53 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	if undefined {
 		return 0, r.letGo(ctx, "the documents stay: not this resource is deleted, but the definition of all")
 	}
-	// Another resource may have just begun to describe its documents, as when a deployment moves into
-	// its package's resource. The watch of those may tell that later than this deletion.
-	pause := string(r.object.GetUID()) + " goes"
-	if rest := r.c.Grace/heirShare - r.c.droppedFor(pause); rest > 0 {
-		return rest, r.tell(ctx, r.status, isFalse(reasonDeleting, "looks whether another resource goes on with its documents"), finding{}, false)
-	}
-	for _, step := range []struct {
-		kind   string
-		delete func(ctx context.Context, name string) (bool, error)
-	}{
-		{"deployment", func(ctx context.Context, key string) (bool, error) { return r.undeploy(ctx, key, r.packageOf(key)) }},
-		{"package", func(ctx context.Context, name string) (bool, error) {
-			_, err := r.api.DeletePackage(ctx, name, client.WriteOptions{})
-			return true, err
-		}},
-		{"cluster", func(ctx context.Context, name string) (bool, error) {
-			_, err := r.api.DeleteCluster(ctx, name, client.WriteOptions{})
-			return true, err
-		}},
-	} {
-		waiting, err := r.removeAll(ctx, step.kind, step.delete)
-		if err != nil {
-			r.c.note(r.item, true)
-			if model.CodeOf(err) == model.CodeConflict {
-				return tryAgain, r.tell(ctx, r.status, isFalse(reasonDeleting, "waits: "+problemsOf(err)), finding{}, false)
-			}
-			return r.fail(ctx, r.status, err)
-		}
-		if len(waiting) > 0 {
-			r.c.note(r.item, true)
-			next := r.status
-			next.Written = slices.DeleteFunc(slices.Clone(next.Written), func(w Written) bool { return slices.Contains(waiting, w.Kind+"/"+w.Name) })
-			for _, id := range waiting {
-				next.Written = append(next.Written, Written{Kind: step.kind, Name: strings.TrimPrefix(id, step.kind+"/"), From: goes})
-			}
-			return latest, r.tell(ctx, next, isFalse(reasonDeleting, "waits for the last unit of "+strings.Join(waiting, ", ")), finding{}, false)
-		}
-	}
-	r.c.describedAgain(pause)
-	return 0, r.hold(ctx, false)
-}
-
-// removeAll deletes the documents of a kind, and returns those that are still there.
-func (r *resource) removeAll(ctx context.Context, kind string, remove func(ctx context.Context, name string) (bool, error)) ([]string, error) {
-	names, err := r.own(ctx, kind)
+	documents, err := r.own(ctx)
 	if err != nil {
-		return nil, err
+		return r.fail(ctx, r.status, err)
 	}
-	var waiting []string
-	for _, name := range names {
-		handed, err := r.handOver(ctx, kind, name)
-		if err != nil {
-			return nil, err
-		}
-		if handed {
-			continue // another resource goes on with it
-		}
-		gone, err := remove(ctx, name)
-		if err != nil && !client.NotFound(err) {
-			return nil, err
-		}
-		if !gone && err == nil {
-			waiting = append(waiting, kind+"/"+name)
-		}
+	next := r.status
+	var again time.Duration
+	next.Written, again, err = r.retire(ctx, documents, r.c.Grace/deletionShare)
+	switch {
+	case model.CodeOf(err) == model.CodeConflict:
+		return tryAgain, r.tell(ctx, next, isFalse(reasonDeleting, "waits: "+problemsOf(err)), finding{}, false)
+	case err != nil:
+		return r.fail(ctx, next, err)
+	case len(next.Written) == 0:
+		return 0, r.hold(ctx, false)
 	}
-	return waiting, nil
+	why := "looks whether another resource goes on with its documents"
+	if i := slices.IndexFunc(next.Written, func(w Written) bool { return w.From == goes }); i >= 0 {
+		why = "waits for the last unit of " + next.Written[i].id()
+	}
+	return again, r.tell(ctx, next, isFalse(reasonDeleting, why), finding{}, false)
 }
 
-// own are the documents of a kind that the resource has written. If the program ended before it
-// could note that, they are as the resource says: nobody knows of them before the control plane
-// has answered.
-func (r *resource) own(ctx context.Context, kind string) ([]string, error) {
-	var names []string
-	for _, w := range r.status.Written {
-		if w.Kind == kind {
-			names = append(names, w.Name)
-		}
-	}
+// own are the documents that the resource has written. If the program ended before it could list
+// one, that one is as the resource says. This is asked when the deletion begins: a document that
+// appears later is somebody else's.
+func (r *resource) own(ctx context.Context) ([]Written, error) {
+	listed := slices.Clone(r.status.Written)
 	set, err := Read(r.item.kind, r.spec)
-	if err != nil {
-		return names, nil //nolint:nilerr // nothing was written from it
+	if err != nil || r.retiring() {
+		return listed, nil //nolint:nilerr // nothing was written from an invalid spec
 	}
 	documents, err := r.compare(ctx, &set)
 	if model.CodeOf(err) == model.CodeForbidden {
-		return names, nil // what may not be touched was not written
-	}
-	if err != nil {
-		return nil, err
+		return listed, nil // what may not be touched was not written
 	}
 	for _, f := range documents {
-		if f.kind == kind && f.exists && !f.write && r.written(kind, f.name) == nil {
-			names = append(names, f.name)
+		if f.exists && !f.write && r.written(f.kind, f.name) == nil && r.otherOwner(f.id()) == nil {
+			listed = append(listed, Written{Kind: f.kind, Name: f.name})
 		}
 	}
-	return names, nil
+	return listed, err
+}
+
+// retiring tells whether the status lists what the deletion of the resource still waits for.
+func (r *resource) retiring() bool {
+	stalled := meta.FindStatusCondition(r.status.Conditions, Stalled)
+	return stalled != nil && stalled.Status == metav1.ConditionFalse && stalled.Reason == reasonDeleting
 }
 
 // packageOf is the package that the resource says a deployment is of; "": it does not say.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -68,17 +67,7 @@ func (r *resource) written(kind, name string) *Written {
 // dropped is what the resource has written and does not describe any more.
 func (r *resource) dropped() []Written {
 	described := documentsOf(r.object)
-	return slices.DeleteFunc(slices.Clone(r.status.Written), func(w Written) bool { return slices.Contains(described, w.Kind+"/"+w.Name) })
-}
-
-// others are the resources besides this one that describe a document, the oldest first. What the
-// watch still tells of this one itself is older than what was read of it, and does not count. Nor do
-// those of other projects, which can neither write the document nor delete it; clusters are in none.
-func (r *resource) others(id string) []*unstructured.Unstructured {
-	return slices.DeleteFunc(r.c.describing(id), func(o *unstructured.Unstructured) bool {
-		return item{o.GetKind(), o.GetNamespace(), o.GetName()} == r.item ||
-			r.c.Namespaces[o.GetNamespace()] != r.c.Namespaces[r.item.namespace] && !strings.HasPrefix(id, "cluster/")
-	})
+	return slices.DeleteFunc(slices.Clone(r.status.Written), func(w Written) bool { return slices.Contains(described, w.id()) })
 }
 
 func (r *resource) client() dynamic.ResourceInterface {
@@ -86,44 +75,6 @@ func (r *resource) client() dynamic.ResourceInterface {
 }
 
 func (r *resource) held() bool { return slices.Contains(r.object.GetFinalizers(), finalizer) }
-
-// handOver notes in the oldest of the other resources that describe a document that it belongs to
-// that one, and tells whether there is any: else nobody would delete it, should that one go before it
-// could write it itself.
-func (r *resource) handOver(ctx context.Context, kind, name string) (bool, error) {
-	for _, o := range r.others(kind + "/" + name) {
-		to := item{o.GetKind(), o.GetNamespace(), o.GetName()}
-		taken, err := r.c.give(ctx, to, kind, name)
-		for attempt := 1; apierrors.IsConflict(err) && attempt < attempts; attempt++ {
-			taken, err = r.c.give(ctx, to, kind, name)
-		}
-		if taken || err != nil {
-			return taken, err
-		}
-	}
-	return false, nil
-}
-
-// give notes in a resource that a document belongs to it, and tells whether it takes that: it may have
-// been deleted or changed since the watch told of it.
-func (c *controller) give(ctx context.Context, to item, kind, name string) (taken bool, err error) {
-	r, err := c.read(ctx, to)
-	if apierrors.IsNotFound(err) {
-		return false, nil
-	}
-	if err != nil || r.object.GetDeletionTimestamp() != nil || !slices.Contains(documentsOf(r.object), kind+"/"+name) {
-		return false, err
-	}
-	if r.written(kind, name) != nil {
-		return true, nil
-	}
-	next := r.status
-	next.Written = append(slices.Clone(next.Written), Written{Kind: kind, Name: name})
-	if err := r.patchStatus(ctx, next); err != nil {
-		return false, fmt.Errorf("hand over %s/%s: %w", kind, name, err)
-	}
-	return true, nil
-}
 
 // hold keeps the resource from vanishing before its documents, or lets it go.
 func (r *resource) hold(ctx context.Context, hold bool) error {
@@ -161,7 +112,7 @@ func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, obje
 	return after, nil
 }
 
-// save writes a status, unless it is there. What others have handed over since it was read stays.
+// save writes a status, unless it is there.
 func (r *resource) save(ctx context.Context, status Status) error {
 	if reflect.DeepEqual(status, r.status) {
 		return nil
@@ -184,12 +135,6 @@ func (r *resource) save(ctx context.Context, status Status) error {
 		}
 		if err != nil {
 			return err
-		}
-		for _, w := range now.status.Written {
-			same := func(other Written) bool { return other.Kind == w.Kind && other.Name == w.Name }
-			if r.written(w.Kind, w.Name) == nil && !slices.ContainsFunc(status.Written, same) {
-				status.Written = append(slices.Clone(status.Written), w)
-			}
 		}
 		r.version = now.version
 	}

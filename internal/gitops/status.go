@@ -36,6 +36,8 @@ type Written struct {
 	From int64 `json:"from"`
 }
 
+func (w Written) id() string { return w.Kind + "/" + w.Name }
+
 // goes is Written.From of a deployment that was deleted from here and is still there.
 const goes = -1
 

@@ -1,0 +1,102 @@
+package gitops
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/oprc/oprc-pm/internal/manifest"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A document has one owner: the oldest resource that describes it and is not being deleted. Only
+// the owner writes it, and lists it in its status. A former owner keeps it listed until the next
+// one lists it, or else deletes it. No resource writes the status of another.
+
+// concerned are the resources that describe a document or list it, the oldest first.
+func (c *controller) concerned(id string) []*unstructured.Unstructured {
+	var all []*unstructured.Unstructured
+	for _, store := range c.stores {
+		found, _ := store.GetIndexer().ByIndex(byDocument, id) // there is always this index
+		for _, object := range found {
+			all = append(all, object.(*unstructured.Unstructured))
+		}
+	}
+	slices.SortFunc(all, byAge)
+	return all
+}
+
+// byAge orders resources, the oldest first.
+func byAge(a, b *unstructured.Unstructured) int {
+	created, other := a.GetCreationTimestamp(), b.GetCreationTimestamp()
+	if d := created.Compare(other.Time); d != 0 {
+		return d
+	}
+	return slices.Compare([]string{a.GetNamespace(), a.GetKind(), a.GetName()}, []string{b.GetNamespace(), b.GetKind(), b.GetName()})
+}
+
+// others is concerned without this resource, whose copy in the cache may be stale, and without
+// those of other projects, which can't touch the document. Clusters are in no project.
+func (r *resource) others(id string) []*unstructured.Unstructured {
+	return slices.DeleteFunc(r.c.concerned(id), func(o *unstructured.Unstructured) bool {
+		return o.GetUID() == r.object.GetUID() ||
+			r.c.Namespaces[o.GetNamespace()] != r.c.Namespaces[r.item.namespace] && !strings.HasPrefix(id, "cluster/")
+	})
+}
+
+// wants tells whether a resource describes a document and is not being deleted.
+func wants(o *unstructured.Unstructured, id string) bool {
+	return o.GetDeletionTimestamp() == nil && slices.Contains(documentsOf(o), id)
+}
+
+// otherOwner is the owner of a document; nil if that is this resource, or none.
+func (r *resource) otherOwner(id string) *unstructured.Unstructured {
+	for _, o := range r.others(id) {
+		if wants(o, id) && (byAge(o, r.object) < 0 || !wants(r.object, id)) {
+			return o
+		}
+	}
+	return nil
+}
+
+// takeOver lists the documents that former owners leave to this resource. They then go with it,
+// even if it never manages to write them.
+func (r *resource) takeOver(ctx context.Context) error {
+	next := r.status
+	for _, id := range documentsOf(r.object) {
+		kind, name, _ := strings.Cut(id, "/")
+		leaves := func(o *unstructured.Unstructured) bool { return !wants(o, id) && slices.Contains(writtenBy(o), id) }
+		if r.written(kind, name) == nil && r.otherOwner(id) == nil && slices.ContainsFunc(r.others(id), leaves) {
+			next.Written = append(next.Written, Written{Kind: kind, Name: name})
+		}
+	}
+	return r.save(ctx, next)
+}
+
+// yield takes the documents of other owners out of the set, and names these.
+func (r *resource) yield(set *manifest.Set) (owners []string) {
+	owned := func(id string) bool {
+		o := r.otherOwner(id)
+		if o != nil {
+			owners = append(owners, fmt.Sprintf("%s %s/%s, which is older, describes %s", o.GetKind(), o.GetNamespace(), o.GetName(), id))
+		}
+		return o != nil
+	}
+	set.Clusters = slices.DeleteFunc(set.Clusters, func(c model.Cluster) bool { return owned("cluster/" + c.Name) })
+	set.Packages = slices.DeleteFunc(set.Packages, func(p model.Package) bool { return owned("package/" + p.Name) })
+	set.Deployments = slices.DeleteFunc(set.Deployments, func(d model.Deployment) bool { return owned("deployment/" + d.Key) })
+	return owners
+}
+
+// writtenBy names the documents that the status of a resource lists, as KIND/NAME.
+func writtenBy(o *unstructured.Unstructured) (ids []string) {
+	written, _, _ := unstructured.NestedSlice(o.Object, "status", "written") // a new one has none
+	for _, entry := range written {
+		w, _ := entry.(map[string]any)
+		ids = append(ids, fmt.Sprintf("%v/%v", w["kind"], w["name"]))
+	}
+	return ids
+}
