@@ -138,6 +138,6 @@ var table = []Metric{
 	{"oprc_tls_expiry_seconds", Gauge, "`use`: nodes, api", "Time until the certificate of this node, or the last of the authorities beside it, ends. Alarm below 14 days."},
 	{"oprc_trace_spans_total", Counter, "`result`: sent, failed, dropped", "Spans of traces: taken by the collector, not taken, and not even sent because too many waited for it."},
 	{"oprc_webhook_deliveries_total", Counter, "`webhook`, `result`: ok, failed", "Events that a webhook took, and attempts that came to nothing."},
-	{"oprc_webhook_lost_events_total", Counter, "`webhook`", "Events that made room for newer ones before a webhook took them."},
+	{"oprc_webhook_lost_events_total", Counter, "`webhook`", "Events that made room for newer ones before a webhook took them, or that it refused for a day."},
 	{"oprc_webhook_waiting_seconds", Gauge, "`webhook`", "Age of the oldest event that a webhook has not taken; 0: there is none, or this node does not lead. An alarm when it grows."},
 }

@@ -34,7 +34,6 @@ func TestReceiversInTrouble(t *testing.T) {
 	}{
 		"it fails":             {answer: status(http.StatusInternalServerError), want: "it answers 500 Internal Server Error"},
 		"it knows no such URL": {answer: status(http.StatusNotFound), want: "it answers 404 Not Found"},
-		"it is gone":           {answer: status(http.StatusGone), want: "it answers 410 Gone"},
 		"it breaks off":        {answer: func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) }, want: "EOF"},
 		"it redirects": {answer: func(w http.ResponseWriter, r *http.Request) bool {
 			http.Redirect(w, r, elsewhere.URL, http.StatusTemporaryRedirect)
@@ -178,7 +177,7 @@ func TestBackAfterAnHour(t *testing.T) {
 func TestReceiverSaysWhen(t *testing.T) {
 	t.Parallel()
 	for header, want := range map[string]time.Duration{
-		"120": 2 * time.Minute, "999999": time.Hour, began.Add(5 * time.Minute).Format(http.TimeFormat): 5 * time.Minute,
+		"120": 2 * time.Minute, "999999": 999999 * time.Second, began.Add(5 * time.Minute).Format(http.TimeFormat): 5 * time.Minute,
 	} {
 		w, r := newWorld(t), newReceiver(t)
 		w.lead(map[string]config.Webhook{"chat": w.to(r)})

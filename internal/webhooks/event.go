@@ -83,14 +83,14 @@ type lostEvents struct {
 	Message string `json:"message"`
 }
 
-// newLoss tells that the events from first to last made room for newer ones. at is when the
-// oldest event happened that is still there.
-func newLoss(clusterID string, first, last uint64, at time.Time) (message, error) {
+// newLoss tells that the events from first to last will not be sent, and why. at is the time
+// of the oldest event that still waits.
+func newLoss(clusterID string, first, last uint64, at time.Time, why string) (message, error) {
 	m := message{id: fmt.Sprintf("lost-%d-%d-%x", first, last, at.UnixNano()), at: at, sequence: last, lost: last - first + 1}
 	var err error
 	m.body, err = encode(cloudEvent{
 		ID: m.id, Source: source(clusterID), Type: typePrefix + reasonLost, Time: at.UTC(), Sequence: fmt.Sprintf("%020d", last),
-		Data: lostEvents{first, last, fmt.Sprintf("%s made room for newer ones before they could be sent; some may have been for this receiver", model.Counted(int(m.lost), "event"))}, //nolint:gosec // a count
+		Data: lostEvents{first, last, model.Counted(int(m.lost), "event") + " " + why}, //nolint:gosec // a count
 	}, model.EventAlarm)
 	return m, err
 }

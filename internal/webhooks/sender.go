@@ -21,8 +21,6 @@ import (
 const (
 	// maxAnswer is how much of an answer is read, so that its connection can be used again.
 	maxAnswer = 64 << 10
-	// longestRetryAfter bounds what a receiver may ask for.
-	longestRetryAfter = time.Hour
 	// idleConnection is how long a connection is kept for the next event.
 	idleConnection = 90 * time.Second
 )
@@ -108,6 +106,8 @@ type failure struct {
 	error
 	// after is how long the receiver wants to be left alone.
 	after time.Duration
+	// refused: the receiver says that the message itself is at fault.
+	refused bool
 }
 
 // errLate ends requests that take too long.
@@ -153,8 +153,13 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 		return nil
 	case code >= 300 && code < 400:
 		return &failure{error: fmt.Errorf("it answers %d: a redirect is not followed; the settings must have the address that it leads to", code)}
+	case code == http.StatusGone:
+		return &failure{error: errors.New("it answers 410 Gone, and is left alone for a day: change its url, or remove the webhook"), after: longestRefusal, refused: true}
 	default:
-		return &failure{fmt.Errorf("it answers %d %s", code, http.StatusText(code)), retryAfter(response.Header.Get("Retry-After"), now)}
+		return &failure{
+			error: fmt.Errorf("it answers %d %s", code, http.StatusText(code)), after: retryAfter(response.Header.Get("Retry-After"), now),
+			refused: code/100 == 4 && code != http.StatusRequestTimeout && code != http.StatusTooManyRequests,
+		}
 	}
 }
 
@@ -178,5 +183,5 @@ func retryAfter(text string, now time.Time) time.Duration {
 	} else if date, err := http.ParseTime(text); err == nil {
 		after = date.Sub(now)
 	}
-	return min(max(after, 0), longestRetryAfter)
+	return max(after, 0)
 }

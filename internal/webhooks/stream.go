@@ -20,6 +20,8 @@ const (
 	// firstRetry is the pause after the first failure; it doubles up to longestRetry.
 	firstRetry   = time.Second
 	longestRetry = time.Minute
+	// longestRefusal is how long a message that the receiver refuses holds up later ones.
+	longestRefusal = 24 * time.Hour
 )
 
 // stream sends the events to one webhook, in order.
@@ -36,6 +38,8 @@ type stream struct {
 	// known is closed once the position that this began at is replicated: what follows it is
 	// then sent, whoever leads.
 	known chan struct{}
+	// refusedSince is when the receiver first refused the message that waits. Only run uses it.
+	refusedSince time.Time
 
 	mu sync.Mutex // guards the fields below
 	// position is the sequence of the newest event that need not be sent any more.
@@ -123,7 +127,7 @@ func (s *stream) read(ctx context.Context) (page, error) {
 	}
 	cluster := s.store.Status().ClusterID
 	if loss != nil {
-		m, err := newLoss(cluster, after+1, p.end, loss.At)
+		m, err := newLoss(cluster, after+1, p.end, loss.At, "made room for newer ones before they could be sent; some may have been for this receiver")
 		p.messages = []message{m}
 		return p, err
 	}
@@ -137,25 +141,59 @@ func (s *stream) read(ctx context.Context) (page, error) {
 	return p, nil
 }
 
-// send reports whether all messages were taken. It waits for the receiver as long as that
-// takes, except with news of a loss.
+// send reports whether all messages were taken or given up. If not, they are to be read again.
 func (s *stream) send(ctx context.Context, messages []message) bool {
 	for _, m := range messages {
-		for {
-			s.begin(m)
-			failure := s.sender.post(ctx, m)
-			if ctx.Err() != nil && failure != nil {
-				return false
-			}
-			if failure == nil {
-				s.delivered(m)
-				break
-			}
-			if pause := s.failed(failure, failure.after); !s.clock.pause(ctx, pause) || m.lost > 0 {
-				return false
-			}
+		if !s.sendOne(ctx, m) {
+			return false
+		}
+		s.refusedSince = time.Time{}
+	}
+	return true
+}
+
+// sendOne tries until the receiver takes a message, or has refused it for a day. News of a loss is
+// tried once: more may be lost by the next attempt.
+func (s *stream) sendOne(ctx context.Context, m message) bool {
+	for {
+		s.begin(m)
+		failure := s.sender.post(ctx, m)
+		switch {
+		case failure == nil:
+			s.delivered(m)
+			return true
+		case ctx.Err() != nil:
+			return false
+		case failure.refused && s.refusedSince.IsZero():
+			s.refusedSince = s.clock.now()
+		case failure.refused && s.clock.now().Sub(s.refusedSince) >= longestRefusal:
+			return s.giveUp(ctx, m, failure)
+		}
+		if pause := s.failed(failure, failure.after); !s.clock.pause(ctx, pause) || m.lost > 0 {
+			return false
 		}
 	}
+}
+
+// giveUp passes over a message, and tells the receiver in its place. A receiver that refuses the
+// news, too, gets the next event all the same.
+func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
+	lost := max(m.lost, 1)
+	news, err := newLoss(s.store.Status().ClusterID, m.sequence-lost+1, m.sequence, m.at, "could not be sent: this receiver refused for a day")
+	for failure := refusal; err == nil && failure != nil; {
+		if !s.clock.pause(ctx, s.failed(failure, failure.after)) {
+			return false
+		}
+		if failure = s.sender.post(ctx, news); failure != nil && failure.refused {
+			break
+		}
+	}
+	s.logger.Warn("an event is given up: the receiver refused it for a day", "webhook", s.name, "sequence", m.sequence, "err", refusal)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.position, s.status.WaitingSince, s.status.NextAttempt = m.sequence, nil, nil
+	s.status.Lost += lost
+	s.counters.lost.Add(int(lost)) //nolint:gosec // a count
 	return true
 }
 
@@ -210,7 +248,7 @@ func (s *stream) failed(err error, least time.Duration) time.Duration {
 	s.status.Failed++
 	s.counters.failed.Inc()
 	if s.failures++; s.failures == 1 {
-		s.logger.Warn("webhook takes no event; it is tried again until it does", "webhook", s.name, "err", err)
+		s.logger.Warn("webhook takes no event; it is tried again", "webhook", s.name, "err", err)
 	}
 	return pause
 }
