@@ -1,11 +1,11 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -32,28 +32,11 @@ func (rq request) from(cmd storage.Command) (from storage.From) {
 		return from
 	}
 	from.RequestID = rq.id()
-	if rq.s.deps.Tracer != nil {
-		return from
-	}
-	if parent := rq.ctx.Request.Header.Peek(headerTraceParent); isRecorded(parent) {
-		from.TraceParent = string(parent)
+	if rq.span == nil {
+		// Also one that is not sampled: a CRM that gets none begins a trace of its own.
+		from.TraceParent = tracing.PassOn(string(rq.ctx.Request.Header.Peek(headerTraceParent)))
 	}
 	return from
-}
-
-// isRecorded tells of a trace context of the known form whose spans are kept.
-func isRecorded(parent []byte) bool {
-	const form = "00-00000000000000000000000000000000-0000000000000000-00"
-	if len(parent) != len(form) || !bytes.HasPrefix(parent, []byte("00-")) {
-		return false
-	}
-	for i, c := range parent {
-		digit := '0' <= c && c <= '9' || 'a' <= c && c <= 'f'
-		if form[i] == '-' && c != '-' || form[i] != '-' && !digit {
-			return false
-		}
-	}
-	return bytes.IndexByte([]byte("13579bdf"), parent[len(parent)-1]) >= 0
 }
 
 // allowedAnew looks at the sender's rights once more, after somebody's have changed since seen,

@@ -23,7 +23,7 @@ func TestRequestIsNoted(t *testing.T) {
 		{`a"}\b`, "", "a", `"last_request":{"generation":1,"id":"a\"}\\b"}`},
 		{"second", sampled, "b", `"last_request":{"generation":2,"id":"second","trace_parent":"` + sampled + `"}`},
 		{"the same again", "", "b", `"last_request":{"generation":2,"id":"second",`},
-		{"third", other, "c", `"last_request":{"generation":3,"id":"third"}`},
+		{"third", other, "c", `"last_request":{"generation":3,"id":"third","trace_parent":"` + other + `"}`},
 		{"fourth", "x" + sampled[1:], "d", `"last_request":{"generation":4,"id":"fourth"}`},
 	} {
 		headers := []string{"X-Request-Id: " + tt.id}

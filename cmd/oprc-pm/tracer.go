@@ -16,7 +16,7 @@ const lastSpans = time.Second
 
 func newTracer(cfg config.Config, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {
 	return tracing.New(tracing.Config{
-		Collector: cfg.Observability.Collector(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version(),
+		Collector: cfg.Collector(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version(),
 	}, logger, set)
 }
 

@@ -18,7 +18,7 @@ func isLate(d model.Deployment, now time.Time) bool {
 // trace begins the span of a call, and has the CRM told of that in place of the request's. It is
 // nil for what is not traced, and for looks at units that run: these never end.
 func (r *run) trace(t *task) *tracing.Span {
-	if r.deps.Tracer == nil {
+	if r.deps.Tracer == nil || tracing.IDOf(t.from.TraceParent) == "" {
 		return nil
 	}
 	request := t.from.TraceParent

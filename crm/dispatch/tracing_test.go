@@ -54,6 +54,11 @@ func TestCallsAreTraced(t *testing.T) {
 		span.End(nil)
 		want[name] = tt.want
 	}
+	const unsampled = "00-" + trace + "-" + request + "-00"
+	quiet := task{call: callDeploy, from: crm.Origin{TraceParent: unsampled}}
+	if span := r.trace(&quiet); span != nil || quiet.from.TraceParent != unsampled {
+		t.Errorf("not sampled: the CRM is told %q, the span is %q", quiet.from.TraceParent, span.TraceParent())
+	}
 	if err := tracer.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}

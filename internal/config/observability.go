@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"net/url"
+	"regexp"
 	"strings"
 )
 
@@ -37,8 +38,13 @@ const (
 	pathOTLP = "/v1/traces"
 )
 
+// tracesPath matches paths that name an API for traces, as /v1/traces and /v2/trace/otlp. Others,
+// as /otlp, are the base for all signals.
+var tracesPath = regexp.MustCompile(`/v\d+/traces?(/|$)`)
+
 // Collector is the URL that traces are sent to; empty: nothing is traced.
-func (o Observability) Collector() string {
+func (c Config) Collector() string {
+	o := c.Observability
 	text, jaeger := o.OTLPEndpoint, false
 	if text == "" {
 		text, jaeger = o.JaegerEndpoint, true
@@ -56,7 +62,8 @@ func (o Observability) Collector() string {
 	if jaeger || u.Port() == portOTLPGRPC {
 		u.Host = net.JoinHostPort(u.Hostname(), portOTLP)
 	}
-	if !strings.HasSuffix(u.Path, pathOTLP) {
+	whole := c.Sources["observability.otlp_endpoint"] == tracesEndpoint && strings.Trim(u.Path, "/") != ""
+	if !whole && !tracesPath.MatchString(u.Path) {
 		u = u.JoinPath(pathOTLP)
 	}
 	return u.String()

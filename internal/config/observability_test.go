@@ -27,11 +27,16 @@ func TestCollector(t *testing.T) {
 		"without a scheme":     {env: []string{"OTEL_EXPORTER_OTLP_ENDPOINT=[::1]:4317"}, want: "http://[::1]:4318/v1/traces", ratio: 0.01},
 		"two variables":        {env: []string{"OTEL_EXPORTER_OTLP_ENDPOINT=http://a", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=http://b/v1/traces"}, want: "http://b/v1/traces", ratio: 0.01},
 		"our variable":         {env: []string{"OTEL_EXPORTER_OTLP_ENDPOINT=http://a", "OPRC_OBSERVABILITY_OTLP_ENDPOINT=http://b"}, want: "http://b/v1/traces", ratio: 0.01},
+		"another API":          {file: "otlp_endpoint: 'https://c/v2/trace/otlp'", want: "https://c/v2/trace/otlp", ratio: 0.01},
+		"the URL for traces":   {env: []string{"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=https://c/spans"}, want: "https://c/spans", ratio: 0.01},
+		"the host for traces":  {env: []string{"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=http://c:4317/"}, want: "http://c:4318/v1/traces", ratio: 0.01},
+		"the base for all":     {env: []string{"OTEL_EXPORTER_OTLP_ENDPOINT=https://c/otlp"}, want: "https://c/otlp/v1/traces", ratio: 0.01},
+		"no exporter":          {file: "otlp_endpoint: 'http://c'", env: []string{"OTEL_TRACES_EXPORTER=none"}, ratio: 0.01},
 		"no address":           {env: []string{"OTEL_EXPORTER_OTLP_ENDPOINT=unix:///x"}, ratio: 0.01, warnings: 1},
 		"switched off":         {file: "otlp_endpoint: 'http://c'", env: []string{"OTEL_TRACES_ENABLED=false"}, ratio: 0.01},
 		"all switched off":     {file: "otlp_endpoint: 'http://c'", env: []string{"OTEL_SDK_DISABLED=true"}, ratio: 0.01},
 		"a share":              {env: []string{"OTEL_TRACES_SAMPLER=parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG=0.25"}, ratio: 0.25},
-		"a share too much":     {env: []string{"OTEL_TRACES_SAMPLER=traceidratio", "OTEL_TRACES_SAMPLER_ARG=25"}, ratio: 0.01, warnings: 1},
+		"a share too much":     {env: []string{"OTEL_TRACES_SAMPLER=traceidratio", "OTEL_TRACES_SAMPLER_ARG=25"}, ratio: 1, warnings: 1},
 		"none":                 {env: []string{"OTEL_TRACES_SAMPLER=always_off", "OTEL_TRACES_SAMPLER_ARG=1"}, ratio: 0},
 		"another sampler":      {env: []string{"OTEL_TRACES_SAMPLER=jaeger_remote"}, ratio: 0.01, warnings: 1},
 		"a Jaeger":             {file: "jaeger_endpoint: 'http://jaeger:14268/api/traces'", want: "http://jaeger:4318/v1/traces", ratio: 0.01},
@@ -47,7 +52,7 @@ func TestCollector(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := c.Observability.Collector(); got != tt.want || c.Observability.TraceRatio != tt.ratio {
+			if got := c.Collector(); got != tt.want || c.Observability.TraceRatio != tt.ratio {
 				t.Errorf("got %q at %v, want %q at %v", got, c.Observability.TraceRatio, tt.want, tt.ratio)
 			}
 			if got := c.Ineffective(); !slices.Equal(got, tt.ineffective) || len(c.Warnings) != tt.warnings {

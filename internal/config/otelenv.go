@@ -5,12 +5,15 @@ import (
 	"strings"
 )
 
+// tracesEndpoint is the variable that holds the whole URL for traces, not its base.
+const tracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
+
 // applyOTel reads the variables of OpenTelemetry that existing environments have. They are
 // weaker than our own, and what is wrong with them keeps no node from starting. Others of
 // them, as for headers and certificates, are read by the library that sends.
 func (c *Config) applyOTel(env environment) {
 	o := &c.Observability
-	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"} {
+	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", tracesEndpoint} {
 		text := env.text(name)
 		if text == "" {
 			continue
@@ -30,6 +33,10 @@ func (c *Config) applyOTel(env environment) {
 			o.TracingEnabled = false
 			c.note("observability.tracing_enabled", name)
 		}
+	}
+	if strings.EqualFold(env.text("OTEL_TRACES_EXPORTER"), "none") {
+		o.TracingEnabled = false
+		c.note("observability.tracing_enabled", "OTEL_TRACES_EXPORTER")
 	}
 	c.applySampler(env)
 }
@@ -52,8 +59,8 @@ func (c *Config) applySampler(env environment) {
 		}
 		given, err := strconv.ParseFloat(share, 64)
 		if err != nil || !(given >= 0 && given <= 1) {
-			c.warn("%s has no effect: %q is no share from 0 to 1", argument, share)
-			return
+			c.warn("%s has no effect: %q is no share from 0 to 1, so all requests are traced", argument, share)
+			break
 		}
 		ratio = given
 	default:

@@ -37,7 +37,7 @@ func (c Config) Ineffective() []string {
 		if s.tag.Get("ignored") != "" && (unsaid.set(s.tag.Get("default")) != nil || !s.value.Equal(unsaid.value)) {
 			keys = append(keys, s.key)
 		}
-		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && o.Collector() == "" {
+		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && c.Collector() == "" {
 			keys = append(keys, s.key) // it is no URL
 		}
 		if s.key != "crm.clusters" {

@@ -3,6 +3,7 @@ package tracing
 import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/oprc/oprc-pm/internal/config"
@@ -76,10 +77,21 @@ func (s *Span) End(err error) {
 	s.span.End()
 }
 
-// IDOf is the id of the whole trace that a W3C trace context belongs to; "" where it is none.
+// IDOf is the id of the whole trace that a W3C trace context belongs to; "" where it is none, or
+// none that is recorded.
 func IDOf(traceParent string) string {
-	if id := trace.SpanContextFromContext(within(traceParent)).TraceID(); id.IsValid() {
-		return id.String()
+	if caller := trace.SpanContextFromContext(within(traceParent)); caller.IsSampled() {
+		return caller.TraceID().String()
 	}
 	return ""
+}
+
+// PassOn is a caller's W3C trace context as it is sent on; "" where it is malformed.
+func PassOn(traceParent string) string {
+	if traceParent == "" {
+		return ""
+	}
+	headers := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(within(traceParent), headers)
+	return headers["traceparent"]
 }
