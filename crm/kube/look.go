@@ -101,7 +101,7 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 		return
 	}
 	c := d.Spec.Template.Spec.function()
-	s.Protected = s.Protected && c.ReadinessProbe != nil && len(c.Lifecycle.PreStop) > 0
+	s.Protected = s.Protected && c.ReadinessProbe != nil // not every Kubernetes keeps the preStop hook
 	s.Carried = s.Carried && u.carries(d, f)
 	s.Current = s.Current && s.Carried && d.settled() && d.Status.AvailableReplicas == d.Spec.Replicas
 	s.say(explain(d, wanting(own, f)), f.FunctionKey, total > 1)

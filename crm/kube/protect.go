@@ -3,7 +3,9 @@ package kube
 import (
 	"context"
 	"errors"
+	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -148,9 +150,20 @@ func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error
 	if !changed {
 		return nil
 	}
-	return n.apply(ctx, softManager, d, false, map[string]any{
-		"template": map[string]any{"spec": map[string]any{"containers": []any{fields}}},
-	})
+	spec := map[string]any{"template": map[string]any{"spec": map[string]any{"containers": []any{fields}}}}
+	err := n.apply(ctx, softManager, d, false, spec)
+	if refusesSleep(err) {
+		delete(fields, "lifecycle")
+		err = n.apply(ctx, softManager, d, false, spec)
+	}
+	return err
+}
+
+// refusesSleep tells that Kubernetes is older than 1.30. 1.29 drops the sleep and then misses a
+// handler (422); earlier ones don't know the field (500).
+func refusesSleep(err error) bool {
+	refusal, ok := errors.AsType[*apierrors.StatusError](err)
+	return ok && strings.Contains(refusal.Error(), "lifecycle.preStop")
 }
 
 // isOurs tells whether a probe looks like the one that soften sets.

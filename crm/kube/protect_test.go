@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -97,5 +99,33 @@ func TestProtectHasToWait(t *testing.T) {
 				t.Errorf("written: %v", got)
 			}
 		})
+	}
+}
+
+// TestProtectWithoutSleep: before 1.30 Kubernetes refuses or drops the pause. The unit runs without it.
+func TestProtectWithoutSleep(t *testing.T) {
+	t.Parallel()
+	hook := []byte(`"lifecycle":{"preStop":{"sleep":{"seconds":5}}},`)
+	for code, message := range map[int]string{
+		http.StatusUnprocessableEntity: "spec.template.spec.containers[0].lifecycle.preStop: Required value: must specify a handler type",
+		http.StatusInternalServerError: `.spec.template.spec.containers[name="function"].lifecycle.preStop.sleep: field not declared in schema`,
+		0:                              "dropped",
+	} {
+		s, n := newAPIServer(t, sampleUnit)
+		sent := false
+		s.refuse = func(r *http.Request) (int, object) {
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, hook, nil)))
+			if !bytes.Contains(body, hook) {
+				return 0, nil
+			}
+			sent = true
+			return failure(code, "", message, "u")
+		}
+		err := n.Protect(t.Context(), "u")
+		state, unseen := n.Look(t.Context(), "u", nil)
+		if err != nil || unseen != nil || !state.Protected || !sent {
+			t.Errorf("%s: got %+v, %v, %v, want a protected unit", message, state, err, unseen)
+		}
 	}
 }
