@@ -346,3 +346,27 @@ func TestHealthWithoutLeader(t *testing.T) {
 		t.Errorf("health without a leader: %v, want unavailable", err)
 	}
 }
+
+// TestPlannedStopIsAlarmedLate: only once the voter stays away for longer than a restart takes.
+func TestPlannedStopIsAlarmedLate(t *testing.T) {
+	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
+	leader := c.Leader(t)
+	testcluster.Wait(t, "all voters", func() error {
+		if state := health(t, c.Node(leader)); state.FailureTolerance != 1 {
+			return fmt.Errorf("state %+v", state)
+		}
+		return nil
+	})
+	name := c.Config(leader).NodeName
+	alarms, stopped := nodeEvents(t, c.Node(leader), name, "VoterLost"), time.Now()
+	c.Stop(leader)
+	testcluster.Wait(t, "the alarm", func() error {
+		if got := nodeEvents(t, c.Node(c.Leader(t)), name, "VoterLost"); got == alarms {
+			return fmt.Errorf("%d events", got)
+		}
+		return nil
+	})
+	if after := time.Since(stopped); after < 5*time.Second {
+		t.Errorf("the alarm came after %v, while the node had time to restart", after)
+	}
+}

@@ -60,29 +60,35 @@ type gossip struct {
 	ctx  context.Context
 	stop context.CancelFunc
 
-	mu      sync.RWMutex // guards meta, encoded, members
+	mu      sync.RWMutex // guards meta, encoded, members, nodes, stopped
 	meta    memberMeta
 	encoded []byte
-	members map[string]memberMeta // alive, without this node
+	members map[string]memberMeta      // alive, without this node
+	nodes   map[string]memberlist.Node // the same, as copies: the library changes its own
+	stopped map[string]time.Time       // when members last announced a planned stop
 	update  chan struct{}
 }
 
 // gossipTimings are the knobs that tests turn.
 type gossipTimings struct {
 	rejoin, reclaim, leave, keys time.Duration
-	fast                         bool
+	// restart is how long a planned restart may take before it is an alarm.
+	restart time.Duration
+	fast    bool
 }
 
 func timingsOf(fast bool) gossipTimings {
 	if fast {
-		return gossipTimings{rejoin: 50 * time.Millisecond, reclaim: 50 * time.Millisecond, leave: 200 * time.Millisecond, keys: 50 * time.Millisecond, fast: true}
+		return gossipTimings{rejoin: 50 * time.Millisecond, reclaim: 50 * time.Millisecond, leave: 200 * time.Millisecond, keys: 50 * time.Millisecond, restart: 5 * time.Second, fast: true}
 	}
-	return gossipTimings{rejoin: 5 * time.Second, reclaim: time.Second, leave: 2 * time.Second, keys: time.Second}
+	return gossipTimings{rejoin: 5 * time.Second, reclaim: time.Second, leave: 2 * time.Second, keys: time.Second, restart: 2 * time.Minute}
 }
 
 // open joins the gossip with this node's meta; run keeps it joined.
 func (g *gossip) open(cfg Config, network Network, meta memberMeta) error {
 	g.members = make(map[string]memberMeta)
+	g.nodes = make(map[string]memberlist.Node)
+	g.stopped = make(map[string]time.Time)
 	g.update = make(chan struct{}, 1)
 	g.doubles = make(chan string, 1)
 	g.ctx, g.stop = context.WithCancel(context.Background())
@@ -238,6 +244,7 @@ func (g *gossip) join(seed string) {
 // leave says goodbye, so that the others do not wait for this node to be
 // suspected.
 func (g *gossip) leave() {
+	g.announceStop()
 	if err := g.list.Leave(g.timings.leave); err != nil {
 		g.logger.Debug("gossip leave was not confirmed", "err", err)
 	}
@@ -300,7 +307,6 @@ func (g *gossip) NodeMeta(int) []byte {
 }
 
 // The rest of memberlist.Delegate: this node spreads nothing but its meta.
-func (g *gossip) NotifyMsg([]byte)                {}
 func (g *gossip) GetBroadcasts(int, int) [][]byte { return nil }
 func (g *gossip) LocalState(bool) []byte          { return nil }
 func (g *gossip) MergeRemoteState([]byte, bool)   {}
@@ -315,6 +321,7 @@ func (g *gossip) NotifyUpdate(node *memberlist.Node) { g.seen(node) }
 func (g *gossip) NotifyLeave(node *memberlist.Node) {
 	g.mu.Lock()
 	delete(g.members, node.Name)
+	delete(g.nodes, node.Name)
 	g.mu.Unlock()
 	g.book.gossips(node.Name, "")
 	g.changed()
@@ -343,6 +350,7 @@ func (g *gossip) seen(node *memberlist.Node) {
 	}
 	g.mu.Lock()
 	g.members[node.Name] = meta
+	g.nodes[node.Name] = *node
 	g.mu.Unlock()
 	g.book.gossips(node.Name, node.Addr.String())
 	g.book.learn(node.Name, meta.ClusterAddr)

@@ -163,7 +163,7 @@ func (p *pilot) runAlarms(ctx context.Context) {
 }
 
 // raise compares a state with what was told before. A voter is lost when it was
-// silent for two rounds: one lost message is not an alarm.
+// silent for two rounds: one lost message is not an alarm, nor is a planned restart.
 func (p *pilot) raise(ctx context.Context, state storage.ClusterState, lost map[string]bool) {
 	dead := 0
 	for _, s := range state.Servers {
@@ -173,7 +173,7 @@ func (p *pilot) raise(ctx context.Context, state storage.ClusterState, lost map[
 			dead++
 		}
 		switch {
-		case isLost && !lost[s.ID]:
+		case isLost && !lost[s.ID] && !p.n.gossip.restarting(s.ID):
 			lost[s.ID] = true
 			p.n.logger.Error("voter lost", "server", s.ID, "name", s.Name, "failure_tolerance", state.FailureTolerance, "silent", silent)
 			p.n.recordNodeEvent(ctx, s.Name, s.ID, reasonVoterLost,
