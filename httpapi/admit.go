@@ -10,6 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -186,7 +187,7 @@ func (rq request) may(c *identity.Caller, r *servedRoute) error {
 		who = "has roles in single projects only"
 	}
 	return model.Errorf(model.CodeForbidden, "this needs the role %s, and %s %s: an admin can give it (oprc-pm access grant %s %s)",
-		needed, c.Principal, who, needed, c.Principal)
+		needed, c.Principal, who, needed, shell.Quote(c.Principal))
 }
 
 // isPrivate tells whether nobody else could read the request on its way, as far as this

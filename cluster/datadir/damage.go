@@ -10,6 +10,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/oprc/oprc-pm/fsm"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
@@ -34,12 +35,12 @@ const remedyNewer = "start the release that wrote it, or a later one"
 
 // RejoinRemedy is for damage that only the other nodes can make good.
 func (d *Dir) RejoinRemedy() string {
-	return "let the node come back empty, its data is moved aside: oprc-pm cluster rejoin --data-dir " + d.Path
+	return "let the node come back empty, its data is moved aside: oprc-pm cluster rejoin --data-dir " + shell.Quote(d.Path)
 }
 
 // RebuildRemedy is for a state file, which snapshot and log hold once more.
 func (d *Dir) RebuildRemedy() string {
-	return "have it rebuilt from snapshot and log, it is moved aside: oprc-pm cluster rebuild --data-dir " + d.Path
+	return "have it rebuilt from snapshot and log, it is moved aside: oprc-pm cluster rebuild --data-dir " + shell.Quote(d.Path)
 }
 
 // Damaged is err as damage of a file, but for what is none: a disk that refuses what is

@@ -3,6 +3,8 @@ package datadir
 import (
 	"fmt"
 	"os"
+
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 const (
@@ -37,7 +39,7 @@ func (d *Dir) CleanRestore() error {
 	found, err := ReadJSON(d.File(raiseFile), &r)
 	if err == nil && found {
 		err = fmt.Errorf("this node ended while it led the cluster from index %d to %d for a restore, and cannot know whether the others followed: "+
-			"let it rejoin with its data moved aside (oprc-pm cluster rejoin --data-dir %s)", r.From, r.To, d.Path)
+			"let it rejoin with its data moved aside (oprc-pm cluster rejoin --data-dir %s)", r.From, r.To, shell.Quote(d.Path))
 	}
 	return err
 }

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // readable finds a file that this user may not read. The libraries take a snapshot like that
@@ -26,7 +28,7 @@ func (d *Dir) readable() error {
 			return nil // whoever needs the file says what else is wrong with it
 		})
 		if err != nil {
-			return fmt.Errorf("%w; give all files to the user that runs the node: chown -R %d %s", err, os.Geteuid(), d.Path)
+			return fmt.Errorf("%w; give all files to the user that runs the node: chown -R %d %s", err, os.Geteuid(), shell.Quote(d.Path))
 		}
 	}
 	return nil

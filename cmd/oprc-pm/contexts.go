@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // contexts are the control planes that somebody signed in to, and what he got there. They are in
@@ -137,7 +138,7 @@ token is shown to the servers of its own context only.`,
 		kept := p.kept
 		if len(args) == 1 {
 			if _, there := kept.Contexts[args[0]]; !there {
-				return &exitError{exitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %[1]s --server URL makes it", args[0])}
+				return &exitError{exitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %s --server URL makes it", args[0], shell.Quote(args[0]))}
 			}
 			return p.keepContexts(func(c *contexts) { c.Current = args[0] })
 		}

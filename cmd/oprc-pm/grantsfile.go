@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -87,8 +88,8 @@ func (s *service) warnNoAdmin(ctx context.Context) {
 	if err == nil && !held {
 		// The first admin would keep the tokens of a backup from coming back.
 		s.logger.Warn("no admin exists yet, so every request is refused: restore a backup if there is one, or else make an admin, on this machine",
-			"restore", "oprc-pm cluster snapshot restore FILE --data-dir "+s.cfg.Cluster.DataDir,
-			"make_admin", "oprc-pm access init --data-dir "+s.cfg.Cluster.DataDir)
+			"restore", "oprc-pm cluster snapshot restore FILE --data-dir "+shell.Quote(s.cfg.Cluster.DataDir),
+			"make_admin", "oprc-pm access init --data-dir "+shell.Quote(s.cfg.Cluster.DataDir))
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // Config says where a CRM makes its units.
@@ -98,7 +100,7 @@ func access(cfg Config) (*rest.Config, string, error) {
 		return nil, "", fmt.Errorf("read the kubeconfig: %w", unreadable)
 	case err != nil:
 		// The library quotes the file, with the keys and tokens in it.
-		return nil, "", fmt.Errorf("%s is no valid kubeconfig: kubectl --kubeconfig %s config view says why", cfg.Kubeconfig, cfg.Kubeconfig)
+		return nil, "", fmt.Errorf("%s is no valid kubeconfig: kubectl --kubeconfig %s config view says why", cfg.Kubeconfig, shell.Quote(cfg.Kubeconfig))
 	}
 	// The deferred loader of the library would fall back to the pod's account, and
 	// so to another cluster, when the file says nothing.

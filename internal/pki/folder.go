@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // Names of files. Settings of a node name those in the folder of the node.
@@ -153,7 +154,7 @@ func (f Folder) member(name string, life time.Duration, issues []issue, shared .
 		key := f.file(name, one.key)
 		if _, err := os.Lstat(key); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s is there: `oprc-pm tls renew %s` makes new certificates for its keys; for new keys remove the folder",
-				key, f.file(name))
+				key, shell.Quote(f.file(name)))
 		}
 	}
 	if err := os.MkdirAll(f.file(name), 0o700); err != nil {

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // TLSConfig says whom a client trusts and what it shows to servers, or the other way round.
@@ -81,12 +83,14 @@ func (t *TLS) State() (*TLSState, error) {
 		return t.orLast(current, tlsFiles{}, err)
 	}
 	if current != nil && current.files == files {
+		t.refused.Store(nil)
 		return current, nil
 	}
 	fresh, err := t.build(files)
 	if err != nil {
 		return t.orLast(current, files, err)
 	}
+	t.refused.Store(nil)
 	if !t.current.CompareAndSwap(current, fresh) {
 		return t.current.Load(), nil // somebody was faster; one state, not two
 	}
@@ -182,7 +186,7 @@ func (t *TLS) build(files tlsFiles) (*TLSState, error) {
 // pairError names the files of a certificate and its key that cannot be used.
 func pairError(cert, key *Content, err error) error {
 	if bytes.Contains(key.Data, []byte("ENCRYPTED")) {
-		return fmt.Errorf("read the certificate's key: %s is encrypted: write it without a passphrase (openssl pkey -in %[1]s)", key.path)
+		return fmt.Errorf("read the certificate's key: %s is encrypted: write it without a passphrase (openssl pkey -in %s)", key.path, shell.Quote(key.path))
 	}
 	reason := strings.TrimPrefix(err.Error(), "tls: ")
 	if cert.path == key.path {

@@ -101,3 +101,22 @@ func TestPairErrorsNameTheFiles(t *testing.T) {
 		})
 	}
 }
+
+// TestCertificateVanishesAgain: the log tells of each time, once.
+func TestCertificateVanishesAgain(t *testing.T) {
+	t.Parallel()
+	var log bytes.Buffer
+	file := testtls.NewCA(t).WriteCA(t, t.TempDir(), "ca.pem")
+	files := NewTLS(TLSConfig{CAFile: file}, slog.New(slog.NewTextHandler(&log, nil)))
+	for from, to, moves := file, file+".away", 0; moves < 4; from, to, moves = to, from, moves+1 {
+		for range 2 {
+			if _, err := files.State(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		rename(t, from, to)
+	}
+	if got := strings.Count(log.String(), "cannot be used"); got != 2 {
+		t.Errorf("got %d warnings, want 2:\n%s", got, &log)
+	}
+}
