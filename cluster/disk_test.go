@@ -305,3 +305,21 @@ func TestWaitsEndWithAFaultyNode(t *testing.T) {
 	c.Stop(0)
 	wantValue(t, c.Start(0), storage.ReadOptions{}, "q", "2")
 }
+
+// TestDataVanishes: a node acknowledges no writes that its next start would not find.
+func TestDataVanishes(t *testing.T) {
+	c := testcluster.New(t, 1, withDisks(&disks{free: map[string]uint64{}})...)
+	node, file := c.Node(0), filepath.Join(c.Config(0).DataDir, "raft", "stable.db")
+	mustPut(t, node, "p", "1")
+	if err := os.Rename(file, file+".away"); err != nil {
+		t.Fatal(err)
+	}
+	if err := waitPut(t, node, model.CodeDiskFull); !strings.Contains(err.Error(), "node-0 has lost the log in") {
+		t.Errorf("got refusal %q, want the node and what it lost", err)
+	}
+	wantValue(t, node, storage.ReadOptions{}, "p", "1")
+	if err := os.Rename(file+".away", file); err != nil {
+		t.Fatal(err)
+	}
+	_ = waitPut(t, node, "")
+}

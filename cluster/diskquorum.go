@@ -96,12 +96,15 @@ func (n *Node) votersDisks(ctx context.Context) []votersDisk {
 // counted as full: whether a majority answers is for Raft to find out.
 func refusalOf(disks []votersDisk) *string {
 	var full []string
-	refuse := false
+	refuse, why := false, "the disk is full: "
 	for _, d := range disks {
-		if d.State == diskFull {
+		switch {
+		case d.Vanished != "":
+			full, why = append(full, d.name+" has lost "+d.Vanished), "writes can't be stored: "
+		case d.State == diskFull:
 			full = append(full, fmt.Sprintf("%s has %d bytes left of %d", d.name, d.Free, d.Total))
-			refuse = refuse || d.own
 		}
+		refuse = refuse || d.own && d.State == diskFull
 	}
 	if !refuse && len(disks)-len(full) > len(disks)/2 {
 		return nil
@@ -110,7 +113,7 @@ func refusalOf(disks []votersDisk) *string {
 		return nil
 	}
 	slices.Sort(full)
-	text := "the disk is full: " + strings.Join(full, ", ") + "; nothing was changed"
+	text := why + strings.Join(full, ", ") + "; nothing was changed"
 	return &text
 }
 
@@ -147,6 +150,9 @@ func (n *Node) recordDisks(ctx context.Context, disks []votersDisk, told map[str
 		e := model.Event{
 			Type: model.EventAlarm, Kind: model.EventAboutNode, Name: d.name, Reason: "DiskShort",
 			Message: fmt.Sprintf("the disk of %s is %s: %d bytes left of %d", d.name, d.State, d.Free, d.Total),
+		}
+		if d.Vanished != "" {
+			e.Message = d.name + " has lost " + d.Vanished + ": it was deleted or moved while the node ran"
 		}
 		if d.State == diskOK {
 			e.Type, e.Reason = model.EventNormal, "DiskHasSpace"

@@ -37,6 +37,8 @@ type peerDisk struct {
 	State diskState
 	// Stalled: a write does not return.
 	Stalled bool `json:",omitempty"`
+	// Vanished is what was deleted under the running node. State is diskFull then.
+	Vanished string `json:",omitempty"`
 }
 
 // diskGuard knows how much room the disk of the data directory has.
@@ -53,6 +55,8 @@ type diskGuard struct {
 
 	state atomic.Int32
 	space atomic.Pointer[DiskSpace]
+	// vanished is what the node needs and no longer has; nil: nothing.
+	vanished atomic.Pointer[string]
 	// refusal is why the leader refuses writes, nil while it does not.
 	refusal atomic.Pointer[string]
 
@@ -114,6 +118,16 @@ func (g *diskGuard) run(ctx context.Context) {
 func (g *diskGuard) check() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if path := g.dir.Vanished(); path != "" {
+		// Writes would go into open files that no start finds. The node runs on: it may hold the last copy.
+		if g.vanished.Swap(&path) == nil {
+			g.logger.Error("data was deleted or moved under this node, which counts as unable to write. "+
+				"If it is the only node, run oprc-pm export before you stop it", "missing", path)
+		}
+		g.state.Store(int32(diskFull))
+		return
+	}
+	g.vanished.Store(nil)
 	space, err := g.look(g.dir.Path)
 	if err != nil {
 		g.logger.Warn("free space is unknown", "err", err)
@@ -245,6 +259,9 @@ func fill(file *os.File, size int64) error {
 // own is this node's disk. Where the log has just found no room, what was seen when it was
 // last looked at does not count.
 func (g *diskGuard) own() peerDisk {
+	if path := g.vanished.Load(); path != nil {
+		return peerDisk{State: diskFull, Vanished: *path}
+	}
 	if !g.short() {
 		return peerDisk{DiskSpace: *g.space.Load(), State: diskState(g.state.Load())}
 	}

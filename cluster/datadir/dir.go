@@ -152,6 +152,22 @@ func (d *Dir) readRecord() (found bool, err error) {
 	return false, nil
 }
 
+// Vanished names a part that a running node needs at its next start, and that is gone;
+// "": none is.
+func (d *Dir) Vanished() string {
+	gone := func(name string) bool {
+		_, err := os.Stat(d.File(name))
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	switch {
+	case gone("node.json"):
+		return d.File("node.json")
+	case gone(stableFile), gone(walDir) && gone("raft/log.db"):
+		return "the log in " + d.File("raft")
+	}
+	return ""
+}
+
 // File is the path of what lies in the directory.
 func (d *Dir) File(elem ...string) string {
 	return filepath.Join(append([]string{d.Path}, elem...)...)

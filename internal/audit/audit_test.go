@@ -370,3 +370,29 @@ func TestCVE202015106AndCVE202015112MalformedRecords(t *testing.T) {
 		}
 	}
 }
+
+// TestFileVanishes: later records can be read, and the folder is still this node's.
+func TestFileVanishes(t *testing.T) {
+	t.Parallel()
+	for name, strike := range map[string]func(file string) error{
+		"deleted":    os.Remove,
+		"moved":      func(file string) error { return os.Rename(file, file+".1") },
+		"emptied":    func(file string) error { return os.Truncate(file, 0) },
+		"its folder": func(file string) error { return os.Rename(filepath.Dir(file), filepath.Dir(file)+".old") },
+	} {
+		dir := filepath.Join(t.TempDir(), "audit")
+		l := open(t, dir, nil)
+		waitFor(t, "the first record", func() bool { return l.written.Get() == 1 })
+		if err := strike(filepath.Join(dir, fileName(1))); err != nil {
+			t.Fatal(err)
+		}
+		l.Note(Record{Event: Change, Name: "later"})
+		waitFor(t, "the next record", func() bool { return l.written.Get() == 2 })
+		if text, err := os.ReadFile(filepath.Join(dir, fileName(2))); !bytes.Contains(text, []byte(`"later"`)) {
+			t.Errorf("%s: got %q, %v, want the later record", name, text, err)
+		}
+		if _, err := lock(dir); !errors.Is(err, ErrInUse) {
+			t.Errorf("%s: got %v, want that the folder is in use", name, err)
+		}
+	}
+}

@@ -205,7 +205,10 @@ func (l *Log) add(r Record) {
 func (l *Log) flush() {
 	for {
 		had := l.w.reserved
-		err := l.w.flush()
+		err := l.replaceVanished()
+		if err == nil {
+			err = l.w.flush()
+		}
 		l.short = l.short || had && !l.w.reserved
 		if failing := err != nil || l.short; l.failing.Swap(failing) != failing {
 			if failing {

@@ -129,6 +129,6 @@ type listener struct {
 // Close implements net.Listener.
 func (l *listener) Close() error {
 	err := l.Listener.Close()
-	l.once.Do(func() { err = errors.Join(err, os.Remove(l.path)) })
+	l.once.Do(func() { err = errors.Join(err, removeSocket(l.path)) })
 	return err
 }
