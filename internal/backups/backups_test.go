@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/minio/minio-go/v7"
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -647,5 +648,25 @@ func TestNothingConfigured(t *testing.T) {
 	m.RunInitial(t.Context())
 	if m.Undecided(t.Context()) != "" {
 		t.Error("a node that restores nothing is not ready")
+	}
+}
+
+// TestStaleUploadsAreAborted: those of backups that were begun long ago, and no others.
+func TestStaleUploadsAreAborted(t *testing.T) {
+	t.Parallel()
+	b := startS3(t).destination(t).(*bucket)
+	young := fileName("c", backup.Header{CreatedAt: time.Now(), Index: 8})
+	for _, name := range []string{"oprc-c-20200101T000000Z-7.backup", young, "oprc-other.tar"} {
+		if _, err := (minio.Core{Client: b.client}).NewMultipartUpload(t.Context(), b.cfg.Bucket, b.key(name), minio.PutObjectOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put(t, b, "next.backup", []byte("x"))
+	var left []string
+	for upload := range b.client.ListIncompleteUploads(t.Context(), b.cfg.Bucket, "", true) {
+		left = append(left, upload.Key)
+	}
+	if want := []string{b.key(young), b.key("oprc-other.tar")}; !slices.Equal(left, want) {
+		t.Errorf("got uploads %q, want %q", left, want)
 	}
 }

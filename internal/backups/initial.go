@@ -145,7 +145,8 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	m.begun(ctx, ReasonNoBackup, "the cluster began empty: there is no backup in "+strings.Join(m.Destinations(), " or "))
+	m.begun(ctx, ReasonNoBackup, "the cluster began empty: there is no backup in "+strings.Join(m.Destinations(), " or ")+
+		". A backup that comes later needs oprc-pm cluster snapshot restore FILE")
 	return nil
 }
 

@@ -147,7 +147,21 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	if err != nil {
 		return fmt.Errorf("upload backup: %w", err)
 	}
+	b.abortStale(ctx)
 	return nil
+}
+
+// abortStale ends the uploads that killed nodes left long ago: their parts are billed, and in no
+// list of objects. Without the rights for it they are left to a lifecycle rule.
+func (b *bucket) abortStale(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
+	defer cancel()
+	for upload := range b.client.ListIncompleteUploads(ctx, b.cfg.Bucket, b.key("oprc-"), true) {
+		file, ours := parseName(path.Base(upload.Key), 0)
+		if ours && upload.Key == b.key(file.Name) && time.Since(file.CreatedAt) > stalePartial {
+			_ = minio.Core{Client: b.client}.AbortMultipartUpload(ctx, b.cfg.Bucket, upload.Key, upload.UploadID) // tried again after the next backup
+		}
+	}
 }
 
 func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,7 +71,8 @@ func TestStoresOfOtherMakers(t *testing.T) {
 				t.Errorf("there are %v, %v, want the newest", list, err)
 			}
 			upload := server.requests(http.MethodPut)[0]
-			if key := upload.Header.Get(customerKeyHeader); key != server.requests(http.MethodGet)[0].Header.Get(customerKeyHeader) {
+			downloads := slices.DeleteFunc(server.requests(http.MethodGet), func(r *http.Request) bool { return r.URL.Path != upload.URL.Path })
+			if key := upload.Header.Get(customerKeyHeader); key != downloads[0].Header.Get(customerKeyHeader) {
 				t.Errorf("written with the key %q, and not read with it", key)
 			}
 			if tt.host != "" && upload.Host != tt.host || !strings.HasPrefix(upload.URL.Path, tt.path) {
