@@ -128,7 +128,10 @@ func (s *Server) handleDeleteProject(rq request) error {
 		return model.Errorf(model.CodeConflict, "project %q always is there", name)
 	}
 	var p model.Project
-	err = rq.changeAccess(func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
+	// The state machine of every release deletes no project that has a grant. So the roles of its
+	// tokens go first, in a command of their own.
+	var roles []string
+	step := func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
 		var there bool
 		var err error
 		if p, there, err = storage.ReadProject(r, name); err != nil {
@@ -137,19 +140,48 @@ func (s *Server) handleDeleteProject(rq request) error {
 		if !there {
 			return nil, model.Errorf(model.CodeNotFound, "project %q does not exist", name)
 		}
-		left, err := storage.LeftInProject(r, name)
+		if roles, err = rolesOfTokens(r, name); err != nil {
+			return nil, err
+		}
+		left, err := storage.LeftInProject(r, name, roles...)
 		if err != nil {
 			return nil, err
 		}
 		if left != "" {
 			return nil, model.Errorf(model.CodeConflict, "project %q still has %s: delete or revoke these first", name, left)
 		}
+		if len(roles) > 0 {
+			return storage.DeleteAccess{Keys: roles, Seen: seen}, nil
+		}
 		return storage.DeleteAccess{Keys: []string{storage.ProjectRecord(name)}, Seen: seen}, nil
-	})
-	if err != nil {
-		return err
 	}
-	return rq.answerValue(p)
+	for {
+		if err := rq.changeAccess(step); err != nil {
+			return err
+		}
+		if len(roles) == 0 {
+			return rq.answerValue(p)
+		}
+	}
+}
+
+// rolesOfTokens are the records of the grants that the tokens of a project have in it.
+func rolesOfTokens(r storage.Reader, project string) (keys []string, err error) {
+	tokens, err := storage.ListTokens(r)
+	if err != nil {
+		return nil, err
+	}
+	own := map[string]bool{}
+	for _, t := range tokens {
+		own[t.Principal()] = t.Project == project
+	}
+	grants, err := storage.ListGrants(r)
+	for _, g := range grants {
+		if g.Project == project && own[g.Principal] {
+			keys = append(keys, storage.GrantRecord(g.ID()))
+		}
+	}
+	return keys, err
 }
 
 // checkProject refuses a grant in a project that does not exist.

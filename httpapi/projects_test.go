@@ -68,7 +68,7 @@ func TestBadProjects(t *testing.T) {
 		{"PUT", "/almond", `[]`, 400, "object"},
 		{"PUT", "/A", `{}`, 400, "name"},
 		{"PUT", "/a%2fb", `{}`, 400, "name"},
-		{"DELETE", "/almond", ``, 409, "1 package, 1 deployment, 2 grants"},
+		{"DELETE", "/almond", ``, 409, "1 package, 1 deployment:"},
 		{"DELETE", "/default", ``, 409, "always"},
 		{"DELETE", "/none", ``, 404, "does not exist"},
 	} {

@@ -143,8 +143,9 @@ func rolloutOf(user []byte) []byte {
 	return nil
 }
 
-// LeftInProject names what keeps a project from being deleted; "": nothing.
-func LeftInProject(r Reader, project string) (string, error) {
+// LeftInProject names what keeps a project from being deleted; "": nothing. The records
+// in revoked don't count.
+func LeftInProject(r Reader, project string, revoked ...string) (string, error) {
 	u, err := ReadUsage(r, project)
 	if err != nil {
 		return "", err
@@ -155,7 +156,7 @@ func LeftInProject(r Reader, project string) (string, error) {
 	}
 	roles := 0
 	for _, g := range grants {
-		if g.Project == project {
+		if g.Project == project && !slices.Contains(revoked, GrantRecord(g.ID())) {
 			roles++
 		}
 	}

@@ -111,8 +111,8 @@ func (p *program) projectDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a project with nothing in it",
-		Long: `Delete a project. Packages and deployments in it must be gone, and the roles that were
-given there be revoked.`,
+		Long: `Delete a project, and the tokens that were made for it. First delete its packages and
+deployments, and revoke the roles that others have there.`,
 		Example: `  oprc-pm project delete shop`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 	}

@@ -32,8 +32,16 @@ func TestProjectVerbs(t *testing.T) {
 		own(append([]string{"project", "set", "shop"}, wrong...)...).want(t, exitUsage)
 	}
 	own("project", "set", "none", "--max-packages", "1").want(t, exitNotFound)
-	own("project", "delete", "shop").want(t, exitConflict)
+	own("token", "create", "shop-ci", "--role", "developer", "--project", "shop").want(t, exitOK)
+	contains(t, own("project", "delete", "shop").want(t, exitConflict).err, "still has 1 package:")
+	contains(t, own("token", "list").want(t, exitOK).out, "shop-ci", "developer")
 	own("delete", "package", "shop").want(t, exitOK)
+	own("access", "grant", "viewer", "corp:ann", "--project", "shop").want(t, exitOK)
+	contains(t, own("project", "delete", "shop").want(t, exitConflict).err, "still has 1 grant:")
+	own("access", "revoke", "viewer", "corp:ann", "--project", "shop").want(t, exitOK)
 	own("project", "delete", "shop").want(t, exitOK)
+	if left := own("token", "list").out + own("access", "list").out; strings.Contains(left, "shop") {
+		t.Errorf("the project's token or its role is left:\n%s", left)
+	}
 	own("project", "delete", "shop").want(t, exitNotFound)
 }
