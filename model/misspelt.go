@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -90,9 +91,28 @@ func fieldHint(t reflect.Type, path string) string {
 			}
 		}
 		if inner == t {
-			return Suggestion(part.name, names)
+			return cmp.Or(Suggestion(part.name, names), indentHint(t, part.name))
 		}
 		t = inner
+	}
+	return ""
+}
+
+// indentHint is for a field that belongs one level deeper.
+func indentHint(t reflect.Type, name string) string {
+	for _, f := range fieldsOf(t) {
+		inner := t.Field(f.index).Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		if f.ignored || inner.Kind() != reflect.Struct {
+			continue
+		}
+		for _, child := range reflect.VisibleFields(inner) {
+			if member, _, _ := strings.Cut(child.Tag.Get("json"), ","); member != "" && member == name {
+				return ", did you mean it indented below " + f.name + "?"
+			}
+		}
 	}
 	return ""
 }

@@ -42,6 +42,9 @@ func TestFieldHint(t *testing.T) {
 	if got, want := model.FieldHint[model.Deployment]("odgm.lgo"), ", did you mean log?"; got != want {
 		t.Errorf("of a single deployment: got %q, want %q", got, want)
 	}
+	if got, want := model.FieldHint[model.Package]("functions[0].container_image"), ", did you mean it indented below provision_config?"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 	if got := (model.Manifest{}).FieldHint("a"); got != "" {
 		t.Errorf("of no document: %q", got)
 	}
