@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -10,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -25,21 +27,42 @@ const maxLogins = 10
 
 var errNobodySignsIn = model.Errorf(model.CodeFailedPrecondition, "auth.mode is off: everybody may do everything, and nobody signs in")
 
+var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role yet, so nobody signs in: oprc-pm access init comes first")
+
+// refusesSignIn says why no sign-in can succeed. People hear it before they go to their issuer.
+func (rq request) refusesSignIn() error {
+	switch {
+	case rq.s.cfg.Auth == config.AuthOff:
+		return errNobodySignsIn
+	case !rq.s.isPrivate(rq.ctx):
+		return model.Errorf(model.CodeForbidden, "others could read the token that this gives: use HTTPS")
+	case rq.s.guard.HasNoAdmin(rq.s.base):
+		return errNoRoles
+	}
+	return nil
+}
+
 // handleListDoors tells everybody where people sign in.
-func (s *Server) handleListDoors(rq request) error { return rq.answerValue(s.deps.Issuers.Doors()) }
+func (s *Server) handleListDoors(rq request) error {
+	doors := s.deps.Issuers.Doors()
+	if err := rq.refusesSignIn(); err != nil {
+		for i := range doors {
+			doors[i].Refusal = err.Error()
+		}
+	}
+	return rq.answerValue(doors)
+}
 
 // handleLogin gives a login token for the issuer's word.
 func (s *Server) handleLogin(rq request) error {
-	var shown struct {
-		IDToken string `json:"id_token"`
-	}
+	var shown issuers.Tokens
 	if err := rq.smallBody(&shown); err != nil {
 		return err
 	}
-	if shown.IDToken == "" {
+	if shown.ID == "" {
 		return invalidField("id_token", "id_token must be what the issuer gave for signing in")
 	}
-	answer, err := rq.signIn(shown.IDToken)
+	answer, err := rq.signIn(shown)
 	if err != nil {
 		return err
 	}
@@ -47,12 +70,9 @@ func (s *Server) handleLogin(rq request) error {
 }
 
 // signIn makes a login token for whom an issuer names. The request is his from then on.
-func (rq request) signIn(idToken string) (answer tokenAnswer, err error) {
-	switch {
-	case rq.s.cfg.Auth == config.AuthOff:
-		return answer, errNobodySignsIn
-	case !rq.s.isPrivate(rq.ctx):
-		return answer, model.Errorf(model.CodeForbidden, "others could read the token that this gives: use HTTPS")
+func (rq request) signIn(shown issuers.Tokens) (answer tokenAnswer, err error) {
+	if err := rq.refusesSignIn(); err != nil {
+		return answer, err
 	}
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
@@ -60,7 +80,7 @@ func (rq request) signIn(idToken string) (answer tokenAnswer, err error) {
 	if err != nil {
 		return answer, err
 	}
-	known, err := rq.s.deps.Issuers.SignIn(ctx, idToken)
+	person, err := rq.s.deps.Issuers.SignIn(ctx, shown)
 	if err != nil {
 		if identity.Refused(err) {
 			wrong.Allow() // counts it
@@ -70,16 +90,16 @@ func (rq request) signIn(idToken string) (answer tokenAnswer, err error) {
 		}
 		return answer, err
 	}
-	caller, err := rq.s.guard.Person(ctx, known)
+	caller, err := rq.s.guard.Person(ctx, person.Known)
 	if err != nil {
 		return answer, err
 	}
 	rq.ctx.SetUserValue(callerKey{}, caller)
-	err = rq.changeAccess(func(_ storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
+	err = rq.changeAccess(func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
 		if seen == 0 {
-			return nil, model.Errorf(model.CodeFailedPrecondition, "nobody has a role yet, so nobody signs in: oprc-pm access init comes first")
+			return nil, errNoRoles
 		}
-		t, token, err := identity.IssueLogin(known, time.Now())
+		t, token, err := identity.IssueLogin(person.Known, time.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -89,13 +109,28 @@ func (rq request) signIn(idToken string) (answer tokenAnswer, err error) {
 			answer.Roles = append(answer.Roles, caller.Role)
 		}
 		answer.Projects = rolesIn(caller.Projects)
+		if person.NoGroups != "" && (len(answer.Roles)+len(answer.Projects) == 0 || groupsHaveRoles(r, person)) {
+			answer.Warning = person.NoGroups
+		}
 		record, err := storage.NewTokenRecord(t)
 		return storage.PutAccess{Seen: seen, Records: []storage.AccessRecord{record}}, err
 	})
-	if err == nil {
-		rq.dropLogins(known.Principal, answer.ID)
+	if err != nil {
+		return answer, err
 	}
-	return answer, err
+	if answer.Warning != "" {
+		rq.s.logger(rq.ctx).Warn("a person signed in without groups", "principal", person.Principal, "told", answer.Warning)
+	}
+	rq.dropLogins(person.Principal, answer.ID)
+	return answer, nil
+}
+
+// groupsHaveRoles tells whether a group of the person's issuer may have a role. Where none has,
+// nobody misses groups.
+func groupsHaveRoles(r storage.Reader, person issuers.Person) bool {
+	issuer, _, _ := strings.Cut(person.Principal, ":")
+	grants, err := storage.ListGrants(r)
+	return err != nil || slices.ContainsFunc(grants, func(g model.Grant) bool { return strings.HasPrefix(g.Group, issuer+":") })
 }
 
 // dropLogins ends the oldest tokens of somebody who has too many, and never the newest, whose time

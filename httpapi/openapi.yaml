@@ -2853,6 +2853,7 @@ paths:
               required: [id_token]
               properties:
                 id_token: {type: string, description: "what the issuer gave for signing in there, to one of the clients that it has for this control plane"}
+                access_token: {type: string, description: "of the same sign-in; the node asks UserInfo with it if the ID token has no groups"}
       responses:
         '200':
           description: OK
@@ -3646,6 +3647,7 @@ components:
         generation: {type: integer}
         condition: {type: string}
         revision: {type: integer, description: only of a rollback}
+        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say of the document'}
         deployments:
           type: array
           items:
@@ -4917,10 +4919,14 @@ components:
         name: {type: string}
         url: {type: string, description: "what the issuer calls itself, and is asked below"}
         client_id: {type: string, description: "as whom a command line asks it"}
+        client_secret: {type: string, description: "of that client, for issuers that want one from desktop programs"}
         scopes: {type: array, items: {type: string}}
+        groups_claim: {type: string, description: "if the ID token lacks this claim, send the access token with it"}
+        refusal: {type: string, description: "why the node would refuse a sign-in now"}
     AccessToken:
       type: object
       properties:
+        warning: {type: string, description: "after a sign-in: why the person's groups are unknown"}
         id: {type: string}
         name: {type: string}
         principal: {type: string, description: "how its bearer is called in grants"}

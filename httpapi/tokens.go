@@ -37,6 +37,8 @@ type tokenAnswer struct {
 	CreatedBy string               `json:"created_by"`
 	// Token itself is told once, to whom it was made for.
 	Token string `json:"token,omitempty"`
+	// Warning tells a person who signed in why the groups are unknown.
+	Warning string `json:"warning,omitempty"`
 }
 
 func newTokenAnswer(t model.AccessToken, grants []model.Grant) tokenAnswer {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/base64"
 	"encoding/json"
+	"net/url"
 	"strings"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 	// Browsers take cookies of such names over HTTPS only, and from this very host.
 	loginCookie   = "__Host-oprc"
 	attemptCookie = "__Host-oprc-attempt"
+	// warningCookie brings the warning of a sign-in to the console, whose script reads it.
+	warningCookie = "__Host-oprc-warning"
 	// attemptLifetime is how long somebody may take to sign in.
 	attemptLifetime = 10 * time.Minute
 	// maxPage bounds the page that was asked for, maxCode what an issuer sends back, in bytes.
@@ -51,6 +54,9 @@ func (s *Server) handleBeginLogin(rq request) error {
 	if err != nil {
 		return rq.issuerFailed(name, err)
 	}
+	if err := rq.refusesSignIn(); err != nil {
+		return err
+	}
 	attempt := webAttempt{Attempt: issuers.NewAttempt(rq.callback(name)), Page: string(rq.ctx.QueryArgs().Peek("page"))}
 	if len(attempt.Page) > maxPage || !strings.HasPrefix(attempt.Page, "#") {
 		attempt.Page = ""
@@ -59,7 +65,9 @@ func (s *Server) handleBeginLogin(rq request) error {
 	if err != nil {
 		return err
 	}
-	rq.setCookie(attemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
+	if rq.ctx.IsGet() { // HEAD leaves a sign-in alone that is under way
+		rq.setCookie(attemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
+	}
 	rq.goTo(flow.URL(attempt.Attempt))
 	return nil
 }
@@ -75,8 +83,15 @@ func (s *Server) handleFinishLogin(rq request) error {
 	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != rq.callback(name) {
 		return model.Errorf(model.CodeInvalid, "this is the end of a login that did not begin in this browser within the last %v: begin at %s/", attemptLifetime, rq.origin()+s.consoleBelow())
 	}
-	rq.setCookie(attemptCookie, "", 0, fasthttp.CookieSameSiteLaxMode)
+	// Only the issuer's answer ends the attempt: no probe of the address, and no older tab.
+	if !rq.ctx.IsGet() {
+		rq.goTo(rq.origin() + s.consoleBelow() + "/")
+		return nil
+	}
 	args := rq.ctx.QueryArgs()
+	if string(args.Peek("state")) == attempt.State {
+		rq.setCookie(attemptCookie, "", 0, fasthttp.CookieSameSiteLaxMode)
+	}
 	if refused := args.Peek("error"); len(refused) > 0 {
 		return model.Errorf(model.CodeForbidden, "%s did not sign you in: %s %s", name, printable(refused), printable(args.Peek("error_description")))
 	}
@@ -90,13 +105,16 @@ func (s *Server) handleFinishLogin(rq request) error {
 	if err != nil {
 		return rq.issuerFailed(name, err)
 	}
-	idToken, err := flow.Finish(ctx, attempt.Attempt, string(args.Peek("state")), string(code))
+	tokens, err := flow.Finish(ctx, attempt.Attempt, string(args.Peek("state")), string(code))
 	if err != nil {
 		return rq.issuerFailed(name, err)
 	}
-	login, err := rq.signIn(idToken)
+	login, err := rq.signIn(tokens)
 	if err != nil {
 		return err
+	}
+	if login.Warning != "" {
+		rq.setCookie(warningCookie, url.PathEscape(login.Warning), time.Minute, fasthttp.CookieSameSiteLaxMode)
 	}
 	rq.setCookie(loginCookie, login.Token, identity.LoginLifetime, fasthttp.CookieSameSiteStrictMode)
 	rq.goTo(rq.origin() + s.consoleBelow() + "/" + attempt.Page)
@@ -133,11 +151,11 @@ func (rq request) callback(issuer string) string {
 }
 
 // goTo sends a browser elsewhere. No cache keeps where.
-func (rq request) goTo(url string) {
+func (rq request) goTo(location string) {
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set(fasthttp.HeaderLocation, url)
+	h.Set(fasthttp.HeaderLocation, location)
 	rq.ctx.SetStatusCode(fasthttp.StatusSeeOther)
 }
 
@@ -149,7 +167,7 @@ func (rq request) setCookie(name, value string, lifetime time.Duration, site fas
 	cookie.SetValue(value)
 	cookie.SetPath("/")
 	cookie.SetSecure(true)
-	cookie.SetHTTPOnly(true)
+	cookie.SetHTTPOnly(name != warningCookie)
 	cookie.SetSameSite(site)
 	if cookie.SetMaxAge(int(lifetime.Seconds())); lifetime == 0 {
 		cookie.SetExpire(fasthttp.CookieExpireDelete)

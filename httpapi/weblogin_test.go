@@ -190,16 +190,19 @@ func TestWebLoginsThatFail(t *testing.T) {
 	if b.cookie(loginCookie) != "" {
 		t.Fatal("somebody is signed in")
 	}
-	b.status(400, "GET", second, "") // one try for each
-	third := begin()
-	b.status(403, "GET", "/api/v1/login/corp/callback?error=access_denied&error_description=no", "")
-	b.status(400, "GET", third, "")
+	b.status(403, "GET", second+"&error=access_denied&error_description=no", "")
+	b.status(400, "GET", second, "") // one answer for each
 	b.status(404, "GET", "/api/v1/login/other", "")
 	last := begin()
 	b.provider.Down.Store(true)
 	b.status(503, "GET", last, "")
 	b.provider.Down.Store(false)
-	if response, _ := b.ask("GET", begin(), ""); response.Request.URL.String() != b.console+"/" || b.cookie(loginCookie) == "" {
+	good := begin()
+	// None of these is the answer, so none ends the attempt.
+	b.ask("OPTIONS", good, "")
+	b.ask("HEAD", good, "")
+	b.status(403, "GET", "/api/v1/login/corp/callback?error=access_denied", "")
+	if response, _ := b.ask("GET", good, ""); response.Request.URL.String() != b.console+"/" || b.cookie(loginCookie) == "" {
 		t.Errorf("a page elsewhere: went to %s", response.Request.URL)
 	}
 }

@@ -177,6 +177,7 @@ type issuedToken struct {
 	CreatedAt time.Time             `json:"created_at"`
 	CreatedBy string                `json:"created_by"`
 	Token     string                `json:"token,omitempty"`
+	Warning   string                `json:"warning,omitempty"`
 }
 
 // access asks about who may do what. What may have made a token is not sent again by itself:

@@ -21,18 +21,18 @@ const (
 )
 
 // browserLogin lets the issuer send the browser back to a port of this machine.
-func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (token string, err error) {
+func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens issuers.Tokens, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, loginPatience, errors.New("nobody signed in"))
 	defer cancel()
 	var config net.ListenConfig
 	listener, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", fmt.Errorf("wait for the browser: %w", err)
+		return tokens, fmt.Errorf("wait for the browser: %w", err)
 	}
 	attempt := issuers.NewAttempt("http://" + listener.Addr().String() + callbackPath)
 	type result struct {
-		token string
-		err   error
+		tokens issuers.Tokens
+		err    error
 	}
 	results := make(chan result, 1)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,11 +42,15 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (token s
 			http.NotFound(w, r)
 			return
 		}
+		if r.Method != http.MethodGet {
+			w.WriteHeader(http.StatusNoContent) // browsers ask with OPTIONS before they go to loopback
+			return
+		}
 		var got result
 		if refused := query.Get("error"); refused != "" {
 			got.err = fmt.Errorf("the issuer says %.100q: %.300s", refused, query.Get("error_description"))
 		} else {
-			got.token, got.err = flow.Finish(r.Context(), attempt, query.Get("state"), query.Get("code"))
+			got.tokens, got.err = flow.Finish(r.Context(), attempt, query.Get("state"), query.Get("code"))
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		text := "You are signed in. This page can be closed."
@@ -76,9 +80,9 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (token s
 	p.openBrowser(ctx, address)
 	select {
 	case got := <-results:
-		return got.token, got.err
+		return got.tokens, got.err
 	case <-ctx.Done():
-		return "", context.Cause(ctx)
+		return tokens, context.Cause(ctx)
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
 )
 
 // loginOptions are the flags of login.
@@ -66,12 +68,19 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 	if err != nil {
 		return err
 	}
-	idToken, err := p.signIn(ctx, door, o.device)
+	if door.Refusal != "" {
+		return model.Errorf(model.CodeFailedPrecondition, "%s", door.Refusal)
+	}
+	// Nobody is to sign in for a token that can't be kept.
+	if err := p.keepContexts(func(*contexts) {}); err != nil {
+		return err
+	}
+	tokens, err := p.signIn(ctx, door, o.device)
 	if err != nil {
 		return err
 	}
 	var t issuedToken
-	if err := p.ask(ctx, http.MethodPost, path, map[string]string{"id_token": idToken}, &t); err != nil {
+	if err := p.ask(ctx, http.MethodPost, path, tokens, &t); err != nil {
 		return err
 	}
 	name, err := p.keepLogin(o.context, t)
@@ -82,8 +91,11 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 	if p.getenv("OPRC_TOKEN") != "" || p.getenv("OPRC_TOKEN_FILE") != "" {
 		_, _ = fmt.Fprintln(p.err, "OPRC_TOKEN or OPRC_TOKEN_FILE is set, and is shown in place of this login")
 	}
+	if t.Warning != "" {
+		p.warn(t.Principal, t.Warning)
+	}
 	if len(t.Roles)+len(t.Projects) == 0 {
-		_, _ = fmt.Fprintf(p.err, "%s has no role yet: an admin can give one (oprc-pm access grant viewer %[1]s)\n", t.Principal)
+		_, _ = fmt.Fprintf(p.err, "%s has no role yet: an admin can give one (oprc-pm access grant viewer %s)\n", t.Principal, shell.Quote(t.Principal))
 	}
 	return nil
 }
@@ -107,22 +119,22 @@ func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
 }
 
 // signIn gets the issuer's word on who sits here.
-func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (string, error) {
+func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (issuers.Tokens, error) {
 	trusted, err := p.issuerTLS()
 	if err != nil {
-		return "", err
+		return issuers.Tokens{}, err
 	}
 	asks := issuers.NewClient(trusted)
 	defer asks.CloseIdleConnections()
-	flow, err := issuers.NewFlow(ctx, door, "", asks)
+	flow, err := issuers.NewFlow(ctx, door, asks)
 	if err != nil {
-		return "", err
+		return issuers.Tokens{}, err
 	}
 	if !device {
 		return p.browserLogin(ctx, flow)
 	}
 	return flow.Device(ctx, func(url, code string) {
-		_, _ = fmt.Fprintf(p.err, "Open %s in any browser, and check that it shows the code %s\n", url, code)
+		_, _ = fmt.Fprintf(p.err, "Open %s in any browser, and enter or confirm the code %s\n", url, code)
 	})
 }
 

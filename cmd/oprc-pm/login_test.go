@@ -26,13 +26,16 @@ type signedOn struct {
 	provider     *testissuer.Provider
 	server, data string
 	home         string
+	node         *background
 }
 
-func newSignedOn(t *testing.T) *signedOn {
+// newSignedOn starts them. more are further settings of the issuer, in JSON, each after a comma.
+func newSignedOn(t *testing.T, more ...string) *signedOn {
 	t.Helper()
 	s := &signedOn{T: t, provider: testissuer.New(t), home: t.TempDir()}
 	dir := t.TempDir()
-	inBackground(t, []string{"OPRC_AUTH_ISSUERS=" + fmt.Sprintf(`{"corp":{"url":%q,"client_id":%q}}`, s.provider.URL, testissuer.ClientID)}, serverArgs(dir, "--auth-mode", "enforce")...)
+	issuer := fmt.Sprintf(`{"corp":{"url":%q,"client_id":%q%s}}`, s.provider.URL, testissuer.ClientID, strings.Join(more, ""))
+	s.node = inBackground(t, []string{"OPRC_AUTH_ISSUERS=" + issuer}, serverArgs(dir, "--auth-mode", "enforce")...)
 	s.data, s.server = filepath.Join(dir, "data"), "http://"+awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	cli(t, "", "", "access", "init", "--data-dir", s.data).want(t, exitOK)
 	return s
@@ -58,6 +61,22 @@ func (s *signedOn) login(args ...string) result {
 		return nil
 	})
 	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	browser.CheckRedirect = func(next *http.Request, _ []*http.Request) error {
+		if next.URL.Path != callbackPath {
+			return nil
+		}
+		// As Chrome does before a public page leads to loopback.
+		preflight := next.Clone(next.Context())
+		preflight.Method = http.MethodOptions
+		response, err := browser.Transport.RoundTrip(preflight)
+		if err != nil {
+			return err
+		}
+		if response.StatusCode != http.StatusNoContent {
+			s.Errorf("OPTIONS was taken for the answer: status %d", response.StatusCode)
+		}
+		return response.Body.Close()
+	}
 	response, err := browser.Get(found)
 	if err != nil {
 		s.Fatal(err)

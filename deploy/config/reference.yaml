@@ -129,13 +129,16 @@ auth:
   #    client_secret: ""
   #    # With a secret: another client, without one, for `oprc-pm login`.
   #    cli_client_id: ""
+  #    # The secret of that other client, where the issuer wants one even from desktop programs,
+  #    # as Google does. Nodes tell it to everybody.
+  #    cli_client_secret: ""
   #    # What is asked for besides openid when somebody signs in: some issuers tell groups only
   #    # then.
   #    scopes: []
   #    # Programs, such as CI jobs and the service accounts of Kubernetes, may show tokens that
   #    # are for one of these (aud). Empty: none may.
   #    audiences: [oprc-pm]
-  #    # The claim that names the groups of somebody.
+  #    # The claim that names the groups of somebody, in the token or at UserInfo.
   #    groups_claim: groups
   #    # Where its keys are; empty: where it announces them, below url.
   #    jwks_url: ""

@@ -77,6 +77,8 @@ type Token struct {
 	CreatedBy string               `json:"created_by"`
 	// Secret is the token itself. Only who makes it is told.
 	Secret string `json:"token"`
+	// Warning says after Login why the person's groups are unknown.
+	Warning string `json:"warning"`
 }
 
 // NewToken is what a token is to be.

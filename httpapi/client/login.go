@@ -34,6 +34,12 @@ type Issuer struct {
 	// ClientID and Scopes are what a program asks it with.
 	ClientID string   `json:"client_id"`
 	Scopes   []string `json:"scopes"`
+	// ClientSecret is for issuers that want one from desktop programs.
+	ClientSecret string `json:"client_secret"`
+	// GroupsClaim names a person's groups.
+	GroupsClaim string `json:"groups_claim"`
+	// Refusal says why a sign-in would be refused now.
+	Refusal string `json:"refusal"`
 }
 
 // Issuers reads where people sign in.

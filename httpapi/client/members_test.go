@@ -61,6 +61,9 @@ func TestTypesHaveEveryMember(t *testing.T) {
 			fields := map[string]reflect.Type{}
 			for _, field := range reflect.VisibleFields(kind) {
 				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				if name == "" { // of Answer, which takes it from the headers
+					name = strings.ToLower(field.Name)
+				}
 				fields[name] = field.Type
 			}
 			for name, property := range properties {

@@ -22,13 +22,16 @@ type Issuer struct {
 	ClientSecret Secret `yaml:"client_secret" default:""`
 	// With a secret: another client, without one, for `oprc-pm login`.
 	CLIClientID string `yaml:"cli_client_id" default:""`
+	// The secret of that other client, where the issuer wants one even from desktop programs,
+	// as Google does. Nodes tell it to everybody.
+	CLIClientSecret Secret `yaml:"cli_client_secret" default:""`
 	// What is asked for besides openid when somebody signs in: some issuers tell groups only
 	// then.
 	Scopes []string `yaml:"scopes" default:""`
 	// Programs, such as CI jobs and the service accounts of Kubernetes, may show tokens that
 	// are for one of these (aud). Empty: none may.
 	Audiences []string `yaml:"audiences" default:"" example:"[oprc-pm]"`
-	// The claim that names the groups of somebody.
+	// The claim that names the groups of somebody, in the token or at UserInfo.
 	GroupsClaim string `yaml:"groups_claim" default:"groups"`
 	// Where its keys are; empty: where it announces them, below url.
 	JWKSURL string `yaml:"jwks_url" default:"" must:"public"`
@@ -67,6 +70,8 @@ func (v *validator) issuers(issuers map[string]Issuer) {
 		names[issuer.URL] = name
 		v.check(len(issuer.Audiences) > 0 || issuer.ClientID != "", key, "needs audiences, for programs, or client_id, for people, or both")
 		v.check(issuer.ClientID != "" || issuer.ClientSecret == "" && issuer.CLIClientID == "" && len(issuer.Scopes) == 0, key+".client_id", "must be given when people are to sign in")
+		v.check(issuer.CLIClientSecret == "" || issuer.CLIClientID != "" && issuer.CLIClientSecret != issuer.ClientSecret, key+".cli_client_secret",
+			"is told to everybody: it needs a client of its own, in cli_client_id, and must differ from client_secret")
 		v.check(issuer.JWKSFile == "" || issuer.JWKSURL == "", key+".jwks_file", "jwks_url says where the keys are, too: give one of them")
 		v.check(issuer.JWKSTokenFile == "" || issuer.JWKSURL != "", key+".jwks_token_file", "jwks_url must say to whom it is shown")
 		if issuer.JWKSFile == "" {

@@ -19,14 +19,28 @@ type Door struct {
 	Name string `json:"name"`
 	URL  string `json:"url"`
 	// ClientID is as whom `oprc-pm login` asks there.
-	ClientID string   `json:"client_id"`
-	Scopes   []string `json:"scopes"`
+	ClientID string `json:"client_id"`
+	// ClientSecret is for issuers that want one from programs that can't keep it (RFC 8252 8.5).
+	ClientSecret string   `json:"client_secret,omitempty"`
+	Scopes       []string `json:"scopes"`
+	// GroupsClaim names the groups. If the ID token lacks it, the node wants the access token.
+	GroupsClaim string `json:"groups_claim,omitempty"`
+	// Refusal says why the node would refuse a sign-in now.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// Tokens are what an issuer gives for a sign-in.
+type Tokens struct {
+	ID string `json:"id_token"`
+	// Access lets a node ask UserInfo for groups that the ID token lacks.
+	Access string `json:"access_token,omitempty"`
 }
 
 // Flow signs people in at an issuer.
 type Flow struct {
-	oauth  oauth2.Config
-	client *http.Client
+	oauth       oauth2.Config
+	client      *http.Client
+	groupsClaim string
 }
 
 // Attempt is one way to an issuer and back. Who begins it keeps it, and knows by it that the
@@ -45,20 +59,19 @@ func NewAttempt(redirect string) Attempt {
 	return Attempt{Redirect: redirect, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
 }
 
-// NewFlow asks the issuer behind a door how people sign in there. secret is that of the client,
-// if it has one.
-func NewFlow(ctx context.Context, door Door, secret string, client *http.Client) (*Flow, error) {
+// NewFlow asks the issuer behind a door how people sign in there.
+func NewFlow(ctx context.Context, door Door, client *http.Client) (*Flow, error) {
 	a, err := announced(ctx, client, door.URL)
 	if err != nil {
 		return nil, err
 	}
 	// Trying how a secret is wanted would use up the code that is shown with it.
 	style := oauth2.AuthStyleInParams
-	if secret != "" && (a.AuthMethods == nil || slices.Contains(a.AuthMethods, "client_secret_basic")) {
+	if door.ClientSecret != "" && (a.AuthMethods == nil || slices.Contains(a.AuthMethods, "client_secret_basic")) {
 		style = oauth2.AuthStyleInHeader
 	}
-	return &Flow{client: client, oauth: oauth2.Config{
-		ClientID: door.ClientID, ClientSecret: secret, Scopes: door.Scopes,
+	return &Flow{client: client, groupsClaim: door.GroupsClaim, oauth: oauth2.Config{
+		ClientID: door.ClientID, ClientSecret: door.ClientSecret, Scopes: door.Scopes,
 		Endpoint: oauth2.Endpoint{AuthURL: a.AuthURL, TokenURL: a.TokenURL, DeviceAuthURL: a.DeviceURL, AuthStyle: style},
 	}}, nil
 }
@@ -72,9 +85,9 @@ func (f *Flow) URL(a Attempt) string {
 
 // Finish takes what the issuer sent the browser back with, and gets the token that says who
 // signed in. Nobody has verified that yet.
-func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (string, error) {
+func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (Tokens, error) {
 	if subtle.ConstantTimeCompare([]byte(state), []byte(a.State)) != 1 || a.State == "" {
-		return "", distrusted("the answer is to another question than was asked")
+		return Tokens{}, distrusted("the answer is to another question than was asked")
 	}
 	config := f.oauth
 	config.RedirectURL = a.Redirect
@@ -82,32 +95,9 @@ func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (strin
 	defer cancel()
 	answer, err := config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
 	if err != nil {
-		return "", exchangeError(err)
+		return Tokens{}, exchangeError(err)
 	}
-	return identityOf(answer, a.Nonce)
-}
-
-// Device signs somebody in whose browser is elsewhere: tell says where he is to go, and what to
-// enter there.
-func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (string, error) {
-	if f.oauth.Endpoint.DeviceAuthURL == "" {
-		return "", errors.New("the issuer has no way to sign in from another device")
-	}
-	ctx = context.WithValue(ctx, oauth2.HTTPClient, f.client)
-	begun, err := f.oauth.DeviceAuth(ctx)
-	if err != nil {
-		return "", exchangeError(err)
-	}
-	if begun.VerificationURIComplete != "" {
-		tell(begun.VerificationURIComplete, begun.UserCode)
-	} else {
-		tell(begun.VerificationURI, begun.UserCode)
-	}
-	answer, err := f.oauth.DeviceAccessToken(ctx, begun)
-	if err != nil {
-		return "", exchangeError(err)
-	}
-	return identityOf(answer, "")
+	return f.tokensOf(answer, a.Nonce)
 }
 
 // exchangeError tells what an issuer refused, without the answer that it did so in.
@@ -120,18 +110,21 @@ func exchangeError(err error) error {
 	return fmt.Errorf("ask the issuer: %w", err)
 }
 
-// identityOf takes the token that says who signed in out of an answer. With a nonce it must be
+// tokensOf takes the tokens that a node needs out of an answer. With a nonce it must be
 // for the question that had it.
-func identityOf(answer *oauth2.Token, nonce string) (string, error) {
+func (f *Flow) tokensOf(answer *oauth2.Token, nonce string) (Tokens, error) {
 	token, _ := answer.Extra("id_token").(string)
 	if token == "" {
-		return "", errors.New("the issuer does not say who signed in: it must know the scope openid")
+		return Tokens{}, errors.New("the issuer does not say who signed in: it must know the scope openid")
 	}
-	var claims struct {
-		Nonce string `json:"nonce"`
+	var claims map[string]json.RawMessage
+	err := json.Unmarshal(payloadOf(token), &claims)
+	var said string
+	if err != nil || nonce != "" && (json.Unmarshal(claims["nonce"], &said) != nil || said != nonce) {
+		return Tokens{}, distrusted("it is not for this login")
 	}
-	if err := json.Unmarshal(payloadOf(token), &claims); err != nil || claims.Nonce != nonce && nonce != "" {
-		return "", distrusted("it is not for this login")
+	if f.groupsClaim == "" || has(claims, f.groupsClaim) {
+		return Tokens{ID: token}, nil
 	}
-	return token, nil
+	return Tokens{ID: token, Access: answer.AccessToken}, nil
 }

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// maxToken bounds a token, in bytes.
-	maxToken = 8 << 10
+	// maxToken bounds a token, in bytes. Entra's 200 groups make 12 KiB; others have no bound,
+	// and longer names.
+	maxToken = 64 << 10
 	// skew is how far the clock of an issuer may be from ours.
 	skew = time.Minute
 )
@@ -84,6 +85,9 @@ func (s *Set) issuerOf(token string) (*issuer, error) {
 		Issuer string `json:"iss"`
 	}
 	_ = json.Unmarshal(payloadOf(token), &claims) // what cannot be read is from nobody
+	if claims.Issuer == "accounts.google.com" {
+		claims.Issuer = "https://" + claims.Issuer // Google documents both spellings
+	}
 	if i := s.byURL[claims.Issuer]; i != nil {
 		return i, nil
 	}

@@ -107,7 +107,7 @@ func (w *world) refused(what, token, says string) {
 func TestTokensOfPrograms(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, nil)
-	for _, algorithm := range algorithms {
+	for _, algorithm := range []jose.SignatureAlgorithm{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"} {
 		got := w.accepted(w.Sign(t, algorithm, w.claims("")))
 		want := identity.Known{Principal: "corp:system:serviceaccount:shop:ci", Groups: []string{"corp:staff", "corp:ops"}, Until: time.Unix(w.now.Add(time.Hour).Unix(), 0).Add(skew)}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -164,13 +164,13 @@ func TestSignaturesThatAreRefused(t *testing.T) {
 	encode := base64.RawURLEncoding.EncodeToString
 	parts := strings.Split(good, ".")
 	for what, token := range map[string]string{
-		"none":                           encode([]byte(`{"alg":"none"}`)) + "." + encode([]byte(w.claims(""))) + ".",
-		"none with the key's id":         encode([]byte(`{"alg":"none","kid":"`+id+`"}`)) + "." + encode([]byte(w.claims(""))) + ".",
-		"HS256 with the public key":      testissuer.SignWith(t, jose.HS256, der, id, w.claims("")),
-		"keys of somebody else":          other.Sign(t, jose.RS256, w.claims("")),
-		"RS512, which is not among ours": w.Sign(t, jose.RS512, w.claims("")),
-		"other claims":                   parts[0] + "." + encode([]byte(w.claims(`{"sub":"root"}`))) + "." + parts[2],
-		"no signature":                   parts[0] + "." + parts[1] + ".",
+		"none":                      encode([]byte(`{"alg":"none"}`)) + "." + encode([]byte(w.claims(""))) + ".",
+		"none with the key's id":    encode([]byte(`{"alg":"none","kid":"`+id+`"}`)) + "." + encode([]byte(w.claims(""))) + ".",
+		"HS256 with the public key": testissuer.SignWith(t, jose.HS256, der, id, w.claims("")),
+		"keys of somebody else":     other.Sign(t, jose.RS256, w.claims("")),
+		"HS512 with the public key": testissuer.SignWith(t, jose.HS512, der, id, w.claims("")),
+		"other claims":              parts[0] + "." + encode([]byte(w.claims(`{"sub":"root"}`))) + "." + parts[2],
+		"no signature":              parts[0] + "." + parts[1] + ".",
 	} {
 		w.refused(what, token, "not accepted")
 	}
@@ -329,4 +329,23 @@ func FuzzVerify(f *testing.F) {
 			t.Errorf("%q is of %q", token, known.Principal)
 		}
 	})
+}
+
+// TestAccessTokenOfAnotherSignIn: UserInfo is not asked with it.
+func TestAccessTokenOfAnotherSignIn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(c *config.Issuer) { c.ClientID = "console" })
+	id := w.Sign(t, jose.RS256, w.claims(`{"aud":"console","groups":null,"at_hash":"77QmUPtjPfzWtF2AnpK9RQ"}`))
+	got, err := w.SignIn(t.Context(), Tokens{ID: id, Access: "another"})
+	if err != nil || len(got.Groups) > 0 || !strings.Contains(got.NoGroups, "at_hash") {
+		t.Errorf("got %+v, %v, want a person without groups, and why", got, err)
+	}
+}
+
+func TestGoogleHasTwoNames(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(c *config.Issuer) { c.URL, c.JWKSURL = "https://accounts.google.com", c.URL+"/keys" })
+	for _, name := range []string{"https://accounts.google.com", "accounts.google.com"} {
+		w.accepted(w.Sign(t, jose.RS256, w.claims(`{"iss":"`+name+`"}`)))
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,40 +20,57 @@ func (s *Set) Doors() []Door {
 	doors := []Door{}
 	for _, i := range s.byURL {
 		if i.cfg.ClientID != "" {
-			doors = append(doors, i.door(cmp.Or(i.cfg.CLIClientID, i.cfg.ClientID)))
+			doors = append(doors, i.door(cmp.Or(i.cfg.CLIClientID, i.cfg.ClientID), i.cfg.CLIClientSecret.Reveal()))
 		}
 	}
 	slices.SortFunc(doors, func(a, b Door) int { return strings.Compare(a.Name, b.Name) })
 	return doors
 }
 
-func (i *issuer) door(client string) Door {
-	return Door{Name: i.name, URL: i.cfg.URL, ClientID: client, Scopes: append([]string{scopeOpenID}, i.cfg.Scopes...)}
+func (i *issuer) door(client, secret string) Door {
+	return Door{
+		Name: i.name, URL: i.cfg.URL, ClientID: client, ClientSecret: secret,
+		Scopes: append([]string{scopeOpenID}, i.cfg.Scopes...), GroupsClaim: i.cfg.GroupsClaim,
+	}
 }
 
-// SignIn finds out who signed in, by the token that he got for it.
-func (s *Set) SignIn(ctx context.Context, token string) (identity.Known, error) {
-	i, err := s.issuerOf(token)
+// Person is somebody who signed in.
+type Person struct {
+	identity.Known
+	// NoGroups tells the person why the groups are unknown; "": they are known.
+	NoGroups string
+}
+
+// SignIn finds out who signed in, and in which groups that person is.
+func (s *Set) SignIn(ctx context.Context, tokens Tokens) (Person, error) {
+	i, err := s.issuerOf(tokens.ID)
 	if err != nil {
-		return identity.Known{}, err
+		return Person{}, err
 	}
 	if i.cfg.ClientID == "" {
-		return identity.Known{}, distrusted("nobody signs in at %s: auth.issuers names no client_id there", i.name)
+		return Person{}, distrusted("nobody signs in at %s: auth.issuers names no client_id there", i.name)
 	}
 	clients := []string{i.cfg.ClientID}
 	if i.cfg.CLIClientID != "" {
 		clients = append(clients, i.cfg.CLIClientID)
 	}
-	known, claims, err := i.verify(ctx, token, clients, s.now())
+	known, token, err := i.verify(ctx, tokens.ID, clients, s.now())
 	if err != nil {
-		return known, err
+		return Person{}, err
 	}
 	// One that somebody else asked for may name us as well.
 	var party string
-	if claim := claims["azp"]; len(claim) > 0 && (json.Unmarshal(claim, &party) != nil || !slices.Contains(clients, party)) {
-		return identity.Known{}, distrusted("another client asked for it (azp)")
+	if claim := token.claims["azp"]; len(claim) > 0 && (json.Unmarshal(claim, &party) != nil || !slices.Contains(clients, party)) {
+		return Person{}, distrusted("another client asked for it (azp)")
 	}
-	return known, nil
+	person := Person{Known: known}
+	if i.cfg.GroupsClaim != "" && !has(token.claims, i.cfg.GroupsClaim) {
+		// Roles of the person's own hold without groups, so the sign-in goes on.
+		if person.Groups, err = i.groupsBeside(ctx, token, tokens.Access); err != nil {
+			person.NoGroups = fmt.Sprintf("%s did not name your groups, so their roles don't apply: %v", i.name, err)
+		}
+	}
+	return person, nil
 }
 
 // Flow signs people in at the issuer of a name, as the client that nodes are.
@@ -65,7 +83,7 @@ func (s *Set) Flow(ctx context.Context, name string) (*Flow, error) {
 		if err != nil {
 			return nil, err
 		}
-		return NewFlow(ctx, i.door(i.cfg.ClientID), i.cfg.ClientSecret.Reveal(), client)
+		return NewFlow(ctx, i.door(i.cfg.ClientID, i.cfg.ClientSecret.Reveal()), client)
 	}
 	return nil, model.Errorf(model.CodeNotFound, "nobody signs in at %q: auth.issuers names no client_id there", name)
 }

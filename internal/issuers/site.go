@@ -44,6 +44,7 @@ type announcement struct {
 	AuthURL     string   `json:"authorization_endpoint"`
 	TokenURL    string   `json:"token_endpoint"`
 	DeviceURL   string   `json:"device_authorization_endpoint"`
+	UserInfoURL string   `json:"userinfo_endpoint"`
 	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
 }
 
@@ -92,13 +93,17 @@ func announced(ctx context.Context, client *http.Client, url string) (a announce
 	if a.Issuer != url {
 		return a, fmt.Errorf("the issuer calls itself %q, and not %q: url must be that, to the letter", shortened(a.Issuer), url)
 	}
-	// What came encrypted does not lead to what others can change or read.
-	for _, place := range []string{a.JWKSURL, a.AuthURL, a.TokenURL, a.DeviceURL} {
-		if place != "" && strings.HasPrefix(url, "https://") && !strings.HasPrefix(place, "https://") {
-			return a, fmt.Errorf("the issuer announces %q, which is not encrypted", shortened(place))
+	return a, checkEncrypted(url, a.JWKSURL, a.AuthURL, a.TokenURL, a.DeviceURL)
+}
+
+// checkEncrypted refuses endpoints without TLS of an issuer that has it.
+func checkEncrypted(issuer string, endpoints ...string) error {
+	for _, endpoint := range endpoints {
+		if endpoint != "" && strings.HasPrefix(issuer, "https://") && !strings.HasPrefix(endpoint, "https://") {
+			return fmt.Errorf("the issuer announces %q, which is not encrypted", shortened(endpoint))
 		}
 	}
-	return a, nil
+	return nil
 }
 
 // get asks for a document.

@@ -18,11 +18,19 @@ import (
 
 // algorithms that a signature may be of. All of them have a public key for who verifies: with
 // others, that key would be all that one needs to sign.
-var algorithms = []jose.SignatureAlgorithm{jose.RS256, jose.PS256, jose.ES256, jose.EdDSA}
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// verifiedToken is a token whose signature, audience and times are good.
+type verifiedToken struct {
+	*oidc.IDToken
+	claims map[string]json.RawMessage
+}
 
 // verify finds out whom a token is of, if it is for one of audiences and good at a time, and
 // what else it says.
-func (i *issuer) verify(ctx context.Context, token string, audiences []string, now time.Time) (identity.Known, map[string]json.RawMessage, error) {
+func (i *issuer) verify(ctx context.Context, token string, audiences []string, now time.Time) (identity.Known, *verifiedToken, error) {
 	supported := make([]string, 0, len(algorithms))
 	for _, a := range algorithms {
 		supported = append(supported, string(a))
@@ -61,23 +69,7 @@ func (i *issuer) verify(ctx context.Context, token string, audiences []string, n
 		return identity.Known{}, nil, distrusted("its subject (sub) is %q, which cannot be a name", shortened(verified.Subject))
 	}
 	known.Groups, err = i.groups(claims[i.cfg.GroupsClaim])
-	return known, claims, err
-}
-
-// groups reads a list of names, or a single one.
-func (i *issuer) groups(claim json.RawMessage) ([]string, error) {
-	var names []string
-	if len(claim) > 0 && json.Unmarshal(claim, &names) != nil {
-		names = []string{""}
-		if json.Unmarshal(claim, &names[0]) != nil {
-			return nil, distrusted("its claim %s is no list of names", i.cfg.GroupsClaim)
-		}
-	}
-	groups := make([]string, 0, len(names))
-	for _, name := range names {
-		groups = append(groups, i.name+":"+name)
-	}
-	return groups, nil
+	return known, &verifiedToken{verified, claims}, err
 }
 
 // instant reads seconds since 1970; nothing is the beginning of time.

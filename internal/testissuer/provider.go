@@ -45,7 +45,7 @@ type Provider struct {
 	mu        sync.Mutex
 	keys      map[jose.SignatureAlgorithm]key
 	redirects []string
-	groups    []string
+	answers   Answers
 }
 
 // New starts a provider that ends with the test.
@@ -87,7 +87,9 @@ func New(t testing.TB) *Provider {
 			http.Error(w, "out of order", http.StatusServiceUnavailable)
 			return
 		}
-		pages.ServeHTTP(w, r)
+		if !p.refuses(w, r) {
+			pages.ServeHTTP(w, r)
+		}
 	})
 	server.Start()
 	t.Cleanup(server.Close)
@@ -101,13 +103,6 @@ func (p *Provider) Redirect(url string) {
 	p.redirects = append(p.redirects, url)
 }
 
-// Groups puts the person into groups.
-func (p *Provider) Groups(names ...string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.groups = names
-}
-
 // Rotate withdraws all keys, and takes others.
 func (p *Provider) Rotate(t testing.TB) {
 	t.Helper()
@@ -115,16 +110,20 @@ func (p *Provider) Rotate(t testing.TB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ecKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	_, edKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
+	signers := map[jose.SignatureAlgorithm]crypto.Signer{
+		jose.RS256: rsaKey, jose.RS384: rsaKey, jose.RS512: rsaKey, jose.PS256: rsaKey, jose.PS384: rsaKey, jose.PS512: rsaKey, jose.EdDSA: edKey,
+	}
+	for algorithm, curve := range map[jose.SignatureAlgorithm]elliptic.Curve{jose.ES256: elliptic.P256(), jose.ES384: elliptic.P384(), jose.ES512: elliptic.P521()} {
+		if signers[algorithm], err = ecdsa.GenerateKey(curve, rand.Reader); err != nil {
+			t.Fatal(err)
+		}
+	}
 	keys := map[jose.SignatureAlgorithm]key{}
-	for algorithm, private := range map[jose.SignatureAlgorithm]crypto.Signer{jose.RS256: rsaKey, jose.RS512: rsaKey, jose.PS256: rsaKey, jose.ES256: ecKey, jose.EdDSA: edKey} {
+	for algorithm, private := range signers {
 		keys[algorithm] = key{id: rand.Text(), algorithm: algorithm, private: private}
 	}
 	p.mu.Lock()
@@ -209,14 +208,6 @@ func (s *providerStore) KeySet(context.Context) ([]op.Key, error) {
 func (s *providerStore) GetClientByClientID(ctx context.Context, id string) (op.Client, error) {
 	c, err := s.Storage.GetClientByClientID(ctx, id)
 	return client{c, s.p}, err
-}
-
-func (s *providerStore) SetUserinfoFromRequest(_ context.Context, info *oidc.UserInfo, request op.IDTokenRequest, _ []string) error {
-	s.p.mu.Lock()
-	defer s.p.mu.Unlock()
-	info.Subject = request.GetSubject()
-	info.AppendClaims("groups", s.p.groups)
-	return nil
 }
 
 // client is a public one that may sign people in by both flows.

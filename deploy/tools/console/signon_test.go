@@ -66,4 +66,8 @@ func TestSignOn(t *testing.T) {
 	}
 	b.click("Sign out")
 	b.see("Sign in with corp")
+
+	provider.Replay(testissuer.Answers{Subject: "bob", IDToken: `{"hasgroups":true}`})
+	b.click("Sign in with corp")
+	b.see("corp did not name your groups", "more groups than its tokens hold")
 }

@@ -89,6 +89,9 @@ func TestRollingUpgrade(t *testing.T) {
 		look("Drain…")
 	}
 	b.goTo("#/deployments/Record")
+	b.see("Pause")
+	b.wait("no way back from the first revision", `!document.body.innerText.includes("Go back")`)
+	p.deploy("Record", "oaas-1")
 	look("Go back…")
 	if cluster := p.send("GET", p.url+"/api/v1/clusters/oaas-1", "", ""); strings.Contains(cluster, `"draining":true`) {
 		t.Errorf("a look at a drain began it: %s", cluster)

@@ -70,7 +70,7 @@ export function Changes({ applied, goTo }: { applied: Applied; goTo: (line: numb
             <div class="revision">
               <Name thing={t} linked={applied.stored || t.outcome === "updated"} />
               <span class="soft">
-                {t.kind} {t.outcome}
+                {t.kind} {applied.stored ? t.outcome : "will be " + t.outcome}
               </span>
               {applied.stored && <Live thing={t} />}
               {!applied.stored && t.line !== undefined && (

@@ -119,9 +119,11 @@ function Actions({ name, document }: { name: string; document: Deployment }) {
       <Act kind="deployments" busy={busy} onClick={act(paused ? "resume" : "pause")}>
         {paused ? "Resume" : "Pause"}
       </Act>
-      <Act kind="deployments" onClick={() => setReturning(true)}>
-        Go back…
-      </Act>
+      {document.rollout_status?.revision !== 1 && (
+        <Act kind="deployments" onClick={() => setReturning(true)}>
+          Go back…
+        </Act>
+      )}
       <Removal kind="deployments" name={name} path={deploymentPath(name)} shown={document} command={"oprc-pm delete deployment " + name} next="" />
       {error && <Failure error={error} />}
       {returning && <Return name={name} document={document} revision={0} close={() => setReturning(false)} />}

@@ -114,7 +114,7 @@ export function Return({ name, document, revision, close }: { name: string; docu
       ready={value !== null}
       act={{ name: `Return to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), "rollback", document, { revision: to }) }}
     >
-      {error && <Failure error={error} retry={error.status === 409 ? undefined : retry} />}
+      {error && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
       {!value && !error && <Loading />}
       {value && (
         <>

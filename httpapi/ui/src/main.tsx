@@ -14,7 +14,7 @@ import { PackagePage } from "./package";
 import { Packages } from "./packages";
 import { Empty, Said, Until, clock, span } from "./parts";
 import { href, route } from "./route";
-import { Account, Doors } from "./signon";
+import { Account, Doors, SignInWarning } from "./signon";
 import { useStore } from "./store";
 
 const pages = [
@@ -127,6 +127,7 @@ function Bars() {
   if (wanted) return null;
   return (
     <>
+      <SignInWarning />
       {failover?.braked && (
         <p class="bar bad" role="alert">
           <strong>Failover is held.</strong> <Said text={failover.message ?? ""} />

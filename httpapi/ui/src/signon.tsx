@@ -28,6 +28,20 @@ export function Doors() {
   );
 }
 
+/** What the node had to say of the sign-in that has just ended. It comes in a cookie that lasts a minute. */
+export function SignInWarning() {
+  const [text, setText] = useState(() => decodeURIComponent(/(?:^|; )__Host-oprc-warning=([^;]*)/.exec(document.cookie)?.[1] ?? ""));
+  if (!text) return null;
+  return (
+    <p class="bar warn" role="status">
+      {text}.{" "}
+      <button type="button" onClick={() => setText("")}>
+        Dismiss
+      </button>
+    </p>
+  );
+}
+
 /** Who is signed in, and the way out. */
 export function Account() {
   const kept = useStore(signedIn);

@@ -1,0 +1,64 @@
+package issuers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"golang.org/x/oauth2"
+)
+
+const (
+	// deviceTimeout bounds each request of a sign-in on another device.
+	deviceTimeout = 30 * time.Second
+	// The pause between two polls, in seconds: where the issuer names none, and the longest
+	// that failures lead to.
+	defaultPollInterval = 5
+	maxPollInterval     = 30
+)
+
+// Device signs in a person whose browser is elsewhere. tell shows the address to open, and the
+// code to enter there.
+func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens, error) {
+	if f.oauth.Endpoint.DeviceAuthURL == "" {
+		return Tokens{}, errors.New("the issuer has no way to sign in from another device")
+	}
+	client := *f.client
+	client.Timeout = deviceTimeout
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, &client)
+	begun, err := f.oauth.DeviceAuth(ctx)
+	if err != nil {
+		return Tokens{}, exchangeError(err)
+	}
+	tell(cmp.Or(begun.VerificationURIComplete, begun.VerificationURI), begun.UserCode)
+	expired := errors.New("the code expired before anybody signed in: begin again")
+	for {
+		answer, err := f.oauth.DeviceAccessToken(ctx, begun)
+		switch {
+		case err == nil:
+			return f.tokensOf(answer, "")
+		case !begun.Expiry.IsZero() && !time.Now().Before(begun.Expiry):
+			return Tokens{}, expired
+		case ctx.Err() != nil || !temporary(err):
+			return Tokens{}, exchangeError(err)
+		}
+		// The library gives up at the first failure; RFC 8628 3.5 says to poll less often.
+		begun.Interval = max(begun.Interval, min(2*cmp.Or(begun.Interval, defaultPollInterval), maxPollInterval))
+		expired = fmt.Errorf("the code expired: begin again. The last failure: %w", exchangeError(err))
+	}
+}
+
+// temporary tells whether the issuer was busy or unreachable, and decided nothing.
+func temporary(err error) bool {
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		status := refused.Response.StatusCode
+		return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests ||
+			status == http.StatusRequestTimeout || refused.ErrorCode == "temporarily_unavailable"
+	}
+	var network *url.Error
+	return errors.As(err, &network)
+}

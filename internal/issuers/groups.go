@@ -1,0 +1,87 @@
+package issuers
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// groups reads a list of names, or a single one.
+func (i *issuer) groups(claim json.RawMessage) ([]string, error) {
+	var names []string
+	if len(claim) > 0 && json.Unmarshal(claim, &names) != nil {
+		names = []string{""}
+		if json.Unmarshal(claim, &names[0]) != nil {
+			return nil, distrusted("its claim %s is no list of names", i.cfg.GroupsClaim)
+		}
+	}
+	groups := make([]string, 0, len(names))
+	for _, name := range names {
+		groups = append(groups, i.name+":"+name)
+	}
+	return groups, nil
+}
+
+// has tells whether a claim is there. An empty list is an answer; null is none.
+func has(claims map[string]json.RawMessage, name string) bool {
+	return len(claims[name]) > 0 && string(claims[name]) != "null"
+}
+
+// groupsBeside finds the groups of a person whose ID token has none. Its error tells the
+// person why they are unknown.
+func (i *issuer) groupsBeside(ctx context.Context, token *verifiedToken, accessToken string) ([]string, error) {
+	claim := i.cfg.GroupsClaim
+	var elsewhere map[string]json.RawMessage
+	_ = json.Unmarshal(token.claims["_claim_names"], &elsewhere) // most tokens have none
+	if has(elsewhere, claim) || claim == "groups" && has(token.claims, "hasgroups") {
+		return nil, errors.New("you are in more groups than its tokens hold. Its admin can limit the claim to the groups that are assigned to this application")
+	}
+	claims, err := i.userInfo(ctx, token, accessToken)
+	if err != nil {
+		return nil, fmt.Errorf("the ID token has no claim %s, and UserInfo failed: %w", claim, err)
+	}
+	if !has(claims, claim) {
+		return nil, fmt.Errorf("it sent no claim %s. If you are in groups, an admin can check scopes and groups_claim in auth.issuers.%s", claim, i.name)
+	}
+	return i.groups(claims[claim])
+}
+
+// userInfo asks the issuer for the claims of the person of a token (OpenID Connect Core 5.3).
+// There are none without an access token, or where the issuer has no such endpoint.
+func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken string) (claims map[string]json.RawMessage, err error) {
+	if accessToken == "" {
+		return claims, nil
+	}
+	// The person sends both tokens. One that another client got may show other groups.
+	if token.AccessTokenHash != "" && token.VerifyAccessToken(accessToken) != nil {
+		return nil, errors.New("the access token is not of this sign-in (at_hash)")
+	}
+	ctx, cancel := context.WithTimeout(ctx, siteTimeout)
+	defer cancel()
+	client, err := i.site.client()
+	if err != nil {
+		return nil, err
+	}
+	defer client.CloseIdleConnections()
+	a, err := announced(ctx, client, i.cfg.URL)
+	if err != nil || a.UserInfoURL == "" {
+		return nil, err
+	}
+	if err := checkEncrypted(i.cfg.URL, a.UserInfoURL); err != nil {
+		return nil, err
+	}
+	document, err := get(ctx, client, a.UserInfoURL, accessToken)
+	if document = bytes.TrimSpace(document); err == nil && !bytes.HasPrefix(document, []byte("{")) {
+		document, err = (&attempt{keys: i.keys}).VerifySignature(ctx, string(document)) // answers may be signed
+	}
+	if err != nil {
+		return nil, err
+	}
+	var subject string
+	if json.Unmarshal(document, &claims) != nil || json.Unmarshal(claims["sub"], &subject) != nil || subject != token.Subject {
+		return nil, errors.New("the answer is not about this person (sub)")
+	}
+	return claims, nil
+}

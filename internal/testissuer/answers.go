@@ -1,0 +1,75 @@
+package testissuer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/zitadel/oidc/v3/pkg/oidc"
+	"github.com/zitadel/oidc/v3/pkg/op"
+)
+
+// Answers are where one provider differs from another.
+type Answers struct {
+	// Subject is the person's name; "": Person.
+	Subject string
+	// IDToken and UserInfo are further claims there, as JSON objects.
+	IDToken, UserInfo string
+	// ClientSecret is wanted at the token endpoint, although the client is a public one.
+	ClientSecret string
+	// Failures are the statuses of the next answers of the token endpoint; 0 closes the
+	// connection.
+	Failures []int
+}
+
+// Replay makes the provider answer as another one does.
+func (p *Provider) Replay(a Answers) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answers = a
+}
+
+// refuses answers a request for a token in the provider's place, if Answers say so.
+func (p *Provider) refuses(w http.ResponseWriter, r *http.Request) bool {
+	if r.URL.Path != "/oauth/token" {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if failures := p.answers.Failures; len(failures) > 0 {
+		p.answers.Failures = failures[1:]
+		if failures[0] == 0 {
+			panic(http.ErrAbortHandler)
+		}
+		http.Error(w, "busy", failures[0])
+		return true
+	}
+	if _, secret, _ := r.BasicAuth(); p.answers.ClientSecret != "" && cmp.Or(secret, r.FormValue("client_secret")) != p.answers.ClientSecret {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		_, _ = io.WriteString(w, `{"error":"invalid_request","error_description":"client_secret is missing."}`) // the test sees what came
+		return true
+	}
+	return false
+}
+
+// SetUserinfoFromRequest fills the ID token.
+func (s *providerStore) SetUserinfoFromRequest(_ context.Context, info *oidc.UserInfo, _ op.IDTokenRequest, _ []string) error {
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	return s.p.answers.fill(info, s.p.answers.IDToken)
+}
+
+// SetUserinfoFromToken fills the answer of UserInfo, once the access token is found good.
+func (s *providerStore) SetUserinfoFromToken(_ context.Context, info *oidc.UserInfo, _, _, _ string) error {
+	s.p.mu.Lock()
+	defer s.p.mu.Unlock()
+	return s.p.answers.fill(info, s.p.answers.UserInfo)
+}
+
+func (a Answers) fill(info *oidc.UserInfo, claims string) error {
+	info.Subject = cmp.Or(a.Subject, Person)
+	return json.Unmarshal([]byte(cmp.Or(claims, "{}")), info)
+}
