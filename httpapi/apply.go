@@ -59,6 +59,9 @@ func (s *Server) handleApply(rq request) error {
 	if err != nil {
 		return err
 	}
+	for _, name := range rq.unknownParameters() {
+		a.problems = append(a.problems, model.Problem{Path: "query parameter " + name, Message: "is not known here and is ignored"})
+	}
 	for attempt := 1; ; attempt++ {
 		found, err := rq.foresee(a)
 		if err != nil {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"context"
+	"regexp"
 	"strings"
 
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -51,6 +52,9 @@ func decodeBody[T any](rq request, decode func([]byte, model.Format) (T, []strin
 	return doc, err
 }
 
+// beginsAsYAML matches a comment, a dash or a key without quotes: no JSON document begins so.
+var beginsAsYAML = regexp.MustCompile(`^\s*(#|-|\w+:)`)
+
 // bodyFormat chooses the decoder: JSON or YAML. No content type means JSON.
 func (rq request) bodyFormat() (model.Format, error) {
 	header := &rq.ctx.Request.Header
@@ -65,6 +69,9 @@ func (rq request) bodyFormat() (model.Format, error) {
 	kind = strings.ToLower(strings.TrimSpace(kind))
 	switch kind {
 	case "", "application/json", "text/json":
+		if kind == "" && beginsAsYAML.Match(rq.ctx.PostBody()) {
+			return model.JSON, invalidField("body", "the body is not JSON: for YAML, send the header Content-Type: application/yaml")
+		}
 		return model.JSON, nil
 	case "application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml", "text/vnd.yaml":
 		return model.YAML, nil
@@ -131,6 +138,20 @@ func (rq request) warnIneffective(texts []string) {
 	for _, text := range texts {
 		rq.warn(text)
 	}
+}
+
+// withWarnings repeats the Warning headers so far in an answer, which is a JSON object: few
+// programs look at headers.
+func (rq request) withWarnings(answer []byte) []byte {
+	headers := rq.ctx.Response.Header.PeekAll(headerWarning)
+	if len(headers) == 0 {
+		return answer
+	}
+	answer = append(answer[:bytes.LastIndexByte(answer, '}')], `,"warnings":[`...)
+	for _, header := range headers {
+		answer = append(appendText(answer, string(header[len(`299 - "`):len(header)-1]), false), ',')
+	}
+	return append(answer[:len(answer)-1], "]}\n"...)
 }
 
 // warn tells of something that the request asks for and that is not done.

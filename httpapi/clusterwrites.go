@@ -138,7 +138,7 @@ func (rq request) answerCluster(name string, code int, word string, res storage.
 	rq.s.seeWrite(res.Index)
 	rq.setETag(res.ResourceVersion)
 	body := appendOutcome(nil, name, word, "Cluster "+word+" successfully")
-	return rq.answerJSON(code, append(body, '}', '\n'))
+	return rq.answerJSON(code, rq.withWarnings(append(body, '}', '\n')))
 }
 
 // seeWrite waits a moment until what this node tells of the clusters includes a

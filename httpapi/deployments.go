@@ -147,7 +147,7 @@ func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int)
 	answer := deploymentAnswer{id: d.Key, status: outcomeWord(res.Outcome), generation: res.Generation}
 	answer.message = "Deployment " + answer.status + " successfully"
 	if wait == 0 {
-		return rq.answerJSON(code(res.Outcome), answer.append(nil))
+		return rq.answerJSON(code(res.Outcome), rq.withWarnings(answer.append(nil)))
 	}
 	return rq.answerWhenSettled(answer, res, code(res.Outcome), wait)
 }
@@ -187,7 +187,7 @@ func (rq request) answerWhenSettled(answer deploymentAnswer, res storage.Result,
 			answer.message += ": " + last.Status.LastError
 		}
 	}
-	return rq.answerJSON(code, answer.append(nil))
+	return rq.answerJSON(code, rq.withWarnings(answer.append(nil)))
 }
 
 // deploymentAnswer is the answer to a put of a deployment.

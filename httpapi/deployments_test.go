@@ -30,7 +30,7 @@ func TestDeploymentLifecycle(t *testing.T) {
 	a.must(a.putPackage("shop"), 201)
 
 	created := a.putDeployment("shop.K", "shop", "edge-2", "edge-1")
-	want := `{"id":"shop.K","status":"created","message":"Deployment created successfully","generation":1}` + "\n"
+	want := `{"id":"shop.K","status":"created","message":"Deployment created successfully","generation":1,"warnings":["target_envs: no cluster or environment is called edge-1, edge-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(created.body)); diff != "" {
 		t.Errorf("create answer (-want +got):\n%s", diff)
 	}
@@ -39,7 +39,7 @@ func TestDeploymentLifecycle(t *testing.T) {
 		t.Errorf("stored deployment: %+v", got)
 	}
 	again := a.putDeployment("shop.K", "shop", "edge-2", "edge-1")
-	want = `{"id":"shop.K","status":"unchanged","message":"Deployment unchanged successfully","generation":1}` + "\n"
+	want = `{"id":"shop.K","status":"unchanged","message":"Deployment unchanged successfully","generation":1,"warnings":["target_envs: no cluster or environment is called edge-1, edge-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(again.body)); diff != "" {
 		t.Errorf("answer to the same again (-want +got):\n%s", diff)
 	}
@@ -295,7 +295,7 @@ func TestEmbeddedDeployments(t *testing.T) {
 	a.must(a.get(deps+"/Echo"), 404)
 
 	got := a.must(a.do(call{"POST", pkgs + "/echo?apply_deployments=true", exampleYAML(t), yaml}), 200)
-	want := `{"id":"echo","status":"unchanged","message":"Package unchanged successfully","deployments":[{"id":"Echo","status":"created"}]}` + "\n"
+	want := `{"id":"echo","status":"unchanged","message":"Package unchanged successfully","deployments":[{"id":"Echo","status":"created"}],"warnings":["target_envs: no cluster or environment is called oaas-1, oaas-2"]}` + "\n"
 	if diff := cmp.Diff(want, string(got.body)); diff != "" {
 		t.Errorf("answer (-want +got):\n%s", diff)
 	}

@@ -123,7 +123,7 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 	}
 	rq.setETag(res.ResourceVersion)
 	rq.warnTargets(res.Index, commands...)
-	return rq.answerJSON(createdOr200(res.Outcome), appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), stored))
+	return rq.answerJSON(createdOr200(res.Outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), stored)))
 }
 
 // embeddedDeployments makes the commands for the deployments inside a package,

@@ -42,7 +42,7 @@ func (rq request) storeTogether(cmd storage.PutPackage, embedded []storage.PutDe
 	for i, c := range embedded {
 		stored[i] = storedDeployment{c.Key, outcomeWord(outcomes[i+1])}
 	}
-	return rq.answerJSON(createdOr200(outcomes[0]), appendPackageAnswer(newAnswer(), cmd.Name, outcomeWord(outcomes[0]), stored))
+	return rq.answerJSON(createdOr200(outcomes[0]), rq.withWarnings(appendPackageAnswer(newAnswer(), cmd.Name, outcomeWord(outcomes[0]), stored)))
 }
 
 // outcomesOf is what became of a package and of its embedded deployments. Those that were

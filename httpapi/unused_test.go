@@ -38,6 +38,9 @@ func TestDeploymentsInsidePackages(t *testing.T) {
 				if made := a.get(deps+"/d").status == 200; made != tt.made {
 					t.Errorf("made: %t, want %t", made, tt.made)
 				}
+				if told := strings.Contains(string(got.body), `"warnings":["deployments: the 1 inside`); told != tt.warned {
+					t.Errorf("got %s, want a warning in it: %t", got.body, tt.warned)
+				}
 				if warned := strings.Contains(got.header.Get("Warning"), "deployments: the 1 inside the package are not made"); warned != tt.warned {
 					t.Errorf("warnings %q, want one: %t", got.header.Values("Warning"), tt.warned)
 				}
@@ -222,5 +225,19 @@ func TestUnknownParametersOfWrites(t *testing.T) {
 	a := start(t, options{})
 	if got := a.must(a.do(call{"POST", pkgs + "?force=true", `{"name":"p"}`, nil}), 201).header.Values("Warning"); len(got) > 0 {
 		t.Errorf("a known parameter is warned of: %q", got)
+	}
+}
+
+// TestHintsForPrograms stand in the body, where a script's author sees them.
+func TestHintsForPrograms(t *testing.T) {
+	t.Parallel()
+	a := start(t, options{})
+	got := a.must(a.do(call{"POST", "/api/v1/apply?wait=5s", `{"name":"shop"}`, nil}), 200)
+	if !strings.Contains(string(got.body), "query parameter wait") {
+		t.Errorf("got %s, want that wait is ignored", got.body)
+	}
+	got = a.must(a.do(call{"POST", pkgs, "name: shop\n", []string{"Content-Type: "}}), 400)
+	if !strings.Contains(string(got.body), "Content-Type: application/yaml") {
+		t.Errorf("got %s, want the header to send", got.body)
 	}
 }
