@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/pprof"
 	"strings"
 
@@ -126,6 +128,11 @@ func (p *program) benchServer() string {
 func (p *program) prepareBench(flags *benchFlags) error {
 	if flags.output != outputTable && flags.output != outputJSON {
 		return usagef("--output %q is neither %s nor %s", flags.output, outputTable, outputJSON)
+	}
+	if flags.out != "" {
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(flags.out), 0o755), namedfile.Check(flags.out)); err != nil {
+			return fmt.Errorf("write report: %w", err)
+		}
 	}
 	executable, err := os.Executable()
 	if err != nil {

@@ -41,9 +41,9 @@ var deploymentColumns = []column[model.Deployment]{
 		if d.Status == nil {
 			return ""
 		}
-		return shorten(d.Status.LastError, 80)
+		return d.Status.LastError
 	}},
-	{"WHY", true, func(d model.Deployment, _ time.Time) string { return shorten(d.Summary().Why, 80) }},
+	{"WHY", true, func(d model.Deployment, _ time.Time) string { return d.Summary().Why }},
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
 }
 
@@ -144,7 +144,7 @@ var memberColumns = []column[storage.Member]{
 		}
 		return m.Digest[:min(len(m.Digest), 12)] + "@" + uintText(m.DigestIndex)
 	}},
-	{"ERROR", false, func(m storage.Member, _ time.Time) string { return shorten(m.Error, 60) }},
+	{"ERROR", false, func(m storage.Member, _ time.Time) string { return m.Error }},
 	{"ID", true, func(m storage.Member, _ time.Time) string { return m.ID }},
 	{"CLUSTER", true, func(m storage.Member, _ time.Time) string { return m.ClusterAddr }},
 	{"TERM", true, func(m storage.Member, _ time.Time) string { return uintText(m.Term) }},

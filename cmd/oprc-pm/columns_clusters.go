@@ -47,7 +47,7 @@ var clusterColumns = []column[clusterRow]{
 		return humanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
 	{"REASON", false, func(c clusterRow, _ time.Time) string {
-		return shorten(strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": "), 80)
+		return strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
 	}},
 	{"PROTOCOL", true, func(c clusterRow, _ time.Time) string { return string(c.Protocol) }},
 	{"URL", true, func(c clusterRow, _ time.Time) string { return c.BaseURL }},

@@ -19,7 +19,7 @@ var unitColumns = []column[model.UnitStatus]{
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
 	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
 	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return age(now, &u.LastTransitionTime) }},
-	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return shorten(unitText(u), 60) }},
+	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
 	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return uintText(u.Generation) }},
 	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return unitRevision(u) }},
 	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
@@ -42,7 +42,7 @@ var unitDetailColumns = []column[model.UnitStatus]{
 	}},
 	{"ATTEMPTS", false, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", false, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
-	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return shorten(unitText(u), 120) }},
+	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
 }
 
 // unitRevision is the revision of a unit, marked while its cluster has not taken the change.
@@ -76,7 +76,7 @@ var revisionColumns = []column[model.Revision]{
 		return ""
 	}},
 	{"CHANGED", false, func(r model.Revision, _ time.Time) string { return r.Changed }},
-	{"CAUSE", false, func(r model.Revision, _ time.Time) string { return shorten(r.Cause, 60) }},
+	{"CAUSE", false, func(r model.Revision, _ time.Time) string { return r.Cause }},
 	{"TEMPLATE", true, func(r model.Revision, _ time.Time) string { return r.Template }},
 	{"PACKAGE VERSION", true, func(r model.Revision, _ time.Time) string { return uintText(r.PackageResourceVersion) }},
 	{senderTitle, true, func(r model.Revision, _ time.Time) string { return senderName(r.ChangedBy) }},
@@ -88,7 +88,7 @@ var eventColumns = []column[model.Event]{
 	{"ABOUT", false, func(e model.Event, _ time.Time) string { return e.Kind + "/" + e.Name }},
 	{"REASON", false, func(e model.Event, _ time.Time) string { return e.Reason }},
 	{"CLUSTER", false, func(e model.Event, _ time.Time) string { return e.Cluster }},
-	{"MESSAGE", false, func(e model.Event, _ time.Time) string { return shorten(e.Message, 120) }},
+	{"MESSAGE", false, func(e model.Event, _ time.Time) string { return e.Message }},
 	{"SEQUENCE", true, func(e model.Event, _ time.Time) string { return uintText(e.Sequence) }},
 	{"AT", true, func(e model.Event, _ time.Time) string { return e.At.UTC().Format(time.RFC3339) }},
 	{"UNIT", true, func(e model.Event, _ time.Time) string { return e.Unit }},
@@ -111,7 +111,7 @@ var recordColumns = []column[model.DeploymentRecord]{
 	{"CONDITION", false, func(r model.DeploymentRecord, _ time.Time) string { return r.Status.Condition }},
 	{"PHASE", false, func(r model.DeploymentRecord, _ time.Time) string { return r.Status.Phase }},
 	{"FUNCTIONS READY", false, func(r model.DeploymentRecord, _ time.Time) string { return readyFunctions(r) }},
-	{"MESSAGE", false, func(r model.DeploymentRecord, _ time.Time) string { return shorten(optional(r.Status.Message), 60) }},
+	{"MESSAGE", false, func(r model.DeploymentRecord, _ time.Time) string { return optional(r.Status.Message) }},
 	{"PACKAGE", true, func(r model.DeploymentRecord, _ time.Time) string { return r.PackageName }},
 	{"ENVIRONMENT", true, func(r model.DeploymentRecord, _ time.Time) string { return r.TargetEnvironment }},
 	{"PARTITIONS", true, func(r model.DeploymentRecord, _ time.Time) string { return uintText(uint64(r.PartitionCount)) }},

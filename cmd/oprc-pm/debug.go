@@ -69,6 +69,14 @@ func (p *program) debug(ctx context.Context, o debugOptions) error {
 		return fmt.Errorf("debug: %w", err)
 	}
 	a := newDebugArchive(p.now())
+	if o.out == "" {
+		o.out = a.root + ".tar.gz"
+	}
+	if o.out != "-" {
+		if err := namedfile.Check(o.out); err != nil {
+			return fmt.Errorf("write the archive: %w; name another file with --out, or - for the output", err)
+		}
+	}
 	failed := p.collectReports(ctx, c, nodes, o.span, a)
 	if failed == len(nodes) {
 		return fmt.Errorf("debug: no node tells anything: %w", a.last)
@@ -80,9 +88,6 @@ func (p *program) debug(ctx context.Context, o debugOptions) error {
 	if o.out == "-" {
 		_, err := p.out.Write(data)
 		return err
-	}
-	if o.out == "" {
-		o.out = a.root + ".tar.gz"
 	}
 	if err := namedfile.Write(o.out, 0o600, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		return fmt.Errorf("write the archive: %w", err)

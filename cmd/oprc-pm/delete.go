@@ -175,6 +175,10 @@ type deletion struct {
 
 func (d *deletion) delete(ctx context.Context, t target) error {
 	name := t.kind.singular + "/" + t.name
+	ending, err := d.ending(ctx, t)
+	if err != nil {
+		return fmt.Errorf("delete %s: %w", name, err)
+	}
 	result, err := d.send(ctx, t)
 	var foreign *foreignError
 	switch {
@@ -184,6 +188,8 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 	case client.NotFound(err) && d.o.ignoreNotFound:
 		d.p.printf("%s not found\n", name)
 		return nil
+	case err != nil && strings.HasSuffix(err.Error(), "or cascade"):
+		return fmt.Errorf("delete %s: %w (--cascade)", name, err)
 	case err != nil:
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
@@ -193,6 +199,10 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 		from = " from cluster " + d.o.cluster
 	}
 	d.p.printf("%s deleted%s\n", name, from)
+	for _, deployment := range ending {
+		d.leaving = append(d.leaving, deployment.Key)
+		d.p.errorf("%s", endText(deployment, t.kind.collection == client.Packages))
+	}
 	if t.kind.collection == client.Clusters && result.Message != "" {
 		// Without a warning there is no message.
 		_, _ = fmt.Fprintf(d.p.err, "warning: %s: %s\n", name, cell(result.Message))
@@ -208,27 +218,35 @@ func (d *deletion) send(ctx context.Context, t target) (client.WriteResult, erro
 		// The server waits: the deployment stays, so there is no end of it to see.
 		return d.deleteDeployment(ctx, t.name, client.WriteOptions{Cluster: d.o.cluster, Wait: d.o.wait})
 	case t.kind.collection == client.Deployments:
-		result, err := d.deleteDeployment(ctx, t.name, client.WriteOptions{})
-		if err == nil {
-			d.leaving = append(d.leaving, t.name)
-		}
-		return result, err
+		return d.deleteDeployment(ctx, t.name, client.WriteOptions{})
 	}
-	var along []string
-	if d.o.cascade && d.o.wait > 0 {
-		deployments, err := d.c.ListDeployments(ctx, url.Values{"package_name": {t.name}})
-		if err != nil {
-			return client.WriteResult{}, err
-		}
-		for _, deployment := range deployments {
-			along = append(along, deployment.Key)
-		}
+	return d.c.DeletePackage(ctx, t.name, client.WriteOptions{Cascade: d.o.cascade})
+}
+
+// ending are the deployments that end when a target is deleted.
+func (d *deletion) ending(ctx context.Context, t target) ([]model.Deployment, error) {
+	switch {
+	case t.kind.collection == client.Packages && d.o.cascade:
+		return d.c.ListDeployments(ctx, url.Values{"package_name": {t.name}})
+	case t.kind.collection != client.Deployments || d.o.cluster != "":
+		return nil, nil
 	}
-	result, err := d.c.DeletePackage(ctx, t.name, client.WriteOptions{Cascade: d.o.cascade})
-	if err == nil {
-		d.leaving = append(d.leaving, along...)
+	deployment, err := d.c.GetDeployment(ctx, t.name)
+	if client.NotFound(err) {
+		return []model.Deployment{{Key: t.name}}, nil // the deletion has the last word
 	}
-	return result, err
+	return []model.Deployment{deployment}, err
+}
+
+// endText says what ends with a deployment; along: it goes with its package.
+func endText(d model.Deployment, along bool) (text string) {
+	if along {
+		text = "  deployment/" + d.Key + " goes with it\n"
+	}
+	if len(d.PlacedOn) > 0 {
+		text += fmt.Sprintf("  this ends %s in %s, with the objects held there\n", model.Counted(len(d.PlacedOn), "unit"), model.NameList(d.Summary().Clusters))
+	}
+	return text
 }
 
 // deleteDeployment deletes a deployment if it belongs to whom it must.

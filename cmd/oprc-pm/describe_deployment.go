@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -181,6 +182,13 @@ func (d *description) eventsSection(ctx context.Context, kind, name string) erro
 	events, err := d.c.ListEvents(ctx, url.Values{"kind": {kind}, "name": {name}, "limit": {strconv.Itoa(shownEvents)}})
 	if err != nil && !client.NotFound(err) {
 		return err
+	}
+	// Those up to a deletion are about an earlier one of the same name.
+	for i, e := range slices.Backward(events) {
+		if e.Reason == dispatch.ReasonDeleted {
+			events = events[i+1:]
+			break
+		}
 	}
 	t := table{header: []string{"AGE", "TYPE", "REASON", "CLUSTER", "MESSAGE"}}
 	known := slices.ContainsFunc(events, func(e model.Event) bool { return e.By != "" })

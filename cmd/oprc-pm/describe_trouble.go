@@ -32,7 +32,7 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 	for _, c := range clusters {
 		if status := orUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
 			reason := strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
-			t.rows = append(t.rows, []string{cell(c.Name), cell(status), cell(age(d.now, c.Health.Since)), cell(shorten(reason, 80)),
+			t.rows = append(t.rows, []string{cell(c.Name), cell(status), cell(age(d.now, c.Health.Since)), cell(reason),
 				consequence(dep, units, c.Name, status)})
 		}
 	}

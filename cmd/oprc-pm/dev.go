@@ -18,10 +18,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // devClusters are the simulated clusters of a development node; the examples
@@ -100,6 +102,9 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 		}
 	}
 	cfg := devConfig(o)
+	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
+		p.printf("The node continues from %s. The files are applied again, over later changes to what they describe.\n", o.dataDir)
+	}
 	logger, err := newLogger(p.err, cfg.Observability)
 	if err != nil {
 		return err
@@ -188,7 +193,7 @@ func (p *program) devReady(ctx context.Context, s *service, sims *simulators, o 
 func invoked() string {
 	const name = "oprc-pm"
 	if filepath.Base(os.Args[0]) == name {
-		return os.Args[0]
+		return shell.Quote(os.Args[0])
 	}
 	return name
 }
@@ -198,17 +203,18 @@ func serverFlag(url string) string {
 	if url == client.DefaultConfig().Servers[0] {
 		return ""
 	}
-	return " --server " + url
+	return " --server " + shell.Quote(url)
 }
 
 // devGoOn tells what to do with the node, and where nothing is stored how to get something.
 func (p *program) devGoOn(url string, empty bool) {
 	flag, name := serverFlag(url), invoked()
-	p.printf("\nTo go on, in another terminal:\n")
 	if empty {
-		p.printf("  %s dev --print-example > echo.yml            nothing is stored yet: an example\n", name)
+		p.printf("\nNothing is stored yet. For an example:\n")
+		p.printf("  %s dev --print-example > echo.yml\n", name)
 		p.printf("  %s apply -f echo.yml --wait%s\n", name, flag)
 	}
+	p.printf("\nTo go on, in another terminal:\n")
 	p.printf("  %s get deployments%s\n", name, flag)
 	p.printf("  %s describe deployment NAME%s\n", name, flag)
 }
@@ -218,10 +224,11 @@ func (p *program) devTry(url string, sims *simulators) {
 	flag, name := serverFlag(url), invoked()
 	last := devClusters[len(devClusters)-1]
 	faults := sims.controls[last] + "/sim/faults"
-	p.printf("\nTo see a cluster fail:\n")
+	p.printf("\nTo see a cluster fail, stop %s:\n", last)
+	p.printf("  curl -X PUT %s -d '{\"refuse\":true}'\n", faults)
 	p.printf("  %s get clusters --watch%s\n", name, flag)
-	p.printf("  curl -X PUT %s -d '{\"refuse\":true}'   stops %s\n", faults, last)
-	p.printf("  curl -X PUT %s -d '{}'                starts it again\n", faults)
+	p.printf("To start it again:\n")
+	p.printf("  curl -X PUT %s -d '{}'\n", faults)
 	p.printf("  %s get events%s\n", name, flag)
 }
 

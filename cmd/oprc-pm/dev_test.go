@@ -87,12 +87,13 @@ func TestDevHasAnExample(t *testing.T) {
 	t.Parallel()
 	text := cli(t, "", "", "dev", "--print-example").want(t, exitOK).out
 	cli(t, "", text, "apply", "--dry-run=client", "--strict", "-f", "-").want(t, exitOK)
-	dev := inBackground(t, nil, "dev", "--data-dir", t.TempDir(), "--http-addr", "127.0.0.1:0")
-	waitForText(t, &dev.out, "nothing is stored yet", "oprc-pm dev --print-example > echo.yml", "oprc-pm apply -f echo.yml --wait --server http://127.0.0.1:")
+	dir := t.TempDir()
+	dev := inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0")
+	waitForText(t, &dev.out, "Nothing is stored yet", "oprc-pm dev --print-example > echo.yml", "oprc-pm apply -f echo.yml --wait --server http://127.0.0.1:")
 	dev.end(t)
-	dev = inBackground(t, nil, "dev", "--data-dir", t.TempDir(), "--http-addr", "127.0.0.1:0", "--example")
-	waitForText(t, &dev.out, "package/example created", "deployment/Record created", "The node is up", "oprc-pm get deployments --server")
-	if strings.Contains(dev.out.String(), "nothing is stored yet") {
+	dev = inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--example")
+	waitForText(t, &dev.out, `'{"refuse":true}'`+"\n", "The files are applied again", "package/example created", "deployment/Record created", "The node is up", "oprc-pm get deployments --server")
+	if strings.Contains(dev.out.String(), "Nothing is stored yet") {
 		t.Errorf("got\n%s", dev.out.String())
 	}
 	dev.end(t)

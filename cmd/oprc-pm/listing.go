@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -51,7 +52,7 @@ func (l *listing) add(raws []json.RawMessage) error {
 	if l.output == outputJSON || l.output == outputYAML || len(raws) == 0 {
 		return out.Flush()
 	}
-	t, err := l.kind.tabulate(raws, l.output == outputWide, l.p.now())
+	t, err := l.p.tableFor(l.kind, raws, l.output)
 	if err != nil {
 		return err
 	}
@@ -110,4 +111,23 @@ func (l *listing) writeRows() {
 	l.widths = l.held.widths(l.widths)
 	l.held.writeWidths(l.p.out, l.widths, !l.titled)
 	l.titled, l.held.rows = true, nil
+}
+
+// widestSentence is how many columns of a terminal a message may take in a table.
+const widestSentence = 100
+
+// tableFor makes the table of documents. Only a terminal gets long messages cut, and not with -o wide.
+func (p *program) tableFor(k *kind, raws []json.RawMessage, output string) (table, error) {
+	t, err := k.tabulate(raws, output == outputWide, p.now())
+	if output == outputWide || !p.terminal(p.out) {
+		return t, err
+	}
+	for _, row := range t.rows {
+		for i, text := range row {
+			if strings.Contains(text, " ") { // names have none, and stay whole
+				row[i] = shorten(text, widestSentence)
+			}
+		}
+	}
+	return t, err
 }

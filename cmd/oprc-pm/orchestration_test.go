@@ -280,7 +280,7 @@ func TestWatchClusters(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "clusters", "edge-1", "--watch")
-	waitForText(t, &watch.out, "edge-1   Healthy")
+	waitForText(t, &watch.out, "edge-1                 Healthy")
 	edge.SetFaults(sim.Faults{Refuse: true})
 	waitFor(t, "the cluster is not healthy any more", func() error {
 		if regexp.MustCompile(`edge-1 +(Degraded|Unhealthy)`).MatchString(watch.out.String()) {

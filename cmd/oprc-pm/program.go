@@ -13,6 +13,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/shell"
 )
 
 // program is one run of the command line: where it reads and writes, and the
@@ -110,6 +111,12 @@ func (p *program) rootCommand() *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetVersionTemplate("oprc-pm {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		// A misspelt command has none of the flags that follow it.
+		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
+			if err := cmd.ValidateArgs(words); err != nil {
+				return err
+			}
+		}
 		return usagef("%s (see %s --help)", flagText(err), cmd.CommandPath())
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
@@ -129,6 +136,14 @@ func (p *program) rootCommand() *cobra.Command {
 	return root
 }
 
+// foreignCommands are those that people know from other tools, and what does their job here.
+var foreignCommands = map[string]string{
+	"rollback": "use oprc-pm rollout undo NAME",
+	"undo":     "use oprc-pm rollout undo NAME",
+	"logs":     "oprc-pm describe deployment NAME says why a unit doesn't run, and oprc-pm get events what happened",
+	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
+}
+
 // group makes a command that only holds others: alone it shows its help, and an
 // unknown name below it is wrong usage.
 func group(cmd *cobra.Command) *cobra.Command {
@@ -138,7 +153,9 @@ func group(cmd *cobra.Command) *cobra.Command {
 			return nil
 		}
 		text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
-		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		if hint, known := foreignCommands[args[0]]; known {
+			text += ": " + hint
+		} else if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			text += ", did you mean " + strings.Join(near, " or ") + "?"
 		}
 		return usagef("%s", text)
@@ -160,6 +177,9 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		text := "an argument is missing"
 		if len(args) > 0 {
 			text = fmt.Sprintf("unexpected %q", strings.Join(args, " "))
+		}
+		if files := cmd.Flags().ShorthandLookup("f"); files != nil && !files.Changed && len(args) == 1 {
+			return usagef("%s, did you mean -f %s?", text, shell.Quote(args[0]))
 		}
 		return usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
 	}
@@ -250,6 +270,9 @@ func (p *program) client() (*client.Client, error) {
 
 // terminal reports whether w is a terminal that can move its cursor.
 func (p *program) terminal(w io.Writer) bool {
+	if output, ok := w.(*standardOutput); ok {
+		w = output.w
+	}
 	file, ok := w.(*os.File)
 	if !ok || p.getenv("TERM") == "" || p.getenv("TERM") == "dumb" {
 		return false

@@ -201,6 +201,9 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 	response, err := c.Upload(ctx, client.Request{
 		Method: http.MethodPost, Path: client.Resource("cluster", "snapshot"), Query: forceQuery(force),
 	}, "application/vnd.oprc.backup", size, func() (io.ReadCloser, error) { return os.Open(filepath.Clean(file)) })
+	if model.CodeOf(err) == model.CodeConflict && !force {
+		return fmt.Errorf("restore: %w (--force)", err)
+	}
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}

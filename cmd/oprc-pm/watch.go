@@ -88,7 +88,7 @@ func (w *watcher) list(ctx context.Context, atLeast uint64) (uint64, error) {
 		raw = oneLine(raw)
 		key := w.changeKey(raw)
 		present[key] = true
-		if last, shown := w.last[key]; shown && essence(last) == essence(raw) || !w.wanted(raw) {
+		if last, shown := w.last[key]; shown && w.looksSame(last, raw) || !w.wanted(raw) {
 			continue
 		}
 		w.last[key] = raw
@@ -148,8 +148,8 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 			delete(w.last, change.Key)
 		case change.Type == storage.EventDelete:
 			err = w.removed(change)
-		case string(w.last[change.Key]) == string(oneLine(change.Document)):
-			// The list has shown it already.
+		case w.last[change.Key] != nil && w.wanted(change.Document) && w.looksSame(w.last[change.Key], oneLine(change.Document)):
+			// It was shown already.
 		case w.wanted(change.Document):
 			w.last[change.Key] = oneLine(change.Document)
 			err = w.print(change)
@@ -162,6 +162,15 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 			return err
 		}
 	}
+}
+
+// looksSame tells whether a change of a document would not show in the output.
+func (w *watcher) looksSame(before, after json.RawMessage) bool {
+	if same := essence(before) == essence(after); same || w.output == outputJSON {
+		return same
+	}
+	t, err := w.p.tableFor(w.group.kind, []json.RawMessage{before, after}, w.output)
+	return err == nil && slices.Equal(t.rows[0], t.rows[1])
 }
 
 // removed prints the deletion of something that was shown.
@@ -178,12 +187,9 @@ func (w *watcher) removed(change client.Change) error {
 	if err != nil {
 		return err
 	}
-	for i := range t.rows[0] {
-		if i > 0 {
-			t.rows[0][i] = ""
-		}
-	}
-	t.rows[0][len(t.rows[0])-1] = "deleted"
+	// In place of its state, or else right behind its name.
+	at := max(1, slices.IndexFunc(t.header, func(title string) bool { return stateWidths[title] > 0 }))
+	t.rows[0] = append(t.rows[0][:at], "deleted")
 	w.printTable(t)
 	return nil
 }
@@ -207,7 +213,7 @@ func (w *watcher) print(changes ...client.Change) error {
 	for i, change := range changes {
 		raws[i] = change.Document
 	}
-	t, err := w.group.kind.tabulate(raws, w.output == outputWide, w.p.now())
+	t, err := w.p.tableFor(w.group.kind, raws, w.output)
 	if err != nil {
 		return err
 	}
@@ -215,9 +221,22 @@ func (w *watcher) print(changes ...client.Change) error {
 	return nil
 }
 
-// printTable prints rows below those before; columns only ever get wider.
+// stateWidths are the columns that hold a state, and the room that their longest words take.
+var stateWidths = map[string]int{"CONDITION": len("DEPLOYING (unconfirmed)"), "PHASE": len("DEPLOYING"), "STATUS": len("Unhealthy,draining")}
+
+// roomyWidth is the least width of names, and of lists of clusters.
+const roomyWidth = 20
+
+// printTable prints rows below those before. Columns begin with room for what may come, and only
+// ever get wider.
 func (w *watcher) printTable(t table) {
 	w.widths = t.widths(w.widths)
+	for i, title := range t.header {
+		w.widths[i] = max(w.widths[i], stateWidths[title], len("9m59s"))
+		if slices.Contains([]string{"NAME", "KEY", "DEPLOYMENT", "ENVIRONMENTS", "ABOUT", "REASON"}, title) {
+			w.widths[i] = max(w.widths[i], roomyWidth)
+		}
+	}
 	t.writeWidths(w.p.out, w.widths, !w.titled)
 	w.titled = true
 }

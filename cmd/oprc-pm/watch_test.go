@@ -15,6 +15,7 @@ func TestWatchTable(t *testing.T) {
 	cli(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "packages", "--tag", "x", "--watch")
 	waitForText(t, &watch.out, "before")
+	cli(t, server, "name: before\nversion: 1\nmetadata: {tags: [x], author: unseen}\n", "apply", "-f", "-").want(t, exitOK)
 	cli(t, server, "name: other\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
 	cli(t, server, "name: after-all-of-them\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
 	waitForText(t, &watch.out, "after-all-of-them")
@@ -23,10 +24,10 @@ func TestWatchTable(t *testing.T) {
 	if code := watch.end(t); code != exitInterrupted {
 		t.Errorf("exit code %d\n%s", code, watch.err.String())
 	}
-	equal(t, settled(watch.out.String()), `NAME     VERSION   CLASSES   FUNCTIONS   TAGS   AGE
-before   1         0         0           x      0s
-after-all-of-them   1         0         0           x      0s
-before                                                     deleted
+	equal(t, settled(watch.out.String()), `NAME                   VERSION   CLASSES   FUNCTIONS   TAGS    AGE
+before                 1         0         0           x       0s
+after-all-of-them      1         0         0           x       0s
+before                 deleted
 `)
 }
 

@@ -51,7 +51,7 @@ made room for newer ones before it took them.`,
 		t := table{header: []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}}
 		for _, w := range webhooks {
 			t.rows = append(t.rows, []string{w.Name, w.Target, strconv.FormatUint(w.Delivered, 10), age(p.now(), w.LastDelivered),
-				age(p.now(), w.WaitingSince), strconv.FormatUint(w.Lost, 10), shorten(w.Error, 80)})
+				age(p.now(), w.WaitingSince), strconv.FormatUint(w.Lost, 10), w.Error})
 		}
 		t.write(p.out)
 		return nil

@@ -102,7 +102,7 @@ func (q question) decideDeletion() decision {
 	if len(d.units) == 0 {
 		d.forget = true
 		q.by = q.s.deployment.ChangedBy
-		d.events = []model.Event{q.event(model.EventNormal, "DeploymentDeleted", "all units are gone")}
+		d.events = []model.Event{q.event(model.EventNormal, ReasonDeleted, "all units are gone")}
 		return d
 	}
 	old := q.s.deployment

@@ -9,6 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// ReasonDeleted is the reason of a deployment's last event.
+const ReasonDeleted = "DeploymentDeleted"
+
 func (q question) event(kind model.EventType, reason, format string, args ...any) model.Event {
 	by := q.s.deployment.MadeBy()
 	return model.Event{

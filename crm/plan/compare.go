@@ -87,9 +87,9 @@ func arrival(p Plan, n int, have []model.UnitStatus) Change {
 // what is wanted in its cluster; nil: nothing.
 func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Change {
 	change := Change{Action: ChangeRemove, Cluster: record.Cluster, Unit: record.ID}
-	atStake := slices.ContainsFunc(p.Stakes, func(s Stake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID })
+	isRecord := func(s Stake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID }
 	switch {
-	case atStake:
+	case slices.ContainsFunc(p.Stakes, isRecord):
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays for the objects of "+p.Class+" in its data grid", true
 	case record.Phase == model.UnitDeleting:
 		change.Reason = "being removed"
@@ -104,6 +104,9 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		if successor, moved := p.SuccessorOf(record.Cluster); moved {
 			change.Reason = "moves to cluster " + successor.TargetCluster
 		}
+	}
+	if change.Action == ChangeRemove && HoldsObjects(p, record, Manners{}) && !slices.ContainsFunc(p.Leaving, isRecord) {
+		change.Reason += "; its data grid ends, with the objects that only it holds"
 	}
 	return change
 }

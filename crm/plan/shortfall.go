@@ -133,5 +133,5 @@ func (r rejection) brief() string {
 	case rejectedAvailability:
 		return "not available enough"
 	}
-	return "in use already"
+	return "running it already"
 }

@@ -57,6 +57,19 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	return os.Remove(part)
 }
 
+// Check says why Write would fail for a path, before long work whose result is to go there. It
+// changes nothing.
+func Check(path string) error {
+	if there, err := os.Stat(path); err == nil && !there.Mode().IsRegular() && !there.IsDir() {
+		return nil // to open and close a pipe would end its reader
+	}
+	trial := errors.New("only a trial")
+	if err := Write(path, 0o600, func(io.Writer) error { return trial }); !errors.Is(err, trial) {
+		return err
+	}
+	return nil
+}
+
 // WriteNew is Write for a file that must not be there yet: otherwise that one stays, and the
 // error is fs.ErrExist.
 func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error {

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/deploy/examples"
+)
+
+func TestSlipsOnTheCommandLine(t *testing.T) {
+	t.Parallel()
+	for typed, want := range map[string]string{
+		"aply -f good.yml":       "did you mean apply?",
+		"rollout undoo D --wait": "did you mean undo?",
+		"rollback D":             "oprc-pm rollout undo NAME",
+		"logs D -f":              "oprc-pm describe deployment NAME",
+		"explain package":        "dev --print-example",
+		"apply good.yml":         "did you mean -f good.yml?",
+		"diff (1).yml":           "did you mean -f '(1).yml'?",
+	} {
+		contains(t, cli(t, "", "", strings.Fields(typed)...).want(t, exitUsage).err, want)
+	}
+}
+
+// TestEndOfUnitsIsTold by plan and delete, and not again for the next deployment of that name.
+func TestEndOfUnitsIsTold(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	cli(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
+	const fewer = "{key: Record, package_name: example, class_key: Record, target_envs: [oaas-1]}"
+	contains(t, cli(t, server, fewer, "plan", "-f", "-").want(t, exitFailure).out, "no longer selected; its data grid ends")
+	contains(t, cli(t, server, "", "delete", "package", "example").want(t, exitConflict).err, "--cascade")
+	equal(t, cli(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, exitOK).err,
+		"  deployment/Record goes with it\n  this ends 2 units in oaas-1, oaas-2, with the objects held there\n")
+	cli(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
+	if got := cli(t, server, "", "describe", "deployment", "Record").want(t, exitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
+		t.Errorf("got other events than those since its creation:\n%s", got)
+	}
+}
+
+func TestPipesGetWholeMessages(t *testing.T) {
+	t.Parallel()
+	events, err := kindByName("events")
+	if err != nil {
+		t.Fatal(err)
+	}
+	long := strings.Repeat("word ", 60) + "end"
+	got, err := (&program{out: io.Discard, now: time.Now}).tableFor(events, []json.RawMessage{[]byte(`{"message":"` + long + `"}`)}, outputTable)
+	if err != nil {
+		t.Fatal(err)
+	}
+	contains(t, strings.Join(got.rows[0], " "), long)
+}
+
+// TestOutputFileIsTriedFirst: the refusal is all that is printed.
+func TestOutputFileIsTriedFirst(t *testing.T) {
+	t.Parallel()
+	server := startOwned(t)
+	for _, args := range [][]string{
+		{"debug", "--out", filepath.Join(t.TempDir(), "missing", "debug.tar.gz")},
+		{"bench", "orchestrate", "--smoke", "--out", t.TempDir()},
+	} {
+		if got := cli(t, server, "", args...).want(t, exitFailure).err; !strings.HasPrefix(got, "error: write ") {
+			t.Errorf("%s: got %q, want a refusal before the work", args[0], got)
+		}
+	}
+}
