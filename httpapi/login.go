@@ -36,8 +36,6 @@ func (rq request) refusesSignIn() error {
 		return errNobodySignsIn
 	case !rq.s.isPrivate(rq.ctx):
 		return model.Errorf(model.CodeForbidden, "others could read the token that this gives: use HTTPS")
-	case rq.s.guard.HasNoAdmin(rq.s.base):
-		return errNoRoles
 	}
 	return nil
 }
@@ -49,6 +47,8 @@ func (s *Server) handleListDoors(rq request) error {
 		for i := range doors {
 			doors[i].Refusal = err.Error()
 		}
+	} else if len(doors) > 0 && s.guard.HasNoAdmin(s.base) {
+		rq.warn(errNoRoles.Error()) // no refusal: the first admin may come while the person signs in
 	}
 	return rq.answerValue(doors)
 }

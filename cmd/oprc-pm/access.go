@@ -202,6 +202,9 @@ func (p *program) ask(ctx context.Context, method, path string, body, answer any
 	if err != nil || answer == nil {
 		return err
 	}
+	for _, warning := range client.MetaOf(response.Header).Warnings {
+		p.errorf("warning: %s\n", cell(warning))
+	}
 	if err := json.Unmarshal(response.Body, answer); err != nil {
 		return fmt.Errorf("decode answer: %w", err)
 	}

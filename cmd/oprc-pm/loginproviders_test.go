@@ -96,6 +96,8 @@ func TestLoginRefusesBeforeTheBrowser(t *testing.T) {
 		dir := t.TempDir()
 		inBackground(t, []string{issuer}, serverArgs(dir, "--auth-mode", mode)...)
 		server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-		contains(t, s.run("login", "--server", server).want(t, exitConflict).err, want)
+		login := inBackground(t, []string{"HOME=" + s.home}, "login", "--server", server)
+		waitForText(t, &login.err, want)
+		login.end(t)
 	}
 }
