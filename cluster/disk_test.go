@@ -309,17 +309,31 @@ func TestWaitsEndWithAFaultyNode(t *testing.T) {
 // TestDataVanishes: a node acknowledges no writes that its next start would not find.
 func TestDataVanishes(t *testing.T) {
 	c := testcluster.New(t, 1, withDisks(&disks{free: map[string]uint64{}})...)
-	node, file := c.Node(0), filepath.Join(c.Config(0).DataDir, "raft", "stable.db")
+	node, dir := c.Node(0), filepath.Join(c.Config(0).DataDir, "raft")
 	mustPut(t, node, "p", "1")
-	if err := os.Rename(file, file+".away"); err != nil {
-		t.Fatal(err)
+	segments, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
+	if err != nil || len(segments) != 1 {
+		t.Fatalf("got segments %q, %v, want one", segments, err)
 	}
-	if err := waitPut(t, node, model.CodeDiskFull); !strings.Contains(err.Error(), "node-0 has lost the log in") {
-		t.Errorf("got refusal %q, want the node and what it lost", err)
+	for file, replaced := range map[string]bool{segments[0]: false, filepath.Join(dir, "stable.db"): true} {
+		err := os.Rename(file, file+".away")
+		if err == nil && replaced {
+			err = os.WriteFile(file, []byte("a copy"), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		const want = "node-0 has lost the log in"
+		testcluster.Wait(t, "the refusal and the warning", func() error {
+			if got := fmt.Sprint(put(t, node, "q"), health(t, node).Warnings); strings.Count(got, want) != 2 {
+				return errors.New(got)
+			}
+			return nil
+		})
+		wantValue(t, node, storage.ReadOptions{}, "p", "1")
+		if err := os.Rename(file+".away", file); err != nil {
+			t.Fatal(err)
+		}
+		_ = waitPut(t, node, "")
 	}
-	wantValue(t, node, storage.ReadOptions{}, "p", "1")
-	if err := os.Rename(file+".away", file); err != nil {
-		t.Fatal(err)
-	}
-	_ = waitPut(t, node, "")
 }

@@ -52,7 +52,7 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 	}
 	refusal := refusalOf(disks)
 	if before := n.disk.refusal.Load(); before == nil && refusal != nil {
-		n.logger.Error("writes are refused until there is space on the disk", "why", *refusal)
+		n.logger.Error("writes are refused until they can be stored", "why", *refusal)
 	} else if before != nil && refusal == nil {
 		n.logger.Info("writes are taken again")
 	}

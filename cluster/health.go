@@ -71,6 +71,13 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 		return strings.Compare(a.Name+"\x00"+a.ID, b.Name+"\x00"+b.ID)
 	})
 	out.Warnings = append(p.warnings(out.Servers), p.strangersWelcome(out.Servers)...)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range out.Servers {
+		if lost := p.answers[raft.ServerID(s.ID)].Disk.Vanished; lost != "" {
+			out.Warnings = append(out.Warnings, s.Name+" has lost "+lost+", and can't store writes: docs/nodes.md says what to do")
+		}
+	}
 	return out, true
 }
 

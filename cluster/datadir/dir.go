@@ -11,7 +11,9 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/oprc/oprc-pm/storage"
@@ -36,6 +38,8 @@ type Dir struct {
 	lock *os.File
 	// segmentBytes is the size of new segments of the log; 0: as fits the disk.
 	segmentBytes int
+	// stable is the file of the stable store as Vanished first saw it.
+	stable atomic.Pointer[fs.FileInfo]
 
 	mu     sync.Mutex // guards record
 	record nodeRecord
@@ -152,20 +156,33 @@ func (d *Dir) readRecord() (found bool, err error) {
 	return false, nil
 }
 
-// Vanished names a part that a running node needs at its next start, and that is gone;
-// "": none is.
+// Vanished names a part that a running node needs at its next start, and that is gone or was
+// replaced since the first call; "": none is.
 func (d *Dir) Vanished() string {
-	gone := func(name string) bool {
-		_, err := os.Stat(d.File(name))
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	switch {
-	case gone("node.json"):
+	if _, err := os.Stat(d.File("node.json")); errors.Is(err, fs.ErrNotExist) {
 		return d.File("node.json")
-	case gone(stableFile), gone(walDir) && gone("raft/log.db"):
+	}
+	stable, err := os.Stat(d.File(stableFile))
+	if err == nil {
+		d.stable.CompareAndSwap(nil, &stable)
+	}
+	// A copy that was put in its place does not get what is written to the open file.
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(stable, *d.stable.Load()) || d.lacksLog() {
 		return "the log in " + d.File("raft")
 	}
 	return ""
+}
+
+// lacksLog tells that neither log store has a file of entries.
+func (d *Dir) lacksLog() bool {
+	if _, err := os.Stat(d.File(logFile)); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	files, err := os.ReadDir(d.File(walDir))
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return !slices.ContainsFunc(files, func(f fs.DirEntry) bool { return filepath.Ext(f.Name()) == ".wal" })
 }
 
 // File is the path of what lies in the directory.
