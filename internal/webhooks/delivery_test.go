@@ -177,7 +177,7 @@ func TestBackAfterAnHour(t *testing.T) {
 func TestReceiverSaysWhen(t *testing.T) {
 	t.Parallel()
 	for header, want := range map[string]time.Duration{
-		"120": 2 * time.Minute, "999999": 999999 * time.Second, began.Add(5 * time.Minute).Format(http.TimeFormat): 5 * time.Minute,
+		"120": 2 * time.Minute, "36000": 10 * time.Hour, "1798000000": 24 * time.Hour, began.Add(5 * time.Minute).Format(http.TimeFormat): 5 * time.Minute,
 	} {
 		w, r := newWorld(t), newReceiver(t)
 		w.lead(map[string]config.Webhook{"chat": w.to(r)})

@@ -77,3 +77,19 @@ func TestGoneReceiverIsLeftAlone(t *testing.T) {
 		t.Errorf("got a pause of %v, want a day", got)
 	}
 }
+
+func TestOutageIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	w, r := newWorld(t), newReceiver(t)
+	m, _ := w.lead(map[string]config.Webhook{"chat": w.to(r)})
+	w.started("chat")
+	r.answers(status(http.StatusNotFound))
+	w.happens("1")
+	for i, next := range []func(http.ResponseWriter, *http.Request) bool{status(http.StatusBadGateway), status(http.StatusNotFound), nil} {
+		w.await("a failure", func() bool { return m.List()[0].Failed == uint64(i+1) })
+		r.answers(next)
+		w.clock.add(20 * time.Hour)
+		w.clock.retry()
+	}
+	r.gets("1")
+}

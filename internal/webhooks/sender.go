@@ -183,5 +183,5 @@ func retryAfter(text string, now time.Time) time.Duration {
 	} else if date, err := http.ParseTime(text); err == nil {
 		after = date.Sub(now)
 	}
-	return max(after, 0)
+	return min(max(after, 0), longestRefusal) // some receivers send seconds since 1970
 }

@@ -38,7 +38,7 @@ type stream struct {
 	// known is closed once the position that this began at is replicated: what follows it is
 	// then sent, whoever leads.
 	known chan struct{}
-	// refusedSince is when the receiver first refused the message that waits. Only run uses it.
+	// refusedSince is since when the receiver does nothing but refuse the message that waits. Only run uses it.
 	refusedSince time.Time
 
 	mu sync.Mutex // guards the fields below
@@ -164,9 +164,11 @@ func (s *stream) sendOne(ctx context.Context, m message) bool {
 			return true
 		case ctx.Err() != nil:
 			return false
-		case failure.refused && s.refusedSince.IsZero():
+		case !failure.refused:
+			s.refusedSince = time.Time{}
+		case s.refusedSince.IsZero():
 			s.refusedSince = s.clock.now()
-		case failure.refused && s.clock.now().Sub(s.refusedSince) >= longestRefusal:
+		case s.clock.now().Sub(s.refusedSince) >= longestRefusal:
 			return s.giveUp(ctx, m, failure)
 		}
 		if pause := s.failed(failure, failure.after); !s.clock.pause(ctx, pause) || m.lost > 0 {
