@@ -3,6 +3,8 @@ package httpapi
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -186,8 +188,21 @@ func (rq request) may(c *identity.Caller, r *servedRoute) error {
 	case len(c.Projects) > 0:
 		who = "has roles in single projects only"
 	}
-	return model.Errorf(model.CodeForbidden, "this needs the role %s, and %s %s: an admin can give it (oprc-pm access grant %s %s)",
-		needed, c.Principal, who, needed, shell.Quote(c.Principal))
+	return model.Errorf(model.CodeForbidden, "this needs the role %s, and %s %s: an admin can give it (oprc-pm access grant %s %s%s)",
+		needed, c.Principal, who, needed, shell.Quote(c.Principal), rq.projectFlag(c, r))
+}
+
+// projectFlag keeps a suggested grant to the project that a request is about, if a role there
+// is enough: without the flag it would hold in all projects.
+func (rq request) projectFlag(c *identity.Caller, r *servedRoute) string {
+	project := string(rq.ctx.Request.Header.Peek(headerProject))
+	if project == "" && len(c.Projects) > 0 {
+		project = slices.Min(slices.Collect(maps.Keys(c.Projects)))
+	}
+	if !r.tenants || !model.ValidProject(project) || !access.RightsIn(access.Least(r.resource, r.verb)).Has(r.resource, r.verb) {
+		return ""
+	}
+	return " --project " + project
 }
 
 // isPrivate tells whether nobody else could read the request on its way, as far as this

@@ -140,22 +140,30 @@ func (rq request) warnIneffective(texts []string) {
 	}
 }
 
+// warningsKey holds the warnings of a request as they were worded: a header takes ASCII only.
+type warningsKey struct{}
+
 // withWarnings repeats the Warning headers so far in an answer, which is a JSON object: few
 // programs look at headers.
 func (rq request) withWarnings(answer []byte) []byte {
-	headers := rq.ctx.Response.Header.PeekAll(headerWarning)
-	if len(headers) == 0 {
+	warnings, _ := rq.ctx.UserValue(warningsKey{}).([]string)
+	for _, name := range rq.unknownParameters() {
+		warnings = append(warnings, "unknown query parameter "+printable([]byte(name)))
+	}
+	if len(warnings) == 0 {
 		return answer
 	}
 	answer = append(answer[:bytes.LastIndexByte(answer, '}')], `,"warnings":[`...)
-	for _, header := range headers {
-		answer = append(appendText(answer, string(header[len(`299 - "`):len(header)-1]), false), ',')
+	for _, text := range warnings {
+		answer = append(appendText(answer, strings.ToValidUTF8(text, ""), false), ',')
 	}
 	return append(answer[:len(answer)-1], "]}\n"...)
 }
 
 // warn tells of something that the request asks for and that is not done.
 func (rq request) warn(text string) {
+	before, _ := rq.ctx.UserValue(warningsKey{}).([]string)
+	rq.ctx.SetUserValue(warningsKey{}, append(before, text))
 	rq.ctx.Response.Header.Add(headerWarning, `299 - "`+headerSafe(text)+`"`)
 }
 

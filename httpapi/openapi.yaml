@@ -3647,7 +3647,7 @@ components:
         generation: {type: integer}
         condition: {type: string}
         revision: {type: integer, description: only of a rollback}
-        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say of the document'}
+        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say'}
         deployments:
           type: array
           items:

@@ -236,6 +236,10 @@ func TestHintsForPrograms(t *testing.T) {
 	if !strings.Contains(string(got.body), "query parameter wait") {
 		t.Errorf("got %s, want that wait is ignored", got.body)
 	}
+	got = a.must(a.do(call{"POST", pkgs + "?wait=5s", `{"name":"more","colour":1}`, nil}), 201)
+	if want := `"warnings":["unknown field colour","unknown query parameter wait"]`; !strings.Contains(string(got.body), want) {
+		t.Errorf("got %s, want %s", got.body, want)
+	}
 	got = a.must(a.do(call{"POST", pkgs, "name: shop\n", []string{"Content-Type: "}}), 400)
 	if !strings.Contains(string(got.body), "Content-Type: application/yaml") {
 		t.Errorf("got %s, want the header to send", got.body)

@@ -110,7 +110,7 @@ func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOpti
 	}
 	targets, err = parseTargets(args)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, orFile(err, args[0])
 	}
 	for _, t := range targets {
 		switch {

@@ -20,6 +20,8 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		"logs D -f":              "oprc-pm describe deployment NAME",
 		"explain package":        "dev --print-example",
 		"apply good.yml":         "did you mean -f good.yml?",
+		"apply -f a b c":         "did you mean -f b -f c?",
+		"delete main.go":         "did you mean -f main.go?",
 		"diff (1).yml":           "did you mean -f '(1).yml'?",
 	} {
 		contains(t, cli(t, "", "", strings.Fields(typed)...).want(t, exitUsage).err, want)

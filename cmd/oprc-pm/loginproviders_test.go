@@ -84,6 +84,9 @@ func TestGrantCommandCanBePasted(t *testing.T) {
 	const want = "oprc-pm access grant viewer 'corp:auth0|64af0'"
 	contains(t, s.login().want(t, exitOK).err, want)
 	contains(t, s.run("get", "packages").want(t, exitFailure).err, want)
+	cli(t, "", "", "access", "grant", "viewer", "corp:auth0|64af0", "--project", "default", "--data-dir", s.data).want(t, exitOK)
+	contains(t, s.run("delete", "package", "p").want(t, exitFailure).err, "grant developer 'corp:auth0|64af0' --project default)")
+	contains(t, s.run("cordon", "c").want(t, exitFailure).err, "grant operator 'corp:auth0|64af0')")
 }
 
 // TestLoginRefusesBeforeTheBrowser: nobody signs in at the issuer for nothing.

@@ -127,7 +127,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 	for _, name := range names {
 		planned, err := c.GetPlan(ctx, name)
 		if err != nil {
-			return found, fmt.Errorf("plan deployment/%s: %w", name, err)
+			return found, fmt.Errorf("plan deployment/%s: %w", name, orFile(err, name))
 		}
 		found.Deployments = append(found.Deployments, planned)
 	}

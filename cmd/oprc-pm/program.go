@@ -178,11 +178,28 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if len(args) > 0 {
 			text = fmt.Sprintf("unexpected %q", strings.Join(args, " "))
 		}
-		if files := cmd.Flags().ShorthandLookup("f"); files != nil && !files.Changed && len(args) == 1 {
-			return usagef("%s, did you mean -f %s?", text, shell.Quote(args[0]))
+		if files := cmd.Flags().ShorthandLookup("f"); files != nil && len(args) > 0 {
+			return usagef("%s%s", text, asFiles(args))
 		}
 		return usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
 	}
+}
+
+// asFiles ends a message about arguments that were probably meant as files.
+func asFiles(args []string) string {
+	quoted := make([]string, len(args))
+	for i, arg := range args {
+		quoted[i] = shell.Quote(arg)
+	}
+	return ", did you mean -f " + strings.Join(quoted, " -f ") + "?"
+}
+
+// orFile adds that hint to the error about a name, if a file has that name.
+func orFile(err error, name string) error {
+	if info, missing := os.Stat(name); missing != nil || info.IsDir() {
+		return err
+	}
+	return fmt.Errorf("%w%s", err, asFiles([]string{name}))
 }
 
 // takenForName returns the argument that was meant as the value of --wait: a flag
