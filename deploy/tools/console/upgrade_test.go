@@ -91,7 +91,8 @@ func TestRollingUpgrade(t *testing.T) {
 	b.goTo("#/deployments/Record")
 	b.see("Pause")
 	b.wait("no way back from the first revision", `!document.body.innerText.includes("Go back")`)
-	p.deploy("Record", "oaas-1")
+	p.send("POST", p.url+"/api/v1/deployments", "application/json",
+		`{"key":"Record","package_name":"example","class_key":"Record","target_envs":["oaas-1"],"telemetry":{"traces":true}}`)
 	look("Go back…")
 	if cluster := p.send("GET", p.url+"/api/v1/clusters/oaas-1", "", ""); strings.Contains(cluster, `"draining":true`) {
 		t.Errorf("a look at a drain began it: %s", cluster)
