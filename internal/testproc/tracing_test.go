@@ -60,7 +60,8 @@ func TestRequestIsOneTrace(t *testing.T) {
 		})
 		return response.Header
 	}
-	if header := deploy("quiet", "00-"+strings.Repeat("1", 32)+"-"+span+"-00"); header.Get("Traceresponse") != "" {
+	unsampled := "00-" + strings.Repeat("1", 32) + "-" + span + "-00"
+	if header := deploy("quiet", unsampled); header.Get("Traceresponse") != "" {
 		t.Errorf("a request that isn't to be traced got the answer %v", header)
 	}
 	answered := deploy("traced", "00-"+trace+"-"+span+"-01").Get("Traceresponse")
@@ -114,7 +115,11 @@ func TestRequestIsOneTrace(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, call := range told {
-			if call.Deployment == "quiet" && call.TraceParent != "" || call.Name == "deploy" && call.Deployment == "traced" && call.TraceParent != deploys[sim.Name] {
+			// A CRM that got no traceparent with the unit would begin a trace of its own.
+			if call.Deployment == "quiet" && (call.Name == "deploy" || call.TraceParent != "") && call.TraceParent != unsampled {
+				t.Errorf("%s was told %+v, want %q", sim.Name, call, unsampled)
+			}
+			if call.Name == "deploy" && call.Deployment == "traced" && call.TraceParent != deploys[sim.Name] {
 				t.Errorf("%s was told %+v, want %q", sim.Name, call, deploys[sim.Name])
 			}
 		}
