@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"log/slog"
+	"os"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -17,7 +19,12 @@ func TestReconfigure(t *testing.T) {
 	settings := config.DefaultConfig()
 	catchUps, _ := catchingUp(t, DefaultCatchUpConfig())
 	look := func(string) (DiskSpace, error) { return DiskSpace{Free: 50 << 30, Total: 100 << 30}, nil }
-	disk := newDiskGuard(settings.Disk, &datadir.Dir{Path: t.TempDir()}, look, metrics.NewSet(), slog.New(slog.DiscardHandler))
+	// Without these files the data counts as vanished, and the disk as full.
+	dir := &datadir.Dir{Path: t.TempDir()}
+	if err := os.CopyFS(dir.Path, fstest.MapFS{"node.json": {}, "raft/stable.db": {}, "raft/log.db": {}}); err != nil {
+		t.Fatal(err)
+	}
+	disk := newDiskGuard(settings.Disk, dir, look, metrics.NewSet(), slog.New(slog.DiscardHandler))
 	disk.reserve = true // nothing is to be written
 	n := &Node{disk: disk, catchUps: catchUps}
 	disk.check()
