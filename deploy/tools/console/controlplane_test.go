@@ -76,7 +76,7 @@ func TestControlPlane(t *testing.T) {
 		t.Errorf("downloaded %s: %+v", name, h)
 	}
 
-	const leader = `[...document.querySelectorAll("[aria-label=Servers] tbody tr")].find(r => r.innerText.includes("leader"))`
+	const leader = `[...document.querySelectorAll("[aria-label=Servers] tbody tr")].find(r => [...r.cells].some(c => c.innerText.trim() === "leader"))`
 	button := eval[string](b, `[...document.querySelectorAll("[aria-label=Servers] button")][0].innerText.trim()`)
 	words := strings.Fields(button)
 	next := words[len(words)-1]
