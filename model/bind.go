@@ -217,8 +217,8 @@ type field struct {
 	ignored bool
 }
 
-func makeStructBinder(t reflect.Type) bindFunc {
-	fields := fieldsOf(t)
+// indexFields finds fields by their names and aliases.
+func indexFields(fields []field) map[string]int {
 	byName := make(map[string]int, len(fields))
 	for i, f := range fields {
 		byName[f.name] = i
@@ -226,6 +226,12 @@ func makeStructBinder(t reflect.Type) bindFunc {
 			byName[f.alias] = i
 		}
 	}
+	return byName
+}
+
+func makeStructBinder(t reflect.Type) bindFunc {
+	fields := fieldsOf(t)
+	byName := indexFields(fields)
 	return func(b *binding, n *node, v reflect.Value) {
 		if b.wantObject(n) {
 			b.bindFields(fields, byName, n, v)

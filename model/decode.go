@@ -31,17 +31,17 @@ const (
 // *Error that carries all problems; when they are all Unrunnable, the package is returned
 // beside it. The result does not alias data.
 func DecodePackage(data []byte, f Format) (Package, []string, error) {
-	return decodeOne(data, f, readPackage, checkPackage)
+	return decodeOne(data, f, checkPackage)
 }
 
 // DecodeDeployment is DecodePackage for one deployment.
 func DecodeDeployment(data []byte, f Format) (Deployment, []string, error) {
-	return decodeOne(data, f, readDeployment, checkDeployment)
+	return decodeOne(data, f, checkDeployment)
 }
 
 // DecodeRuntimeState is DecodePackage for one runtime state.
 func DecodeRuntimeState(data []byte, f Format) (RuntimeState, []string, error) {
-	return decodeOne(data, f, readRuntimeState, checkRuntimeState)
+	return decodeOne(data, f, checkRuntimeState)
 }
 
 // DecodeCluster is DecodePackage for one cluster. Clusters are few: they have no
@@ -50,11 +50,26 @@ func DecodeCluster(data []byte, f Format) (Cluster, []string, error) {
 	return decodeCarefully(data, f, checkCluster)
 }
 
+func checkPackage(c *checker, p *Package) {
+	p.SetDefaults()
+	c.pkg(p)
+}
+
+func checkDeployment(c *checker, d *Deployment) {
+	d.SetDefaults()
+	c.deployment(d)
+}
+
+func checkRuntimeState(c *checker, s *RuntimeState) {
+	s.SetDefaults()
+	c.runtimeState(s)
+}
+
 // decodeOne decodes the only document of data, by the fast path if that can.
-func decodeOne[T any](data []byte, f Format, read func(*fastDecoder, *T), check func(*checker, *T)) (T, []string, error) {
+func decodeOne[T any](data []byte, f Format, check func(*checker, *T)) (T, []string, error) {
 	if f == JSON {
 		var v T
-		if decodeFast(data, &v, read, check) {
+		if decodeFast(data, &v, check) {
 			return v, nil, nil
 		}
 	}

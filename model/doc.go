@@ -15,9 +15,8 @@
 // documents are trusted and parsed directly (encode.go).
 //
 // Before that, JSON of packages, deployments and runtime states is tried by the fast
-// path (scan.go, fast*.go): one pass, typed tables of members instead of reflection.
-// It knows no messages: whatever is wrong or unusual is left to the careful path, and
-// what it takes is what that would have made of it. append*.go does the same for
-// encoding. A new field needs its row in both; TestFastMembers and TestFastAgrees
-// fail without.
+// path (scan.go, fast*.go), in one pass. It knows no messages: whatever is wrong or
+// unusual is left to the careful path, and what it takes is what that would have made
+// of it. Both paths and the encoder read the structs and their tags: a field is
+// declared once.
 package model

@@ -21,15 +21,6 @@ var documentOptions = json.JoinOptions(
 // without embedded deployments, which are documents of their own. Equal packages
 // give equal bytes.
 func EncodePackage(p Package) ([]byte, error) {
-	w := newLine()
-	writePackage(w, &p)
-	if line, ok := w.finish(); ok {
-		return line, nil
-	}
-	return encodePackageCarefully(p)
-}
-
-func encodePackageCarefully(p Package) ([]byte, error) {
 	p.Meta = Meta{}
 	p.Deployments = nil
 	line, err := encodeMembers(&p)
@@ -42,15 +33,6 @@ func encodePackageCarefully(p Package) ([]byte, error) {
 // EncodeDeployment is EncodePackage for a deployment; the observed state is left
 // out too.
 func EncodeDeployment(d Deployment) ([]byte, error) {
-	w := newLine()
-	writeDeployment(w, &d)
-	if line, ok := w.finish(); ok {
-		return line, nil
-	}
-	return encodeDeploymentCarefully(d)
-}
-
-func encodeDeploymentCarefully(d Deployment) ([]byte, error) {
 	d.Meta = Meta{}
 	d.DeploymentObserved = DeploymentObserved{}
 	line, err := encodeMembers(&d)
@@ -62,15 +44,6 @@ func encodeDeploymentCarefully(d Deployment) ([]byte, error) {
 
 // EncodeRuntimeState is EncodePackage for a runtime state.
 func EncodeRuntimeState(s RuntimeState) ([]byte, error) {
-	w := newLine()
-	writeRuntimeState(w, &s)
-	if line, ok := w.finish(); ok {
-		return line, nil
-	}
-	return encodeRuntimeStateCarefully(s)
-}
-
-func encodeRuntimeStateCarefully(s RuntimeState) ([]byte, error) {
 	s.Meta, s.RuntimeObserved = Meta{}, RuntimeObserved{}
 	line, err := encodeMembers(&s)
 	if err != nil {

@@ -1,14 +1,15 @@
 package model
 
 import (
-	"strconv"
+	"reflect"
 	"sync"
 	"unicode/utf8"
 )
 
 // Documents come in great numbers and nearly all of them are as they should be. The
-// fast path decodes those: one pass over the text, into Go values directly, without
-// reflection and with few allocations. Whatever is wrong or unusual makes it give
+// fast path decodes those: one pass over the text, into Go values directly, with few
+// allocations. Its readers are made from the types, as binders are.
+// Whatever is wrong or unusual makes it give
 // up, and the careful path (readOne, bindDocument) decodes the document anew and
 // says what is to be said. A document that the fast path takes gives the same value
 // by the careful one, with no unknown fields: tests and a fuzz test compare them.
@@ -26,14 +27,8 @@ type fastDecoder struct {
 	check checker
 	// texts is a block of memory that optional texts are taken from.
 	texts []string
-	// pairs, strings and so on hold the elements of lists and maps until their
-	// number is known. Each is copied out then.
-	pairs     []pair
-	strings   []string
-	classes   []Class
-	bindings  []FunctionBinding
-	functions []Function
-	specs     []FunctionDeploymentSpec
+	// pairs holds the entries of a map until their number is known.
+	pairs []pair
 }
 
 // pair is an entry of a map of texts.
@@ -43,14 +38,14 @@ var fastDecoders = sync.Pool{New: func() any { return new(fastDecoder) }}
 
 // decodeFast decodes data into v by the fast path and checks it. It tells whether it
 // could; if not, v is to be thrown away.
-func decodeFast[T any](data []byte, v *T, read func(*fastDecoder, *T), check func(*checker, *T)) bool {
+func decodeFast[T any](data []byte, v *T, check func(*checker, *T)) bool {
 	if len(data) > maxFastBytes || !utf8.Valid(data) {
 		return false
 	}
 	d := fastDecoders.Get().(*fastDecoder)
 	// The only copy: the texts of v are parts of it.
 	d.scanner = scanner{text: string(data)}
-	read(d, v)
+	readers()[reflect.TypeFor[T]()](d, reflect.ValueOf(v).Elem())
 	d.end()
 	if d.gone {
 		return false // with d, which is full of remains
@@ -64,87 +59,134 @@ func decodeFast[T any](data []byte, v *T, read func(*fastDecoder, *T), check fun
 	return good
 }
 
-// member is how a member of an object is read into a T.
-type member[T any] struct {
-	name string
-	// alias is another name of it; empty: none.
-	alias string
-	read  func(*fastDecoder, *T)
-	// required: the object must have it.
-	required bool
+// readFunc reads the next value into v, which is zero.
+type readFunc func(d *fastDecoder, v reflect.Value)
+
+// readers are those of the documents that have a fast path.
+var readers = sync.OnceValue(func() map[reflect.Type]readFunc {
+	all := map[reflect.Type]readFunc{}
+	for _, t := range []reflect.Type{reflect.TypeFor[Package](), reflect.TypeFor[Deployment](), reflect.TypeFor[RuntimeState]()} {
+		all[t] = makeReader(t)
+	}
+	return all
+})
+
+func makeReader(t reflect.Type) readFunc {
+	switch {
+	case t == timeType:
+		return readTime
+	case t == textMapType:
+		return func(d *fastDecoder, v reflect.Value) { v.Set(reflect.ValueOf(d.textMap())) }
+	case t == reflect.TypeFor[*string]():
+		return readOptionalText
+	case t == durationType, t == shareType:
+		return readNumberText
+	case t.Implements(enumType):
+		return makeEnumReader(reflect.Zero(t).Interface().(enum).allowed())
+	}
+	switch t.Kind() {
+	case reflect.String:
+		return func(d *fastDecoder, v reflect.Value) { v.SetString(d.string()) }
+	case reflect.Bool:
+		return readBool
+	case reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		return readUint
+	case reflect.Float64:
+		return readFloat
+	case reflect.Pointer:
+		return makeOptionalReader(t.Elem())
+	case reflect.Slice:
+		return makeListReader(t)
+	case reflect.Map:
+		return makeMapReader(t)
+	case reflect.Struct:
+		return makeStructReader(t)
+	default:
+		return func(d *fastDecoder, _ reflect.Value) { d.fail() }
+	}
 }
 
-// readObject reads an object into v. Members mostly stand in the order of members,
-// which is the order in which they are encoded: the next one is tried first.
-func readObject[T any](d *fastDecoder, v *T, members []member[T]) {
-	var met uint64
-	next := 0
-	for more := d.begin('{', '}'); more; more = d.more('}') {
-		name := d.name()
-		at := next
-		if at >= len(members) || members[at].name != name {
-			at = findMember(members, name)
+// makeStructReader reads objects. Members mostly stand in the order of the fields, in which
+// they are encoded: the next one is tried first.
+func makeStructReader(t reflect.Type) readFunc {
+	fields := fieldsOf(t)
+	byName, read := indexFields(fields), make([]readFunc, len(fields))
+	var required uint64
+	for i, f := range fields {
+		if !f.ignored {
+			read[i] = makeReader(t.Field(f.index).Type)
 		}
-		if at < 0 || met&(1<<at) != 0 {
+		if f.required {
+			required |= 1 << i
+		}
+	}
+	return func(d *fastDecoder, v reflect.Value) {
+		var met uint64
+		for at, more := 0, d.begin('{', '}'); more; at, more = at+1, d.more('}') {
+			known := true
+			if name := d.name(); at >= len(fields) || fields[at].name != name {
+				at, known = byName[name]
+			}
+			switch {
+			case !known || met&(1<<at) != 0:
+				d.fail()
+			case fields[at].ignored:
+				d.skip(0)
+			default:
+				read[at](d, v.Field(fields[at].index))
+			}
+			met |= 1 << at
+		}
+		if met&required != required {
 			d.fail()
-			return
-		}
-		met |= 1 << at
-		next = at + 1
-		members[at].read(d, v)
-	}
-	for i := range members {
-		if members[i].required && met&(1<<i) == 0 {
-			d.fail()
 		}
 	}
 }
 
-func findMember[T any](members []member[T], name string) int {
-	for i := range members {
-		if members[i].name == name || members[i].alias == name && name != "" {
-			return i
+func makeOptionalReader(element reflect.Type) readFunc {
+	read := makeReader(element)
+	return func(d *fastDecoder, v reflect.Value) {
+		if !d.null() {
+			v.Set(reflect.New(element))
+			read(d, v.Elem())
 		}
 	}
-	return -1
 }
 
-// skipMember is the read of a member that only the store writes.
-func skipMember[T any](d *fastDecoder, _ *T) { d.skip(0) }
-
-// readOptional reads an object that may be null.
-func readOptional[T any](d *fastDecoder, read func(*fastDecoder, *T)) *T {
-	if d.null() {
-		return nil
+func makeListReader(t reflect.Type) readFunc {
+	read, empty := makeReader(t.Elem()), reflect.MakeSlice(t, 0, 0)
+	return func(d *fastDecoder, v reflect.Value) {
+		v.Set(empty)
+		for i, more := 0, d.begin('[', ']'); more; i, more = i+1, d.more(']') {
+			if i == maxItems {
+				d.fail()
+				return
+			}
+			if i == v.Cap() {
+				v.Grow(2)
+			}
+			v.SetLen(i + 1)
+			read(d, v.Index(i))
+		}
+		v.SetCap(v.Len()) // copies of a document must not append into the same memory
 	}
-	v := new(T)
-	read(d, v)
-	return v
 }
 
-// readList reads a list. Its elements are collected at the end of held, in which
-// lists around this one may have theirs.
-func readList[T any](d *fastDecoder, held *[]T, read func(*fastDecoder, *T)) []T {
-	base := len(*held)
-	var none T
-	for more := d.begin('[', ']'); more; more = d.more(']') {
-		*held = append(*held, none)
-		read(d, &(*held)[len(*held)-1])
+func makeMapReader(t reflect.Type) readFunc {
+	read := makeReader(t.Elem())
+	return func(d *fastDecoder, v reflect.Value) {
+		v.Set(reflect.MakeMap(t))
+		for more := d.begin('{', '}'); more; more = d.more('}') {
+			key := reflect.ValueOf(d.name())
+			if v.MapIndex(key).IsValid() || v.Len() == maxItems {
+				d.fail()
+				return
+			}
+			element := reflect.New(t.Elem()).Elem()
+			read(d, element)
+			v.SetMapIndex(key, element)
+		}
 	}
-	count := len(*held) - base
-	if count > maxItems || d.gone {
-		d.fail()
-		return nil
-	}
-	list := make([]T, count)
-	copy(list, (*held)[base:])
-	clear((*held)[base:])
-	*held = (*held)[:base]
-	return list
-}
-
-func (d *fastDecoder) stringList() []string {
-	return readList(d, &d.strings, func(d *fastDecoder, v *string) { *v = d.string() })
 }
 
 func (d *fastDecoder) textMap() map[string]string {
@@ -168,126 +210,4 @@ func (d *fastDecoder) textMap() map[string]string {
 	clear(pairs)
 	d.pairs = d.pairs[:base]
 	return texts
-}
-
-// readMap reads a map of anything else.
-func readMap[T any](d *fastDecoder, read func(*fastDecoder) T) map[string]T {
-	values := make(map[string]T)
-	for more := d.begin('{', '}'); more; more = d.more('}') {
-		key := d.name()
-		if _, twice := values[key]; twice || len(values) == maxItems {
-			d.fail()
-			break
-		}
-		values[key] = read(d)
-	}
-	return values
-}
-
-// optionalString reads a text that may be null.
-func (d *fastDecoder) optionalString() *string {
-	if d.null() {
-		return nil
-	}
-	return d.hold(d.string())
-}
-
-// hold returns a pointer to text. A block of memory serves several.
-func (d *fastDecoder) hold(text string) *string {
-	const block = 8
-	if len(d.texts) == cap(d.texts) {
-		d.texts = make([]string, 0, block)
-	}
-	d.texts = append(d.texts, text)
-	return &d.texts[len(d.texts)-1]
-}
-
-func (d *fastDecoder) quantity() *Quantity { return (*Quantity)(d.optionalString()) }
-
-// numberText reads a text that may also be given as a number, or be null.
-func (d *fastDecoder) numberText() *string {
-	switch c := d.peek(); {
-	case c == '-' || c-'0' <= 9:
-		return d.hold(d.number())
-	default:
-		return d.optionalString()
-	}
-}
-
-// readEnum reads one of the texts that a type allows, as it is written there.
-func readEnum[T interface {
-	~string
-	enum
-}](d *fastDecoder) T {
-	var v T
-	text := d.string()
-	for _, value := range v.allowed() {
-		if value == text {
-			return T(value)
-		}
-	}
-	d.fail()
-	return v
-}
-
-func (d *fastDecoder) bool() bool {
-	if d.literal("true") {
-		return true
-	}
-	if !d.literal("false") {
-		d.fail()
-	}
-	return false
-}
-
-func (d *fastDecoder) optionalBool() *bool {
-	if d.null() {
-		return nil
-	}
-	v := d.bool()
-	return &v
-}
-
-// readUint reads a whole number of up to 19 digits that fits into a T.
-func readUint[T uint16 | uint32 | uint64](d *fastDecoder) T {
-	const most = 19
-	c := d.peek()
-	start := d.at
-	var value uint64
-	d.digits()
-	if d.gone || d.at-start > most || c == '0' && d.at-start > 1 {
-		d.fail()
-		return 0
-	}
-	for _, digit := range []byte(d.text[start:d.at]) {
-		value = value*10 + uint64(digit-'0')
-	}
-	if uint64(T(value)) != value {
-		d.fail()
-	}
-	return T(value)
-}
-
-func readOptionalUint[T uint16 | uint32 | uint64](d *fastDecoder) *T {
-	if d.null() {
-		return nil
-	}
-	v := readUint[T](d)
-	return &v
-}
-
-func (d *fastDecoder) float() float64 {
-	value, err := strconv.ParseFloat(d.number(), 64)
-	if err != nil {
-		d.fail()
-	}
-	return value
-}
-
-func (d *fastDecoder) optionalFloat() *float64 {
-	if d.null() {
-		return nil
-	}
-	v := d.float()
-	return &v
 }

@@ -15,71 +15,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The tables of the fast path name the members of each type in the order in which
-// they are encoded, with their aliases, and say which must be there.
-func TestFastMembers(t *testing.T) {
-	t.Parallel()
-	tests := []struct {
-		of    reflect.Type
-		table []field
-	}{
-		{reflect.TypeFor[Package](), fieldsIn(packageMembers)},
-		{reflect.TypeFor[PackageMetadata](), fieldsIn(metadataMembers)},
-		{reflect.TypeFor[Class](), fieldsIn(classMembers)},
-		{reflect.TypeFor[FunctionBinding](), fieldsIn(bindingMembers)},
-		{reflect.TypeFor[StateSpecification](), fieldsIn(stateSpecMembers)},
-		{reflect.TypeFor[KeySpecification](), fieldsIn(keySpecMembers)},
-		{reflect.TypeFor[Function](), fieldsIn(functionMembers)},
-		{reflect.TypeFor[ProvisionConfig](), fieldsIn(provisionMembers)},
-		{reflect.TypeFor[Deployment](), fieldsIn(deploymentMembers)},
-		{reflect.TypeFor[NFRRequirements](), fieldsIn(nfrMembers)},
-		{reflect.TypeFor[FunctionDeploymentSpec](), fieldsIn(functionSpecMembers)},
-		{reflect.TypeFor[QoSRequirement](), fieldsIn(qosMembers)},
-		{reflect.TypeFor[ODGMDataSpec](), fieldsIn(odgmMembers)},
-		{reflect.TypeFor[TelemetryConfig](), fieldsIn(telemetryMembers)},
-		{reflect.TypeFor[Placement](), fieldsIn(placementMembers)},
-		{reflect.TypeFor[LabelRequirement](), fieldsIn(labelRequirementMembers)},
-		{reflect.TypeFor[SpreadConstraint](), fieldsIn(spreadMembers)},
-		{reflect.TypeFor[AffinityTerm](), fieldsIn(affinityMembers)},
-		{reflect.TypeFor[Failover](), fieldsIn(failoverMembers)},
-		{reflect.TypeFor[Rollout](), fieldsIn(rolloutMembers)},
-		{reflect.TypeFor[Replicas](), fieldsIn(replicasMembers)},
-		{reflect.TypeFor[EnvOverride](), fieldsIn(overrideMembers)},
-		{reflect.TypeFor[FunctionOverride](), fieldsIn(functionOverrideMembers)},
-		{reflect.TypeFor[RuntimeState](), fieldsIn(runtimeStateMembers)},
-		{reflect.TypeFor[RuntimeMetrics](), fieldsIn(runtimeMetricsMembers)},
-	}
-	for _, tt := range tests {
-		var want []field
-		for _, f := range fieldsOf(tt.of) {
-			want = append(want, field{name: f.name, alias: f.alias, required: f.required})
-		}
-		if !reflect.DeepEqual(tt.table, want) {
-			t.Errorf("%v: got members %+v, want %+v", tt.of, tt.table, want)
-		}
-	}
-}
-
-func fieldsIn[T any](members []member[T]) []field {
-	var fields []field
-	for _, m := range members {
-		fields = append(fields, field{name: m.name, alias: m.alias, required: m.required})
-	}
-	return fields
-}
-
 // unchecked takes every value, so that what is bound is compared whatever it holds.
 func unchecked[T any](*checker, *T) {}
 
 // compareDecoders fails the test unless the fast path gives for data what the careful
 // one does, or leaves it alone. It tells whether the fast path took it.
-func compareDecoders[T any](t *testing.T, data []byte, read func(*fastDecoder, *T), check func(*checker, *T), encode, encodeCarefully func(T) ([]byte, error)) bool {
+func compareDecoders[T any](t *testing.T, data []byte, check func(*checker, *T)) bool {
 	t.Helper()
 	sent := bytes.Clone(data)
 	for _, check := range []func(*checker, *T){unchecked[T], check} {
 		want, unknown, err := decodeCarefully(data, JSON, check)
 		var got T
-		if !decodeFast(data, &got, read, check) {
+		if !decodeFast(data, &got, check) {
 			continue
 		}
 		if err != nil || unknown != nil {
@@ -89,16 +36,15 @@ func compareDecoders[T any](t *testing.T, data []byte, read func(*fastDecoder, *
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("unexpected value of %s (-want +got):\n%s", sent, cmp.Diff(want, got))
 		}
-		compareEncoders(t, got, encode, encodeCarefully)
 		copy(data, sent)
 	}
-	public, unknown, err := decodeOne(data, JSON, read, check)
+	public, unknown, err := decodeOne(data, JSON, check)
 	want, wantUnknown, wantErr := decodeCarefully(data, JSON, check)
 	if !reflect.DeepEqual(public, want) || !reflect.DeepEqual(unknown, wantUnknown) || !sameError(err, wantErr) {
 		t.Fatalf("got %+v, unknown %v, error %v, want %+v, %v, %v for %s", public, unknown, err, want, wantUnknown, wantErr, data)
 	}
 	var got T
-	return decodeFast(data, &got, read, unchecked[T])
+	return decodeFast(data, &got, unchecked[T])
 }
 
 // sameError compares errors with all their problems.
@@ -110,21 +56,12 @@ func sameError(a, b error) bool {
 	return x.Code == y.Code && x.Message == y.Message && slices.Equal(x.Problems, y.Problems)
 }
 
-func compareEncoders[T any](t *testing.T, v T, encode, encodeCarefully func(T) ([]byte, error)) {
-	t.Helper()
-	got, err := encode(v)
-	want, wantErr := encodeCarefully(v)
-	if !bytes.Equal(got, want) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
-		t.Fatalf("encoded %+v:\ngot  %s, %v\nwant %s, %v", v, got, err, want, wantErr)
-	}
-}
-
 // compareAll compares the decoders of all types and counts who took the data.
 func compareAll(t *testing.T, data []byte) (taken int) {
 	t.Helper()
-	return btoi(compareDecoders(t, data, readPackage, checkPackage, EncodePackage, encodePackageCarefully)) +
-		btoi(compareDecoders(t, data, readDeployment, checkDeployment, EncodeDeployment, encodeDeploymentCarefully)) +
-		btoi(compareDecoders(t, data, readRuntimeState, checkRuntimeState, EncodeRuntimeState, encodeRuntimeStateCarefully))
+	return btoi(compareDecoders(t, data, checkPackage)) +
+		btoi(compareDecoders(t, data, checkDeployment)) +
+		btoi(compareDecoders(t, data, checkRuntimeState))
 }
 
 var fastTypes = []reflect.Type{reflect.TypeFor[Package](), reflect.TypeFor[Deployment](), reflect.TypeFor[RuntimeState]()}
@@ -167,27 +104,25 @@ func TestFastTakesExamples(t *testing.T) {
 		for _, m := range manifests {
 			if m.Package != nil {
 				line, err := EncodePackage(*m.Package)
-				wantTaken(t, line, err, readPackage, checkPackage)
-				compareEncoders(t, *m.Package, EncodePackage, encodePackageCarefully)
+				wantTaken(t, line, err, checkPackage)
 			}
 			for _, d := range m.Deployments {
 				line, err := EncodeDeployment(d)
-				wantTaken(t, line, err, readDeployment, checkDeployment)
-				compareEncoders(t, d, EncodeDeployment, encodeDeploymentCarefully)
+				wantTaken(t, line, err, checkDeployment)
 			}
 		}
 	}
 }
 
 // wantTaken fails the test unless the fast path takes a document as it is stored.
-func wantTaken[T any](t *testing.T, line []byte, err error, read func(*fastDecoder, *T), check func(*checker, *T)) {
+func wantTaken[T any](t *testing.T, line []byte, err error, check func(*checker, *T)) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 	const system = `{"resource_version":7,"generation":2,"created_at":"2026-01-02T03:04:05Z","updated_at":"2026-01-02T03:04:05Z",` + "\n"
 	var v T
-	if data := system + string(line) + "}"; !decodeFast([]byte(data), &v, read, check) {
+	if data := system + string(line) + "}"; !decodeFast([]byte(data), &v, check) {
 		t.Errorf("not taken: %s", data)
 	}
 }
@@ -226,7 +161,7 @@ func TestFastAtTheLimits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := compareDecoders(t, []byte(tt.body), readPackage, checkPackage, EncodePackage, encodePackageCarefully); got != tt.taken {
+			if got := compareDecoders(t, []byte(tt.body), checkPackage); got != tt.taken {
 				t.Errorf("got taken %v, want %v", got, tt.taken)
 			}
 		})
@@ -259,17 +194,10 @@ func TestFastAllocations(t *testing.T) {
 		"classes":[{"key":"C","state_spec":{"persistent":true},"function_bindings":[{"name":"f","function_key":"f","access_modifier":"PUBLIC"}]}],
 		"functions":[{"key":"f","provision_config":{"container_image":"i","cpu_request":"1"},"config":{"A":"1"}}]}`)
 	// The text, its optional texts, five lists, two objects, a map and the result are
-	// 16, the line and the package 2. The race detector drops some of what is pooled.
-	const most, mostEncoded = 22, 6
+	// 16. The race detector drops some of what is pooled.
+	const most = 22
 	if got := testing.AllocsPerRun(100, func() { _, _, _ = DecodePackage(data, JSON) }); got > most {
 		t.Errorf("decode: got %.1f allocations, want at most %d", got, most)
-	}
-	p, _, err := DecodePackage(data, JSON)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := testing.AllocsPerRun(100, func() { _, _ = EncodePackage(p) }); got > mostEncoded {
-		t.Errorf("encode: got %.1f allocations, want at most %d", got, mostEncoded)
 	}
 }
 

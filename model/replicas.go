@@ -33,17 +33,3 @@ func (c *checker) deploymentReplicas(r *Replicas) {
 		c.reportAt("target", "is %d, more than max, which is %d", *r.Target, *r.Max)
 	}
 }
-
-func writeReplicas(w *lineWriter, r *Replicas) {
-	w.givenUint(`"min":`, r.Min)
-	w.givenUint(`"max":`, r.Max)
-	w.givenUint(`"target":`, r.Target)
-}
-
-func readReplicas(d *fastDecoder, r *Replicas) { readObject(d, r, replicasMembers) }
-
-var replicasMembers = []member[Replicas]{
-	{name: "min", read: func(d *fastDecoder, r *Replicas) { r.Min = readOptionalUint[uint32](d) }},
-	{name: "max", read: func(d *fastDecoder, r *Replicas) { r.Max = readOptionalUint[uint32](d) }},
-	{name: "target", read: func(d *fastDecoder, r *Replicas) { r.Target = readOptionalUint[uint32](d) }},
-}
