@@ -195,6 +195,9 @@ datadir: ## keep data as this program stores it: directories, a backup, keys in 
 	OPRC_MAKE_DATADIR='$(NAME)' go test -count=1 -run '^(TestMakeDataDir|TestReleasedKeys)$$' ./cluster ./storage/etcd
 	@ls -l cluster/testdata/datadirs/$(NAME)-* storage/etcd/testdata/released/$(NAME).json
 
+.PHONY: generate
+generate: proto crds ## write all that follows from a new field: crm/crmpb and deploy/crds
+
 .PHONY: proto
 proto: ## generate crm/crmpb from crm/proto
 	@crm/proto/generate

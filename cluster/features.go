@@ -53,7 +53,14 @@ var features = []feature{
 	{level: 12, name: "scripts", release: "0.6", kinds: []byte{33}},
 	{level: vouchingFeatures, name: "questions for a read index with a term", release: "0.6"},
 	{level: 14, name: "records of one deployment among those of its name", release: "0.6", kinds: []byte{34}},
+	newFields,
 }
+
+// newFields are those of documents that are tagged since:"0.7".
+var newFields = feature{level: 15, name: "new fields of documents", release: "0.7"}
+
+// KnowNewFields says which server would plan a document without its newFields.
+func (n *Node) KnowNewFields() error { return n.allHave(newFields) }
 
 // vouchingFeatures is what a leader has that takes a follower's term with its question for a
 // read index.
@@ -110,6 +117,11 @@ func (n *Node) understood(data []byte) error {
 			"%s, which leads, runs release %s, and that does not know this change (kind %d): every node needs the release that it comes from",
 			n.cfg.NodeName, orUnknown(n.cfg.Version), kind)
 	}
+	return n.allHave(f)
+}
+
+// allHave refuses a feature that some server lacks.
+func (n *Node) allHave(f feature) error {
 	if f.level <= untoldFeatures {
 		return nil // every release has it
 	}

@@ -71,6 +71,9 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") || !strings.Contains(err.Error(), "0.2") {
 			t.Errorf("at node %d: %v, want failed_precondition with node-2 and the release", i, err)
 		}
+		if asked := c.Node(i).KnowNewFields(); model.CodeOf(asked) != model.CodeFailedPrecondition {
+			t.Errorf("node %d, of new fields: %v, want failed_precondition", i, asked)
+		}
 		if asked := c.Node(i).Understood(staged.Command); model.CodeOf(asked) != model.CodeFailedPrecondition {
 			t.Errorf("node %d, when asked: %v, want failed_precondition", i, asked)
 		}

@@ -53,7 +53,7 @@ func provisionToProto(provision *model.ProvisionConfig) *crmpb.ProvisionConfig {
 		MaxConcurrency: provision.MaxConcurrency, NeedHttp2: provision.NeedHTTP2,
 		CpuRequest: (*string)(provision.CPURequest), MemoryRequest: (*string)(provision.MemoryRequest),
 		CpuLimit: (*string)(provision.CPULimit), MemoryLimit: (*string)(provision.MemoryLimit),
-		MinScale: provision.MinScale, MaxScale: provision.MaxScale,
+		MinScale: provision.MinScale, MaxScale: provision.MaxScale, WasmFuel: provision.WasmFuel,
 	}
 	if provision.Port != nil {
 		out.Port = proto.Uint32(uint32(*provision.Port))
@@ -97,7 +97,7 @@ func odgmToProto(odgm *model.UnitODGM) *crmpb.OdgmConfig {
 	}
 	out := &crmpb.OdgmConfig{
 		Collections: odgm.Collections, PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
-		ShardType: odgm.ShardType, Log: odgm.Log, Invocations: routesToProto(odgm.Invocations),
+		ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, Invocations: routesToProto(odgm.Invocations),
 		EnvNodeIds:            make(map[string]*crmpb.OdgmNodeIds, len(odgm.EnvNodeIDs)),
 		CollectionAssignments: make(map[string]*crmpb.CollectionShardAssignments, len(odgm.CollectionAssignments)),
 	}

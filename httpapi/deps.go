@@ -71,6 +71,8 @@ type Deps struct {
 	// Understood refuses a command that some node could not read, so that a plan shows
 	// what waits for an upgrade. nil: all nodes read all.
 	Understood func(storage.Command) error
+	// KnowNewFields says which node lacks the fields that are tagged since:"0.7"; nil: none does.
+	KnowNewFields func() error
 	// NewMachine makes the rules of the commands (fsm.NewMachine), which a dry run
 	// applies to a view of the state. nil: dry runs are not available.
 	NewMachine func() storage.Machine

@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -40,7 +42,6 @@ const (
 // gateway passes requests on.
 type gateway struct {
 	config.Gateway
-	base      string
 	transport *http.Transport
 	// held are the bytes of request bodies that are being passed on.
 	held atomic.Int64
@@ -48,10 +49,13 @@ type gateway struct {
 
 // newGateway returns nil where there is none.
 func newGateway(cfg config.Gateway) *gateway {
+	for _, env := range slices.Sorted(maps.Keys(cfg.URLs)) {
+		cfg.URL = cmp.Or(cfg.URL, cfg.URLs[env])
+	}
 	if cfg.URL == "" {
 		return nil
 	}
-	return &gateway{Gateway: cfg, base: strings.TrimRight(cfg.URL, "/"), transport: &http.Transport{
+	return &gateway{Gateway: cfg, transport: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: gatewayConnect, KeepAlive: time.Minute}).DialContext,
 		TLSHandshakeTimeout: gatewayConnect,
 		MaxIdleConnsPerHost: 32,
@@ -129,13 +133,19 @@ func (rq request) gatewayTarget() (string, error) {
 			return "", invalidField("path", "the path holds %q", printable([]byte(segment)))
 		}
 	}
+	base := rq.s.gateway.URL
+	if rest, named := strings.CutPrefix(path, "env/"); named {
+		var env string
+		env, path, _ = strings.Cut(rest, "/")
+		base = cmp.Or(rq.s.gateway.URLs[env], base)
+	}
 	if rq.s.cfg.Field {
 		var err error
 		if path, err = rq.fieldObjectPath(path); err != nil {
 			return "", err
 		}
 	}
-	target := rq.s.gateway.base + "/" + path
+	target := strings.TrimRight(base, "/") + "/" + path
 	if query := rq.ctx.URI().QueryString(); len(query) > 0 {
 		target += "?" + string(query)
 	}

@@ -161,3 +161,16 @@ func TestFieldObjects(t *testing.T) {
 		}
 	}
 }
+
+func TestGatewaysOfEnvironments(t *testing.T) {
+	t.Parallel()
+	a := behind(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RequestURI) }, func(c *httpapi.Config) {
+		c.Gateway.URLs = map[string]string{"cloud": c.Gateway.URL + "cloud", "edge": c.Gateway.URL + "edge/"}
+		c.Gateway.URL = ""
+	})
+	for path, want := range map[string]string{"env/edge/api/x?q=1": "/base/edge/api/x?q=1", "env/other/api/x": "/base/cloud/api/x", "api/x": "/base/cloud/api/x"} {
+		if got := string(a.must(a.get("/api/gateway/"+path), 200).body); got != want {
+			t.Errorf("%s: got %s, want %s", path, got, want)
+		}
+	}
+}

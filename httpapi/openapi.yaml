@@ -3850,17 +3850,18 @@ components:
                 properties:
                   name: {type: string}
                   key_type: {type: string}
+        options: {type: object, additionalProperties: {type: string}, description: for the data grid of every deployment of the class}
         function_bindings:
           type: array
           items:
             $ref: '#/components/schemas/FunctionBinding'
     FunctionBinding:
       type: object
-      required: [name, function_key, access_modifier]
+      required: [name, function_key]
       properties:
         name: {type: string}
         function_key: {type: string}
-        access_modifier: {type: string, enum: [PUBLIC, INTERNAL, PRIVATE]}
+        access_modifier: {type: string, enum: [PUBLIC, INTERNAL, PRIVATE], default: PUBLIC}
         stateless: {type: boolean}
         parameters:
           type: array
@@ -3892,6 +3893,7 @@ components:
         memory_limit: {type: string, nullable: true}
         min_scale: {type: integer, nullable: true}
         max_scale: {type: integer, nullable: true}
+        wasm_fuel: {type: integer, format: int64, description: bounds the work of one invocation of a module}
     FunctionDeployment:
       type: object
       required: [function_key]
@@ -3938,6 +3940,7 @@ components:
         partition_count: {type: integer}
         replica_count: {type: integer}
         shard_type: {type: string}
+        options: {type: object, additionalProperties: {type: string}, description: for the data grid; they win over those of the class}
         log: {type: string}
         env_node_ids:
           type: object

@@ -66,7 +66,7 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 	if err := rq.s.started(); err != nil {
 		return storage.Result{}, err
 	}
-	if err := rq.s.checkOverrides(cmd); err != nil {
+	if err := rq.s.checkNewFields(cmd); err != nil {
 		return storage.Result{}, err
 	}
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)

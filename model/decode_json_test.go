@@ -122,7 +122,6 @@ func TestDecodePackageJSONProblems(t *testing.T) {
 				"classes[0].state_spec.key_specs[0].name: is required",
 				"classes[0].function_bindings[0].name: is required",
 				"classes[0].function_bindings[0].function_key: is required",
-				"classes[0].function_bindings[0].access_modifier: is required",
 			},
 		},
 		{

@@ -26,7 +26,11 @@ func (p *Package) SetDefaults() {
 func (c *Class) setDefaults() {
 	setEmpty(&c.FunctionBindings)
 	for i := range c.FunctionBindings {
-		setEmpty(&c.FunctionBindings[i].Parameters)
+		b := &c.FunctionBindings[i]
+		setEmpty(&b.Parameters)
+		if b.AccessModifier == "" {
+			b.AccessModifier = AccessPublic
+		}
 	}
 	if c.StateSpec != nil && c.StateSpec.ConsistencyModel == "" {
 		c.StateSpec.ConsistencyModel = ConsistencyNone

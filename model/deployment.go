@@ -178,6 +178,8 @@ type ODGMDataSpec struct {
 	ShardType      *string             `json:"shard_type,omitempty"`
 	EnvNodeIDs     map[string][]uint64 `json:"env_node_ids,omitempty"`
 	Log            *string             `json:"log,omitempty"`
+	// Options are for the data grid, and win over those of the class.
+	Options map[string]string `json:"options,omitempty" since:"0.7"`
 }
 
 // TelemetryConfig configures what the deployed functions export. Enabled

@@ -135,9 +135,9 @@ func TestDecodeManifestsProblems(t *testing.T) {
 		}},
 		{"clusters_are_a_list", model.YAML, "clusters: {a: {url: http://a}}", []string{"document 1: clusters: must be a list, got an object (line 1, column 11)"}},
 		{"clusters_many", model.YAML, "clusters: [" + strings.Repeat("{}, ", 1001) + "]", []string{"document 1: clusters: must not have more than 1000 items, got 1001 (line 1, column 11)"}},
-		{"required_misspelt", model.YAML, "name: p\nclasses:\n- key: C\n  function_bindings:\n  - {name: f, function_key: f, access_modifer: PUBLIC}\n  - {name: g, function_key: f}\nfunctions: [{key: f}]", []string{
-			"document 1: classes[0].function_bindings[0].access_modifier: is required; access_modifer is there, did you mean access_modifier? (line 5, column 5)",
-			"document 1: classes[0].function_bindings[1].access_modifier: is required (line 6, column 5)",
+		{"required_misspelt", model.YAML, "name: p\nclasses:\n- key: C\n  function_bindings:\n  - {name: f, function_kye: f}\n  - {name: g}\nfunctions: [{key: f}]", []string{
+			"document 1: classes[0].function_bindings[0].function_key: is required; function_kye is there, did you mean function_key? (line 5, column 5)",
+			"document 1: classes[0].function_bindings[1].function_key: is required (line 6, column 5)",
 		}},
 		{"required_misspelt_at_the_top", model.YAML, "key: d\npackage_name: p\nclass_kye: C", []string{"document 1: class_key: is required; class_kye is there, did you mean class_key? (line 1, column 1)"}},
 		{"deployment_incomplete", model.YAML, "class_key: C", []string{"document 1: key: is required (line 1, column 1)", "document 1: package_name: is required (line 1, column 1)"}},

@@ -1,6 +1,9 @@
 package model
 
-import "maps"
+import (
+	"maps"
+	"reflect"
+)
 
 // EnvOverride is what a deployment says of its functions for one cluster, or one environment,
 // only.
@@ -58,15 +61,15 @@ func (p *ProvisionConfig) with(over *ProvisionConfig) *ProvisionConfig {
 	if over.ContainerImage != nil || over.WasmModuleURL != nil {
 		all.ContainerImage, all.WasmModuleURL = over.ContainerImage, over.WasmModuleURL
 	}
-	give(&all.Port, over.Port)
-	if over.MaxConcurrency != 0 {
-		all.MaxConcurrency = over.MaxConcurrency
+	own := all
+	to, from := reflect.ValueOf(&all).Elem(), reflect.ValueOf(over).Elem()
+	for i := range from.NumField() {
+		if !from.Field(i).IsZero() {
+			to.Field(i).Set(from.Field(i))
+		}
 	}
-	all.NeedHTTP2 = all.NeedHTTP2 || over.NeedHTTP2
-	all.CPURequest, all.CPULimit = amounts(all.CPURequest, all.CPULimit, over.CPURequest, over.CPULimit)
-	all.MemoryRequest, all.MemoryLimit = amounts(all.MemoryRequest, all.MemoryLimit, over.MemoryRequest, over.MemoryLimit)
-	give(&all.MinScale, over.MinScale)
-	give(&all.MaxScale, over.MaxScale)
+	all.CPURequest, all.CPULimit = amounts(own.CPURequest, own.CPULimit, over.CPURequest, over.CPULimit)
+	all.MemoryRequest, all.MemoryLimit = amounts(own.MemoryRequest, own.MemoryLimit, over.MemoryRequest, over.MemoryLimit)
 	return &all
 }
 

@@ -4,7 +4,8 @@ package model
 //
 // The json tags name and order the fields. Members that are optional in input
 // and may be null are pointers; bind:"required" marks a member that must be
-// present although its zero value is legal.
+// present although its zero value is legal. since names the first release that
+// plans with a member.
 //
 // The order of the fields is the order of the encoded document: what the store
 // must find quickly (metadata, dependencies) comes before what is long.
@@ -37,6 +38,8 @@ type Class struct {
 	Description      *string             `json:"description"`
 	StateSpec        *StateSpecification `json:"state_spec"`
 	FunctionBindings []FunctionBinding   `json:"function_bindings"`
+	// Options are for the data grid of every deployment of the class.
+	Options map[string]string `json:"options,omitempty" since:"0.7"`
 }
 
 // FunctionBinding makes a function callable on the objects of a class.
@@ -85,12 +88,14 @@ type ProvisionConfig struct {
 	MemoryLimit    *Quantity `json:"memory_limit"`
 	MinScale       *uint32   `json:"min_scale"`
 	MaxScale       *uint32   `json:"max_scale"`
+	// WasmFuel bounds the work of one invocation of a module.
+	WasmFuel *uint64 `json:"wasm_fuel,omitempty" since:"0.7"`
 }
 
 // Quantity is a Kubernetes resource quantity such as 500m or 1Gi, as text.
 type Quantity string
 
-// AccessModifier says who may call a bound function.
+// AccessModifier says who may call a bound function. The default is AccessPublic.
 type AccessModifier string
 
 const (

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -125,9 +126,9 @@ func (c *checker) module(address *string) {
 	}
 	scheme, rest, _ := strings.Cut(*address, "://")
 	u, err := url.Parse(*address)
-	switch known := scheme == "http" || scheme == "https" || scheme == "file"; {
+	switch known := slices.Contains([]string{"http", "https", "oci", "oci+http", "file"}, scheme); {
 	case !known || rest == "":
-		c.unrunnable("wasm_module_url", "must begin with http://, https:// or file://, got %s", echo(*address))
+		c.unrunnable("wasm_module_url", "must begin with http://, https://, oci://, oci+http:// or file://, got %s", echo(*address))
 	case strings.ContainsFunc(*address, notInURL), err != nil, scheme != "file" && u.Hostname() == "":
 		c.unrunnable("wasm_module_url", "must be a URL such as https://example.org/find.wasm, got %s", echo(*address))
 	}

@@ -38,7 +38,7 @@ func TestUnrunnableValues(t *testing.T) {
 		{image, "localhost:5001/shop/cart__x:1.4-rc_1@" + digest, ""},
 		{image, "[::1]:5000/cart", ""},
 		{image, "Registry.Example/a/b--c.d", ""},
-		{module, "modules/find.wasm", `must begin with http://, https:// or file://, got "modules/find.wasm"`},
+		{module, "modules/find.wasm", `must begin with http://, https://, oci://, oci+http:// or file://, got "modules/find.wasm"`},
 		{module, "https://example.org/a b", `must be a URL such as https://example.org/find.wasm, got "https://example.org/a b"`},
 		{module, "http:///find.wasm", `must be a URL such as https://example.org/find.wasm, got "http:///find.wasm"`},
 		{module, "file:///modules/find.wasm", ""},
@@ -104,5 +104,17 @@ func TestUnrunnableIsAllOrNothing(t *testing.T) {
 	}
 	if got := model.Unrunnable(nil); got != nil {
 		t.Errorf("no error: got %v", got)
+	}
+}
+
+// TestPackageOfTheNewerPlatform: bindings without a modifier, and modules in registries.
+func TestPackageOfTheNewerPlatform(t *testing.T) {
+	t.Parallel()
+	for _, module := range []string{"oci://registry.example.com/m:1", "oci+http://registry:5000/m@sha256:0a1b"} {
+		p, unknown, err := model.DecodePackage([]byte(`{"name":"p","classes":[{"key":"C","function_bindings":[{"name":"f","function_key":"f"}]}],
+			"functions":[{"key":"f","provision_config":{"wasm_module_url":"`+module+`","wasm_fuel":1000000000000}}]}`), model.JSON)
+		if err != nil || unknown != nil || p.Classes[0].FunctionBindings[0].AccessModifier != model.AccessPublic {
+			t.Errorf("%s: got %+v, unknown %q, %v, want a public binding", module, p, unknown, err)
+		}
 	}
 }

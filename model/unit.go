@@ -49,6 +49,8 @@ type UnitODGM struct {
 	// Invocations are the routes of the class's functions by binding name; nil
 	// when the class has no bindings.
 	Invocations map[string]FunctionRoute `json:"invocations,omitempty"`
+	// Options are those of the class with those of the deployment over them.
+	Options map[string]string `json:"options,omitempty"`
 }
 
 // ShardAssignment says which data grid nodes hold one partition: Replica are

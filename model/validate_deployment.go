@@ -120,6 +120,7 @@ func (c *checker) odgm(o *ODGMDataSpec) {
 	c.replicas("replica_count", o.ReplicaCount)
 	c.optionalLine("shard_type", o.ShardType)
 	c.optionalLine("log", o.Log)
+	c.textMap("options", o.Options)
 	c.nodeIDs(o.EnvNodeIDs)
 }
 

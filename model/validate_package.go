@@ -1,5 +1,7 @@
 package model
 
+import "math"
+
 // Validate returns every rule that the package breaks by itself. What takes
 // other documents to decide (dependencies exist, no cycle) is decided when the
 // change is committed. Call SetDefaults first.
@@ -96,6 +98,9 @@ func (c *checker) provision(config *ProvisionConfig) {
 	defer c.leave()
 	c.image(config.ContainerImage)
 	c.module(config.WasmModuleURL)
+	if config.WasmFuel != nil && *config.WasmFuel > math.MaxInt64 {
+		c.unrunnable("wasm_fuel", "must be at most %d, the largest number that Kubernetes holds", int64(math.MaxInt64))
+	}
 	if config.Port != nil && *config.Port == 0 {
 		c.unrunnable("port", "must be between 1 and 65535, got 0")
 	}
@@ -160,6 +165,7 @@ func (c *checker) classes(classes []Class, keys, functions *seen) {
 		c.uniqueName("key", class.Key, keys)
 		c.text("description", class.Description)
 		c.stateSpec(class.StateSpec)
+		c.textMap("options", class.Options)
 		c.bindings(class.FunctionBindings, functions)
 		c.leave()
 	}

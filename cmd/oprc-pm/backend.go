@@ -19,6 +19,8 @@ type backend struct {
 	members func(ctx context.Context) ([]storage.Member, error)
 	// understood refuses a command that some node could not read; nil: there is no other.
 	understood func(storage.Command) error
+	// knowNewFields is the same for new fields of documents.
+	knowNewFields func() error
 	// admin looks after the servers; nil: the driver has none. left is closed when
 	// this node is to stop because it left them.
 	admin httpapi.ClusterAdmin
@@ -62,10 +64,10 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr string, deps c
 	return &backend{
 		store:      node,
 		members:    node.Members,
-		understood: node.Understood,
-		admin:      node,
-		left:       node.Left(),
-		inspect:    node.Inspect,
+		understood: node.Understood, knowNewFields: node.KnowNewFields,
+		admin:   node,
+		left:    node.Left(),
+		inspect: node.Inspect,
 		reconfigure: func(cfg config.Config) {
 			node.Reconfigure(cfg.Disk, cfg.Raft.CatchUp)
 		},

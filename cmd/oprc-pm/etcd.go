@@ -33,8 +33,8 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr string, deps e
 	return &backend{
 		store:      store,
 		members:    peers.members,
-		understood: store.Understood,
-		handOver:   store.Resign,
+		understood: store.Understood, knowNewFields: store.KnowNewFields,
+		handOver: store.Resign,
 		close: func(context.Context) error {
 			peers.client.CloseIdleConnections()
 			return store.Close()

@@ -164,7 +164,8 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			_, named := crmCfg.Clusters[cluster]
 			return named
 		},
-		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, NewMachine: func() storage.Machine { return fsm.NewMachine() },
+		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowNewFields: s.backend.knowNewFields,
+		NewMachine:   func() storage.Machine { return fsm.NewMachine() },
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse,
 		Version: version(), NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})

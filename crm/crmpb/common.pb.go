@@ -219,6 +219,7 @@ type ProvisionConfig struct {
 	MemoryLimit   *string `protobuf:"bytes,8,opt,name=memory_limit,json=memoryLimit,proto3,oneof" json:"memory_limit,omitempty"`
 	MinScale      *uint32 `protobuf:"varint,9,opt,name=min_scale,json=minScale,proto3,oneof" json:"min_scale,omitempty"`
 	MaxScale      *uint32 `protobuf:"varint,10,opt,name=max_scale,json=maxScale,proto3,oneof" json:"max_scale,omitempty"`
+	WasmFuel      *uint64 `protobuf:"varint,12,opt,name=wasm_fuel,json=wasmFuel,proto3,oneof" json:"wasm_fuel,omitempty"`
 	WasmModuleUrl *string `protobuf:"bytes,11,opt,name=wasm_module_url,json=wasmModuleUrl,proto3,oneof" json:"wasm_module_url,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -320,6 +321,13 @@ func (x *ProvisionConfig) GetMinScale() uint32 {
 func (x *ProvisionConfig) GetMaxScale() uint32 {
 	if x != nil && x.MaxScale != nil {
 		return *x.MaxScale
+	}
+	return 0
+}
+
+func (x *ProvisionConfig) GetWasmFuel() uint64 {
+	if x != nil && x.WasmFuel != nil {
+		return *x.WasmFuel
 	}
 	return 0
 }
@@ -501,7 +509,7 @@ const file_crm_proto_common_proto_rawDesc = "" +
 	"\fmemory_limit\x18\x04 \x01(\tH\x01R\vmemoryLimit\x88\x01\x01B\f\n" +
 	"\n" +
 	"_cpu_limitB\x0f\n" +
-	"\r_memory_limit\"\xbc\x04\n" +
+	"\r_memory_limit\"\xec\x04\n" +
 	"\x0fProvisionConfig\x12,\n" +
 	"\x0fcontainer_image\x18\x01 \x01(\tH\x00R\x0econtainerImage\x88\x01\x01\x12\x17\n" +
 	"\x04port\x18\x02 \x01(\rH\x01R\x04port\x88\x01\x01\x12'\n" +
@@ -515,8 +523,9 @@ const file_crm_proto_common_proto_rawDesc = "" +
 	"\fmemory_limit\x18\b \x01(\tH\x05R\vmemoryLimit\x88\x01\x01\x12 \n" +
 	"\tmin_scale\x18\t \x01(\rH\x06R\bminScale\x88\x01\x01\x12 \n" +
 	"\tmax_scale\x18\n" +
-	" \x01(\rH\aR\bmaxScale\x88\x01\x01\x12+\n" +
-	"\x0fwasm_module_url\x18\v \x01(\tH\bR\rwasmModuleUrl\x88\x01\x01B\x12\n" +
+	" \x01(\rH\aR\bmaxScale\x88\x01\x01\x12 \n" +
+	"\twasm_fuel\x18\f \x01(\x04H\bR\bwasmFuel\x88\x01\x01\x12+\n" +
+	"\x0fwasm_module_url\x18\v \x01(\tH\tR\rwasmModuleUrl\x88\x01\x01B\x12\n" +
 	"\x10_container_imageB\a\n" +
 	"\x05_portB\x0e\n" +
 	"\f_cpu_requestB\x11\n" +
@@ -527,7 +536,9 @@ const file_crm_proto_common_proto_rawDesc = "" +
 	"\n" +
 	"_min_scaleB\f\n" +
 	"\n" +
-	"_max_scaleB\x12\n" +
+	"_max_scaleB\f\n" +
+	"\n" +
+	"_wasm_fuelB\x12\n" +
 	"\x10_wasm_module_url\"\xeb\x01\n" +
 	"\x0fNfrRequirements\x121\n" +
 	"\x12min_throughput_rps\x18\x02 \x01(\rH\x00R\x10minThroughputRps\x88\x01\x01\x12'\n" +

@@ -17,10 +17,13 @@ import (
 // count: it goes on without knowing that another one came or went.
 //
 // Besides the grid itself, that is the functions it calls, each by its position and
-// the address of its module; the URLs of their services follow from these. Their images,
+// the address and fuel of its module; the URLs of their services follow from these. Their images,
 // variables and resources are not part of it.
 func GridOf(unit model.DeploymentUnit) string {
-	type function struct{ Key, Module string }
+	type function struct {
+		Key, Module string
+		Fuel        *uint64 `json:",omitempty"`
+	}
 	content := struct {
 		Class, Template string
 		Grid            *model.UnitODGM
@@ -44,11 +47,11 @@ func GridOf(unit model.DeploymentUnit) string {
 		content.Grid = &grid
 	}
 	for _, f := range unit.Functions {
-		module := ""
-		if f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil {
-			module = *f.ProvisionConfig.WasmModuleURL
+		called := function{Key: f.FunctionKey}
+		if p := f.ProvisionConfig; p != nil && p.WasmModuleURL != nil {
+			called.Module, called.Fuel = *p.WasmModuleURL, p.WasmFuel
 		}
-		content.Functions = append(content.Functions, function{f.FunctionKey, module})
+		content.Functions = append(content.Functions, called)
 	}
 	encoded, err := json.Marshal(content)
 	if err != nil {

@@ -42,7 +42,7 @@ func hashCommon(unit model.DeploymentUnit, grid model.UnitODGM, nodes []uint64) 
 // many they are.
 func hashTemplate(d *model.Deployment, class model.Class, functions []model.FunctionDeploymentSpec) string {
 	functions, _ = unitFunctions(functions, d.Replicas, 0)
-	grid := wishedGrid(d)
+	grid := wishedGrid(d, class)
 	var nodes map[string][]uint64
 	if d.ODGM != nil {
 		nodes = d.ODGM.EnvNodeIDs

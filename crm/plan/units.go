@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -49,7 +50,7 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 // dataGrid is what the object data grid of every unit needs. The same grid is sent
 // to all clusters: its members must agree on who they are.
 func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentSpec) (grid model.UnitODGM, note string) {
-	grid = wishedGrid(w.d)
+	grid = wishedGrid(w.d, class)
 	if w.in.ShardType != "" {
 		w.newDefaults(&grid)
 	}
@@ -91,14 +92,19 @@ func (w *work) newDefaults(grid *model.UnitODGM) {
 	}
 }
 
-// wishedGrid is the data grid as the deployment wants it, with defaults.
-func wishedGrid(d *model.Deployment) model.UnitODGM {
+// wishedGrid is the data grid as the deployment and its class want it, with defaults.
+func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	grid := model.UnitODGM{}
 	if odgm := d.ODGM; odgm != nil {
 		grid = model.UnitODGM{
 			Collections: odgm.Collections, PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
-			ShardType: odgm.ShardType, Log: odgm.Log,
+			ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options,
 		}
+	}
+	if len(class.Options) > 0 {
+		options := maps.Clone(class.Options)
+		maps.Copy(options, grid.Options)
+		grid.Options = options
 	}
 	if len(grid.Collections) == 0 {
 		grid.Collections = []string{d.PackageName + "." + d.ClassKey}

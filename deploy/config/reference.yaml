@@ -469,6 +469,10 @@ gateway:
   # The platform's gateway, as http://gateway:80. Empty: /api/gateway/ answers 503.
   # GATEWAY_URL.
   url: ""
+  # The gateways of single environments, for /api/gateway/env/NAME/. Other names get url,
+  # or without it the first of these by name.
+  # GATEWAY_URLS_JSON.
+  urls: {}
   # So long it may take to answer, and then be silent.
   # GATEWAY_TIMEOUT.
   timeout: 30s

@@ -32,7 +32,7 @@ var rooms = []room{
 	{path: "fsm", about: "the rules of the commands, their encoding, and the `raft.FSM` around them", mayImport: []string{"model", "storage", "storage/bolt", "storage/backup"}},
 	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "internal/liblog", "internal/pki", "internal/secretfile", "internal/tracing"}},
 	{path: "cluster/datadir", about: "what a node keeps on disk, and what is done with it while the node is stopped", mayImport: []string{"fsm", "storage", "storage/bolt", "internal/liblog", "internal/shell"}, testsMayImport: []string{"cluster"}},
-	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/telemetry", "model", "crm/crmpb", "crm/kube", "internal/secretfile"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/telemetry", "model", "crm/crmpb", "crm/kube", "internal/secretfile"}, testsMayImport: []string{"crm/sim", "crm/plan"}},
 	{path: "crm/crmpb", about: "the messages and services of the gRPC CRM, generated from `crm/proto`"},
 	{path: "crm/kube", about: "the namespace in which a platform's CRM makes its units: changing them in place, seeing their pods and objects", mayImport: []string{"model", "internal/wait", "internal/shell"}, testsMayImport: []string{"crm/sim", "crm/crmpb"}},
 	{path: "crm/plan", about: "the pure planner: requirements, placement, units, why here and why not there", mayImport: []string{"model"}},

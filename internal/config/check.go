@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
@@ -73,6 +74,14 @@ func (s setting) checkText(check func(string) error) error {
 		for i, item := range items {
 			if err := check(item); err != nil {
 				return fmt.Errorf("item %d: %w", i+1, err)
+			}
+		}
+		return nil
+	}
+	if entries, ok := s.value.Interface().(map[string]string); ok {
+		for _, name := range slices.Sorted(maps.Keys(entries)) {
+			if err := check(entries[name]); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
 		return nil

@@ -127,10 +127,10 @@ func (env environment) apply(s setting, variables ...string) (string, error) {
 	return found, nil
 }
 
-// unquoteFor also takes a list whose items are quoted one by one.
+// unquoteFor also takes a list whose items are quoted one by one. The quotes of JSON stay.
 func unquoteFor(s setting, raw string) (string, error) {
 	text, err := unquote(raw)
-	if kind := s.value.Kind(); kind != reflect.Slice && kind != reflect.Map || !strings.ContainsAny(text, `"'`) {
+	if kind := s.value.Kind(); kind != reflect.Slice && kind != reflect.Map || !strings.ContainsAny(text, `"'`) || strings.HasPrefix(text, "{") {
 		return text, err
 	}
 	items := splitList(raw)

@@ -304,7 +304,9 @@ func (r *reader) table(n *model.Tree, s setting) {
 		}
 		table.SetMapIndex(reflect.ValueOf(e.key.Text), value)
 	}
-	s.value.Set(table)
+	if table.Len() > 0 {
+		s.value.Set(table)
+	}
 	r.note(s.key, r.at(n))
 }
 

@@ -356,3 +356,13 @@ func TestOffArrivesAsFalse(t *testing.T) {
 		t.Errorf("got %q and %q, %v, want off", c.Auth.Mode, c.Cluster.Security, err)
 	}
 }
+
+func TestGatewaysOfEnvironments(t *testing.T) {
+	t.Parallel()
+	for url, valid := range map[string]bool{"http://gateway.edge:80": true, "gateway.edge": false} {
+		c, err := Load("c.yaml", nil, []string{`GATEWAY_URLS_JSON={"edge": "` + url + `", "cloud": "http://gateway"}`})
+		if err != nil || c.Gateway.URLs["edge"] != url || (c.Validate() == nil) != valid {
+			t.Errorf("%s: got %v, %v, %v, want valid: %t", url, c.Gateway.URLs, err, c.Validate(), valid)
+		}
+	}
+}

@@ -7,6 +7,9 @@ import "time"
 type Gateway struct {
 	// The platform's gateway, as http://gateway:80. Empty: /api/gateway/ answers 503.
 	URL string `yaml:"url" default:"" must:"public" env:"GATEWAY_URL"`
+	// The gateways of single environments, for /api/gateway/env/NAME/. Other names get url,
+	// or without it the first of these by name.
+	URLs map[string]string `yaml:"urls" default:"" must:"public" env:"GATEWAY_URLS_JSON" example:"{edge: 'http://gateway.edge'}"`
 	// So long it may take to answer, and then be silent.
 	Timeout time.Duration `yaml:"timeout" default:"30s" must:">0" env:"GATEWAY_TIMEOUT"`
 	// Larger request bodies are refused with 413.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -118,9 +119,15 @@ func ParseDuration(text string) (time.Duration, error) {
 	return value, nil
 }
 
-// parseLabels reads zone=a,tier=edge.
+// parseLabels reads zone=a,tier=edge, or a JSON object.
 func parseLabels(text string) (map[string]string, error) {
 	var labels map[string]string
+	if strings.HasPrefix(text, "{") {
+		if err := json.Unmarshal([]byte(text), &labels); err != nil {
+			return nil, fmt.Errorf("is not a JSON object of texts: %w", err)
+		}
+		return labels, nil
+	}
 	for _, pair := range splitList(text) {
 		name, label, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {

@@ -56,6 +56,8 @@ type Node struct {
 	// Format is the newest format of the state that the node reads; the store fills it
 	// in. Releases that read only the first tell none.
 	Format int `json:"format,omitempty"`
+	// NewFields: the node plans with the fields that are tagged since:"0.7". The store fills it in.
+	NewFields bool `json:"new_fields,omitempty"`
 }
 
 // Deps is what a store is given.

@@ -30,6 +30,9 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	if _, err := node.Apply(t.Context(), raise); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "n-old (release 0.2.0)") {
 		t.Errorf("beside an older release: got %v, want that it must be upgraded", err)
 	}
+	if err := node.KnowNewFields(); err == nil || !strings.Contains(err.Error(), "n-old") {
+		t.Errorf("new fields beside an older release: got %v, want a refusal that names it", err)
+	}
 	if got := head(); !strings.Contains(got, `"format":1`) {
 		t.Errorf("head: got %s, want format 1", got)
 	}
@@ -42,6 +45,9 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	})
 	if got := head(); !strings.Contains(got, `"format":2`) {
 		t.Errorf("head: got %s, want format 2", got)
+	}
+	if err := node.KnowNewFields(); err != nil {
+		t.Errorf("new fields without the older release: %v", err)
 	}
 	open(t, config(servers, "/format"), "second")
 }

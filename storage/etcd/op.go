@@ -156,17 +156,26 @@ func (s *Store) Understood(command storage.Command) error {
 // readByAll refuses a format that some node which is up could not read. One that is down
 // is refused by its own program when it starts.
 func (s *Store) readByAll(format int) error {
+	return s.noneLacks(func(n Node) bool { return n.Format < format }, "the state would have a newer format than it reads")
+}
+
+// KnowNewFields says which node that is up would plan a document without its new fields.
+func (s *Store) KnowNewFields() error {
+	return s.noneLacks(func(n Node) bool { return !n.NewFields }, "it would plan without this field")
+}
+
+// noneLacks names the nodes that are up and lack something.
+func (s *Store) noneLacks(lacks func(Node) bool, why string) error {
 	var behind []string
 	for _, n := range s.register.all() {
-		if n.Format < format {
+		if lacks(n) {
 			behind = append(behind, fmt.Sprintf("%s (release %s)", n.Name, n.Version))
 		}
 	}
 	if len(behind) == 0 {
 		return nil
 	}
-	return model.Errorf(model.CodeFailedPrecondition, "%s must be upgraded or stopped: the state would have a newer format than it reads; nothing was changed",
-		strings.Join(behind, ", "))
+	return model.Errorf(model.CodeFailedPrecondition, "%s must be upgraded or stopped: %s; nothing was changed", strings.Join(behind, ", "), why)
 }
 
 // bounded gives ctx a deadline when it has none.

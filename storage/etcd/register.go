@@ -50,7 +50,7 @@ func decodeNode(value []byte) Node {
 }
 
 func encodeNode(n Node) string {
-	n.Format = storage.EtcdFormat
+	n.Format, n.NewFields = storage.EtcdFormat, true
 	b, err := json.Marshal(n)
 	if err != nil {
 		// Texts always have a JSON form.

@@ -124,6 +124,12 @@ spec:
                                 maximum: 65535
                                 minimum: 0
                                 type: integer
+                              wasm_fuel:
+                                description: wasm_fuel bounds the work of one invocation
+                                  of a module.
+                                format: int64
+                                minimum: 0
+                                type: integer
                               wasm_module_url:
                                 type: string
                             type: object
@@ -172,6 +178,12 @@ spec:
                         port:
                           format: int64
                           maximum: 65535
+                          minimum: 0
+                          type: integer
+                        wasm_fuel:
+                          description: wasm_fuel bounds the work of one invocation
+                            of a module.
+                          format: int64
                           minimum: 0
                           type: integer
                         wasm_module_url:
@@ -267,6 +279,12 @@ spec:
                           maximum: 65535
                           minimum: 0
                           type: integer
+                        wasm_fuel:
+                          description: wasm_fuel bounds the work of one invocation
+                            of a module.
+                          format: int64
+                          minimum: 0
+                          type: integer
                         wasm_module_url:
                           type: string
                       type: object
@@ -324,6 +342,12 @@ spec:
                     type: object
                   log:
                     type: string
+                  options:
+                    additionalProperties:
+                      x-kubernetes-preserve-unknown-fields: true
+                    description: options are for the data grid, and win over those
+                      of the class.
+                    type: object
                   partition_count:
                     format: int64
                     maximum: 4294967295

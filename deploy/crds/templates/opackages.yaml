@@ -75,13 +75,18 @@ spec:
                           stateless:
                             type: boolean
                         required:
-                        - access_modifier
                         - function_key
                         - name
                         type: object
                       type: array
                     key:
                       type: string
+                    options:
+                      additionalProperties:
+                        x-kubernetes-preserve-unknown-fields: true
+                      description: options are for the data grid of every deployment
+                        of the class.
+                      type: object
                     state_spec:
                       description: Tells how the objects of a class keep their state.
                       properties:
@@ -200,6 +205,12 @@ spec:
                                       maximum: 65535
                                       minimum: 0
                                       type: integer
+                                    wasm_fuel:
+                                      description: wasm_fuel bounds the work of one
+                                        invocation of a module.
+                                      format: int64
+                                      minimum: 0
+                                      type: integer
                                     wasm_module_url:
                                       type: string
                                   type: object
@@ -248,6 +259,12 @@ spec:
                               port:
                                 format: int64
                                 maximum: 65535
+                                minimum: 0
+                                type: integer
+                              wasm_fuel:
+                                description: wasm_fuel bounds the work of one invocation
+                                  of a module.
+                                format: int64
                                 minimum: 0
                                 type: integer
                               wasm_module_url:
@@ -344,6 +361,12 @@ spec:
                                 maximum: 65535
                                 minimum: 0
                                 type: integer
+                              wasm_fuel:
+                                description: wasm_fuel bounds the work of one invocation
+                                  of a module.
+                                format: int64
+                                minimum: 0
+                                type: integer
                               wasm_module_url:
                                 type: string
                             type: object
@@ -399,6 +422,12 @@ spec:
                           type: object
                         log:
                           type: string
+                        options:
+                          additionalProperties:
+                            x-kubernetes-preserve-unknown-fields: true
+                          description: options are for the data grid, and win over
+                            those of the class.
+                          type: object
                         partition_count:
                           format: int64
                           maximum: 4294967295
@@ -743,6 +772,12 @@ spec:
                         port:
                           format: int64
                           maximum: 65535
+                          minimum: 0
+                          type: integer
+                        wasm_fuel:
+                          description: wasm_fuel bounds the work of one invocation
+                            of a module.
+                          format: int64
                           minimum: 0
                           type: integer
                         wasm_module_url:

@@ -144,7 +144,7 @@ func TestRefused(t *testing.T) {
 	for _, test := range []struct{ name, kind, spec, want string }{
 		{"no name", "OPackage", "version: '1'\nclasses: []", "spec.name: Required"},
 		{"enum", "OPackage", "name: p\nfunctions: [{key: f, function_type: SHELL}]", "Unsupported value: \"SHELL\""},
-		{"no access", "OPackage", "name: p\nfunctions: [{key: f}]\nclasses: [{key: C, function_bindings: [{name: f, function_key: f}]}]", "access_modifier: Required"},
+		{"no function", "OPackage", "name: p\nfunctions: [{key: f}]\nclasses: [{key: C, function_bindings: [{name: f}]}]", "function_key: Required"},
 		{"port", "OPackage", "name: p\nfunctions: [{key: f, provision_config: {port: 70000}}]", "less than or equal to 65535"},
 		{"negative", "OClassDeployment", deployment + "replicas: {min: -1}", "greater than or equal to 0"},
 		{"text for a list", "OClassDeployment", deployment + "target_envs: edge-1", "must be of type array"},

@@ -19,7 +19,7 @@ type schema = apiextensions.JSONSchemaProps
 var required = map[reflect.Type][]string{
 	reflect.TypeFor[model.Package]():                {"name"},
 	reflect.TypeFor[model.Class]():                  {"key"},
-	reflect.TypeFor[model.FunctionBinding]():        {"access_modifier", "function_key", "name"},
+	reflect.TypeFor[model.FunctionBinding]():        {"function_key", "name"},
 	reflect.TypeFor[model.KeySpecification]():       {"key_type", "name"},
 	reflect.TypeFor[model.Function]():               {"key"},
 	reflect.TypeFor[model.Deployment]():             {"class_key", "key"},

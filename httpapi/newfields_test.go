@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/oprc/oprc-pm/model"
@@ -33,8 +34,25 @@ func TestOverridesWaitForEveryNode(t *testing.T) {
 		"others without any": {storage.Together{Commands: []storage.Command{plain}}, false},
 		"another command":    {storage.Barrier{}, false},
 	} {
-		if err := s.checkOverrides(c.command); (err != nil) != c.refused {
+		if err := s.checkNewFields(c.command); (err != nil) != c.refused {
 			t.Errorf("%s: got %v, want refused %t", name, err, c.refused)
+		}
+	}
+}
+
+func TestNewFieldsWaitForEveryNode(t *testing.T) {
+	t.Parallel()
+	s := &Server{deps: Deps{KnowNewFields: func() error { return model.Errorf(model.CodeFailedPrecondition, "n3 must be upgraded") }}}
+	for document, want := range map[string]string{
+		`"options":{"a":"b"}`:           "options: n3 must be upgraded",
+		`"wasm_fuel":7`:                 "wasm_fuel: n3 must be upgraded",
+		`"config":{"java_options":"a"}`: "<nil>",
+		`"description":"\"options\":"`:  "<nil>",
+	} {
+		for _, put := range []storage.Command{storage.PutPackage{Document: []byte(document)}, storage.PutDeployment{Document: []byte(document)}} {
+			if got := fmt.Sprint(s.checkNewFields(storage.Together{Commands: []storage.Command{put}})); got != want {
+				t.Errorf("%T with %s: got %s, want %s", put, document, got, want)
+			}
 		}
 	}
 }
