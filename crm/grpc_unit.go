@@ -97,7 +97,8 @@ func odgmToProto(odgm *model.UnitODGM) *crmpb.OdgmConfig {
 	}
 	out := &crmpb.OdgmConfig{
 		Collections: odgm.Collections, PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
-		ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, Invocations: routesToProto(odgm.Invocations),
+		ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, ZenohMode: odgm.ZenohMode,
+		Invocations:           routesToProto(odgm.Invocations),
 		EnvNodeIds:            make(map[string]*crmpb.OdgmNodeIds, len(odgm.EnvNodeIDs)),
 		CollectionAssignments: make(map[string]*crmpb.CollectionShardAssignments, len(odgm.CollectionAssignments)),
 	}

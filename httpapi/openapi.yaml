@@ -3941,6 +3941,7 @@ components:
         replica_count: {type: integer}
         shard_type: {type: string}
         options: {type: object, additionalProperties: {type: string}, description: for the data grid; they win over those of the class}
+        zenoh_mode: {type: string, enum: [peer, client, router]}
         log: {type: string}
         env_node_ids:
           type: object

@@ -180,6 +180,8 @@ type ODGMDataSpec struct {
 	Log            *string             `json:"log,omitempty"`
 	// Options are for the data grid, and win over those of the class.
 	Options map[string]string `json:"options,omitempty" since:"0.7"`
+	// ZenohMode is how the data grid joins the platform's network: peer or client.
+	ZenohMode *string `json:"zenoh_mode,omitempty" since:"0.7"`
 }
 
 // TelemetryConfig configures what the deployed functions export. Enabled

@@ -50,7 +50,8 @@ type UnitODGM struct {
 	// when the class has no bindings.
 	Invocations map[string]FunctionRoute `json:"invocations,omitempty"`
 	// Options are those of the class with those of the deployment over them.
-	Options map[string]string `json:"options,omitempty"`
+	Options   map[string]string `json:"options,omitempty"`
+	ZenohMode *string           `json:"zenoh_mode,omitempty"`
 }
 
 // ShardAssignment says which data grid nodes hold one partition: Replica are

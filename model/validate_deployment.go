@@ -121,6 +121,9 @@ func (c *checker) odgm(o *ODGMDataSpec) {
 	c.optionalLine("shard_type", o.ShardType)
 	c.optionalLine("log", o.Log)
 	c.textMap("options", o.Options)
+	if o.ZenohMode != nil {
+		c.oneOf("zenoh_mode", *o.ZenohMode, []string{"peer", "client", "router"})
+	}
 	c.nodeIDs(o.EnvNodeIDs)
 }
 

@@ -388,6 +388,7 @@ type OdgmConfig struct {
 	OdgmNodeId *uint64 `protobuf:"varint,9,opt,name=odgm_node_id,json=odgmNodeId,proto3,oneof" json:"odgm_node_id,omitempty"`
 	// By collection.
 	CollectionAssignments map[string]*CollectionShardAssignments `protobuf:"bytes,10,rep,name=collection_assignments,json=collectionAssignments,proto3" json:"collection_assignments,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	ZenohMode             *string                                `protobuf:"bytes,11,opt,name=zenoh_mode,json=zenohMode,proto3,oneof" json:"zenoh_mode,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -490,6 +491,13 @@ func (x *OdgmConfig) GetCollectionAssignments() map[string]*CollectionShardAssig
 		return x.CollectionAssignments
 	}
 	return nil
+}
+
+func (x *OdgmConfig) GetZenohMode() string {
+	if x != nil && x.ZenohMode != nil {
+		return *x.ZenohMode
+	}
+	return ""
 }
 
 // OdgmNodeIds are the grid's nodes in one environment.
@@ -828,7 +836,7 @@ const file_crm_proto_deployment_types_proto_rawDesc = "" +
 	"\x03uid\x18\x04 \x01(\tH\x01R\x03uid\x88\x01\x01B\f\n" +
 	"\n" +
 	"_namespaceB\x06\n" +
-	"\x04_uid\"\x8d\a\n" +
+	"\x04_uid\"\xc0\a\n" +
 	"\n" +
 	"OdgmConfig\x12 \n" +
 	"\vcollections\x18\x01 \x03(\tR\vcollections\x12,\n" +
@@ -844,7 +852,9 @@ const file_crm_proto_deployment_types_proto_rawDesc = "" +
 	"\fodgm_node_id\x18\t \x01(\x04H\x04R\n" +
 	"odgmNodeId\x88\x01\x01\x12m\n" +
 	"\x16collection_assignments\x18\n" +
-	" \x03(\v26.oaas.deployment.OdgmConfig.CollectionAssignmentsEntryR\x15collectionAssignments\x1a:\n" +
+	" \x03(\v26.oaas.deployment.OdgmConfig.CollectionAssignmentsEntryR\x15collectionAssignments\x12\"\n" +
+	"\n" +
+	"zenoh_mode\x18\v \x01(\tH\x05R\tzenohMode\x88\x01\x01\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a[\n" +
@@ -858,7 +868,8 @@ const file_crm_proto_deployment_types_proto_rawDesc = "" +
 	"\x0e_replica_countB\r\n" +
 	"\v_shard_typeB\x06\n" +
 	"\x04_logB\x0f\n" +
-	"\r_odgm_node_id\"\x1f\n" +
+	"\r_odgm_node_idB\r\n" +
+	"\v_zenoh_mode\"\x1f\n" +
 	"\vOdgmNodeIds\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\x04R\x03ids\"d\n" +
 	"\x1aCollectionShardAssignments\x12F\n" +

@@ -98,7 +98,7 @@ func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	if odgm := d.ODGM; odgm != nil {
 		grid = model.UnitODGM{
 			Collections: odgm.Collections, PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
-			ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options,
+			ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, ZenohMode: odgm.ZenohMode,
 		}
 	}
 	if len(class.Options) > 0 {

@@ -440,6 +440,10 @@ spec:
                           type: integer
                         shard_type:
                           type: string
+                        zenoh_mode:
+                          description: 'zenoh_mode is how the data grid joins the
+                            platform''s network: peer or client.'
+                          type: string
                       type: object
                     package_name:
                       type: string
