@@ -148,12 +148,17 @@ func missingRights(ctx context.Context, cluster string, namespace *kube.Namespac
 	if more := len(missing) - most; more > 0 {
 		missing = append(missing[:most:most], fmt.Sprintf("%d more", more))
 	}
+	return fmt.Sprintf("units are not changed in place: rights are missing in namespace %s (%s): %s gives them",
+		namespace.Name(), strings.Join(missing, ", "), grantCommand(ctx, cluster, namespace))
+}
+
+// grantCommand is the command that gives this node all rights that it needs in a namespace.
+func grantCommand(ctx context.Context, cluster string, namespace *kube.Namespace) string {
 	command := "oprc-pm clusters access " + cluster + " --namespace " + namespace.Name()
 	if account := namespace.ServiceAccount(ctx); account != "" {
 		command += " --service-account " + account
 	}
-	return fmt.Sprintf("units are not changed in place: rights are missing in namespace %s (%s): %s | kubectl apply -f - gives them",
-		namespace.Name(), strings.Join(missing, ", "), command)
+	return command + " | kubectl apply -f -"
 }
 
 // lookup finds the addresses of a host.

@@ -84,6 +84,10 @@ type UnitState struct {
 	Serves bool
 	// Differs: somebody had it run something else than is wanted.
 	Differs bool
+	// NoVolume is why the unit is down, if that is because the cluster gives no volume.
+	NoVolume string
+	// ShardType is that of its ClassRuntime.
+	ShardType string
 }
 
 // Origin says on whose behalf a call is made. Its zero value is fine for reads

@@ -60,6 +60,9 @@ func TestEveryFieldReachesTheCRM(t *testing.T) {
 	}
 	for part := range reflect.TypeFor[fields]().Fields() {
 		for field := range part.Type.Fields() {
+			if field.Name == "Volume" {
+				continue // it goes to Kubernetes
+			}
 			var given fields
 			fill(reflect.ValueOf(&given).Elem().FieldByIndex(part.Index).FieldByIndex(field.Index))
 			if proto.Equal(sent(&given), sent(&fields{})) {

@@ -67,7 +67,10 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 		return model.CRMResponse{}, err
 	}
 	err := c.once(ctx, CallDeploy, from, func(ctx context.Context) error {
-		err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey)
+		if unit.Volume != nil {
+			return c.explain(CallDeploy, c.prepareVolume(ctx, &unit))
+		}
+		err := c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, nil)
 		if errors.Is(err, kube.ErrForbidden) {
 			return nil
 		}
@@ -83,6 +86,11 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 func (c *platformClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	functions := withMinScale(unit.Functions, c.minScale)
 	return c.once(ctx, CallChange, from, func(ctx context.Context) error {
+		if unit.Volume != nil {
+			if err := c.namespace.EnsureClaim(ctx, &unit); err != nil {
+				return c.explain(CallChange, err)
+			}
+		}
 		return c.explain(CallChange, c.namespace.Change(ctx, unit.ID, functions))
 	})
 }
@@ -99,7 +107,7 @@ func (c *platformClient) StatusOf(ctx context.Context, from Origin, id string, u
 		if !seen.Found {
 			return c.fail(CallStatus, ClassNotFound, "it has no resource of that name", nil)
 		}
-		if state, err = c.tend(ctx, id, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
+		if state, err = c.tend(ctx, id, unit.Volume, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
 			if err = c.namespace.Write(ctx, note); errors.Is(err, kube.ErrNotYet) {
 				err = nil // the next look does it
 			}
@@ -117,13 +125,18 @@ const (
 // AwaitsFunctions is what is said of a unit whose data grid was prepared and has not begun.
 const AwaitsFunctions = "its data grid begins when its functions are ready"
 
-// tend does what a unit needs that was seen, and says how it is.
-func (c *platformClient) tend(ctx context.Context, id string, seen kube.State) (UnitState, error) {
+func newState(id, condition, message string) UnitState {
+	return UnitState{CRMStatus: model.CRMStatus{ID: id, Status: condition, Message: &message, LastUpdated: time.Now().UTC().Format(time.RFC3339Nano)}}
+}
+
+// tend does what a unit needs that was seen, and says how it is. volume may be nil.
+func (c *platformClient) tend(ctx context.Context, id string, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
+	if err := c.tendVolume(ctx, id, volume, &seen); err != nil {
+		return stateFrom(id, err)
+	}
 	state := func(condition, message string) UnitState {
-		s := UnitState{CRMStatus: model.CRMStatus{
-			ID: id, Status: condition, Message: &message, LastUpdated: time.Now().UTC().Format(time.RFC3339Nano),
-		}}
-		s.Differs = seen.Differs
+		s := newState(id, condition, message)
+		s.Differs, s.ShardType = seen.Differs, seen.ShardType
 		if seen.Grid.Pod != "" && !seen.Grid.Started.IsZero() {
 			s.Grid = fmt.Sprintf("%s/%d", seen.Grid.Pod, seen.Grid.Restarts)
 		}
@@ -136,7 +149,7 @@ func (c *platformClient) tend(ctx context.Context, id string, seen kube.State) (
 		}
 		return state(conditionDeploying, cmp.Or(seen.Reason, AwaitsFunctions)), nil
 	case seen.Missing:
-		if err := c.namespace.Restore(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
+		if err := c.namespace.Restore(ctx, id, volume); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
 		return state(conditionDeploying, textMadeAgain), nil
@@ -232,7 +245,7 @@ func (c *platformClient) explain(call string, err error) error {
 		failed.Class = ClassPending
 	case errors.Is(err, kube.ErrForbidden):
 		failed.Class, failed.Status = ClassTerminal, 403
-	case errors.Is(err, kube.ErrInvalid):
+	case errors.Is(err, kube.ErrInvalid), errors.Is(err, kube.ErrNoVolume):
 		failed.Class, failed.Status = ClassTerminal, 422
 	}
 	return failed

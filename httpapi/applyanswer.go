@@ -52,6 +52,10 @@ func (rq request) foretell(a *application, f foresight) (applyAnswer, error) {
 		if err != nil {
 			return answer, err
 		}
+		if planned.Warning != "" {
+			id := "deployment/" + planned.ID
+			answer.Problems = append(answer.Problems, model.Problem{Path: id, Message: planned.Warning, Line: a.line(id, "")})
+		}
 		p := a.shorten(planned)
 		changed := slices.ContainsFunc(p.Changes, changes)
 		if changed {

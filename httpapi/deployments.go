@@ -144,6 +144,7 @@ func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int)
 	rq.setETag(res.ResourceVersion)
 	rq.warnTargets(res.Index, cmd)
 	rq.warnNamed(d)
+	rq.warnVolumes(res.Index, cmd)
 	answer := deploymentAnswer{id: d.Key, status: outcomeWord(res.Outcome), generation: res.Generation}
 	answer.message = "Deployment " + answer.status + " successfully"
 	if wait == 0 {

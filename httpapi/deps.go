@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -45,6 +46,16 @@ type RecordReader interface {
 	Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error)
 }
 
+// Kubernetes reaches the pods and volumes of units. Errors: conflict without access or rights,
+// *model.ClusterFailure where a cluster did not answer.
+type Kubernetes interface {
+	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
+	// CheckVolume returns why a unit will get no volume, or when its bound claim was made.
+	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time)
+	// Restart replaces the pod of a data grid on a volume.
+	Restart(ctx context.Context, unit model.UnitStatus) error
+}
+
 // Deps is what the API serves.
 type Deps struct {
 	Store storage.Store
@@ -61,6 +72,8 @@ type Deps struct {
 	Clusters ClusterReader
 	// Records asks CRMs; nil: there are none.
 	Records RecordReader
+	// Kubernetes may be nil: there is no access.
+	Kubernetes Kubernetes
 	// Configured tells whether this node's configuration names a cluster, so that
 	// it is registered again when it is deleted. nil: it names none.
 	Configured func(cluster string) bool

@@ -18,6 +18,8 @@ type deletionPlan struct {
 	// Units end, or of a cluster are forgotten, in Clusters.
 	Units    int      `json:"units"`
 	Clusters []string `json:"clusters"`
+	// Claims stay, with their objects.
+	Claims []string `json:"claims,omitempty"`
 	// Message says what else there is to know.
 	Message string `json:"message,omitempty"`
 }
@@ -106,13 +108,17 @@ func (rq request) dryRunDeleteCluster(name string, force bool) error {
 
 // addUnits adds the units of a deployment to those that end.
 func (p *deletionPlan) addUnits(r storage.Reader, deployment string) error {
-	return storage.ListUnits(r, deployment, func(ref storage.UnitRef, _ []byte) (bool, error) {
+	units, err := storage.DecodeUnits(r, deployment)
+	for _, unit := range units {
 		p.Units++
-		if !slices.Contains(p.Clusters, ref.Cluster) {
-			p.Clusters = append(p.Clusters, ref.Cluster)
+		if !slices.Contains(p.Clusters, unit.Cluster) {
+			p.Clusters = append(p.Clusters, unit.Cluster)
 		}
-		return true, nil
-	})
+		if unit.Volume != nil && len(p.Claims) < maxNamedDeletions && !slices.Contains(p.Claims, unit.Volume.Claim) {
+			p.Claims = append(p.Claims, unit.Volume.Claim)
+		}
+	}
+	return err
 }
 
 // noDryRunWith refuses a dry run together with a parameter that it does not know.

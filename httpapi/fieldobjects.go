@@ -47,10 +47,7 @@ func (rq request) collectionOf(class string) (string, error) {
 			if err != nil {
 				return false, err
 			}
-			collection = d.PackageName + "." + d.ClassKey
-			if d.ODGM != nil && len(d.ODGM.Collections) > 0 {
-				collection = d.ODGM.Collections[0]
-			}
+			collection = d.Collections()[0]
 			return false, nil
 		})
 	})

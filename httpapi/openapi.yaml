@@ -753,6 +753,52 @@ paths:
           $ref: '#/components/responses/E507'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/restart:
+    post:
+      operationId: restartDeployment
+      tags: [deployments]
+      summary: "Replace the pod of a data grid on a volume"
+      parameters:
+        - $ref: '#/components/parameters/key'
+      responses:
+        '200':
+          description: Kubernetes has the order
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Outcome'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/logs:
+    get:
+      operationId: getLogs
+      tags: [deployments]
+      summary: "Read what the pods of a deployment wrote"
+      description: "Needs the role developer. An answer has up to 20 pods, 512 KiB of each, and 8 KiB of a line."
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - {name: cluster, in: query, schema: {type: string}, description: this cluster only}
+        - {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
+        - {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
+        - {name: tail, in: query, schema: {type: integer, minimum: 1, maximum: 2000, default: 200}, description: lines of each pod}
+        - {name: after, in: query, schema: {type: string}, description: 'next of an earlier answer, for the lines since'}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Logs'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/lose-objects:
     post:
       operationId: loseObjects
@@ -3757,6 +3803,7 @@ components:
           items: {type: string}
         omitted: {type: integer, description: "how many more there are, which are not named"}
         units: {type: integer, description: "that end; of a cluster: that are forgotten, and go on there"}
+        claims: {type: array, items: {type: string}, description: "they stay, with their objects"}
         clusters:
           type: array
           description: "where those units are"
@@ -3838,7 +3885,7 @@ components:
           nullable: true
           properties:
             consistency_model: {type: string, enum: [NONE, READ_YOUR_WRITE, BOUNDED_STALENESS, STRONG], description: only STRONG has an effect}
-            persistent: {type: boolean, description: "kept, without effect"}
+            persistent: {type: boolean, description: "a new deployment in one cluster keeps its objects on a volume"}
             serialization_format: {type: string, description: "kept, without effect"}
             default_provider: {type: string, description: "kept, without effect"}
             key_specs:
@@ -3931,6 +3978,36 @@ components:
         resource_attributes:
           type: object
           additionalProperties: {type: string}
+    Logs:
+      type: object
+      properties:
+        lines:
+          type: array
+          items:
+            type: object
+            properties:
+              time: {type: string, format: date-time}
+              cluster: {type: string}
+              pod: {type: string}
+              text: {type: string}
+        notes: {type: array, items: {type: string}, description: why lines are missing}
+        next: {type: string}
+    Volume:
+      type: object
+      description: for a class with state_spec.persistent, in one cluster
+      properties:
+        size: {type: string, description: 'the least size; 10Gi by default'}
+        storage_class: {type: string, description: "by default that of the cluster"}
+    UnitVolume:
+      type: object
+      description: where on disk the data grid keeps its objects
+      properties:
+        claim: {type: string}
+        path: {type: string}
+        collections: {type: array, items: {type: string}}
+        partitions: {type: integer}
+        request:
+          $ref: '#/components/schemas/Volume'
     DataGrid:
       type: object
       properties:
@@ -3942,6 +4019,8 @@ components:
         shard_type: {type: string}
         options: {type: object, additionalProperties: {type: string}, description: for the data grid; they win over those of the class}
         zenoh_mode: {type: string, enum: [peer, client, router]}
+        volume:
+          $ref: '#/components/schemas/Volume'
         log: {type: string}
         env_node_ids:
           type: object
@@ -4068,6 +4147,7 @@ components:
             message: {type: string}
             since: {type: string, format: date-time}
         shard_type: {type: string, readOnly: true, description: of the data grids where odgm does not say}
+        volume_claim: {type: string, readOnly: true, description: the PersistentVolumeClaim with the objects}
         placed_on:
           type: array
           readOnly: true
@@ -4226,6 +4306,8 @@ components:
           items:
             $ref: '#/components/schemas/PlanChange'
         waits: {type: string, description: 'which objects would be lost, so that the change waits'}
+        objects: {type: string, description: where they will be}
+        warning: {type: string, description: about the volume of a persistent class}
         ways:
           type: array
           description: what can be done about a change that waits
@@ -4581,6 +4663,8 @@ components:
         copies: {type: boolean, description: 'its data grid copies its objects to those of the other units'}
         served: {type: boolean, description: it ran at some time}
         grid_pod: {type: string}
+        volume:
+          $ref: '#/components/schemas/UnitVolume'
         adoption: {type: string}
     RuntimeState:
       type: object

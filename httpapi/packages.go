@@ -123,6 +123,7 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 	}
 	rq.setETag(res.ResourceVersion)
 	rq.warnTargets(res.Index, commands...)
+	rq.warnVolumes(res.Index, commands...)
 	return rq.answerJSON(createdOr200(res.Outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), stored)))
 }
 

@@ -38,6 +38,9 @@ type planAnswer struct {
 	// Waits says which objects would be lost; empty: none. Ways are what can be done about it.
 	Waits string   `json:"waits,omitempty"`
 	Ways  []string `json:"ways,omitempty"`
+	// Objects says where they will be. Warning is about the volume of a persistent class.
+	Objects string `json:"objects,omitempty"`
+	Warning string `json:"warning,omitempty"`
 }
 
 // deploymentPlan is a planAnswer in short.
@@ -59,7 +62,8 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 	in := rq.s.planInput(s)
 	in.Explain = explain
 	answer := planAnswer{ID: s.deployment.Key, Would: s.would}
-	made, err := plan.Make(in)
+	made, warning, err := rq.planWithVolume(in, s.have)
+	answer.Objects, answer.Warning = made.ObjectsText(), warning
 	var unplannable *plan.Error
 	switch {
 	case errors.As(err, &unplannable):

@@ -57,6 +57,8 @@ var routes = []route{
 	{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", (*Server).handlePauseDeployment, access.Deployments, access.Write, access.One},
 	{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", (*Server).handleResumeDeployment, access.Deployments, access.Write, access.One},
 	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One},
+	{post, "/api/v1/deployments/{key}/restart", "restartDeployment", (*Server).handleRestart, access.Deployments, access.Write, access.One},
+	{get, "/api/v1/deployments/{key}/logs", "getLogs", (*Server).handleLogs, access.Logs, access.Read, access.One},
 	{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", (*Server).handleDeploymentEvents, access.Deployments, access.Read, access.One},
 	{get, "/api/v1/deployments/{key}/units", "listUnits", (*Server).handleListUnits, access.Deployments, access.Read, access.One},
 	{del, "/api/v1/deployments/{key}/units/{id}", "endUnit", (*Server).handleEndUnit, access.Deployments, access.Write, access.One},

@@ -23,7 +23,7 @@ var tenantRoutes = map[string]bool{
 	"listPackages": true, "createPackage": true, "getPackage": true, "updatePackage": true, "putPackage": true, "deletePackage": true,
 	"listDeployments": true, "postDeployment": true, "getDeployment": true, "putDeployment": true, "deleteDeployment": true,
 	"getDeploymentPlan": true, "planRollback": true, "listRevisions": true, "getRevision": true, "diffRevisions": true,
-	"rollbackDeployment": true, "pauseDeployment": true, "resumeDeployment": true, "loseObjects": true,
+	"rollbackDeployment": true, "pauseDeployment": true, "resumeDeployment": true, "loseObjects": true, "restartDeployment": true, "getLogs": true,
 	"listDeploymentEvents": true, "listUnits": true, "getClusterMappings": true, "getEnvMappings": true,
 	"listClasses": true, "listFunctions": true, "getTopology": true, "listEvents": true, "watch": true, "apply": true,
 	"listClusters": true, "getCluster": true, "listClusterUnits": true, "getClusterHealth": true, "listEnvs": true, "listEnvHealth": true, "getEnvHealth": true,

@@ -152,7 +152,7 @@ func TestFieldsWithoutEffectAreNamed(t *testing.T) {
 		unknown  = "functions[0].function_key: function 'ff' is not defined in package shop; known: f"
 	)
 	for _, tt := range []struct{ method, path, body, want string }{
-		{"POST", pkgs, `{"name":"shop","classes":[{"key":"K","state_spec":{"persistent":true}},{"key":"L","state_spec":{"persistent":true}}]}`, "state_spec.persistent" + without},
+		{"POST", pkgs, `{"name":"shop","classes":[{"key":"K","state_spec":{"default_provider":"memory"}},{"key":"L","state_spec":{"default_provider":"memory"}}]}`, "state_spec.default_provider" + without},
 		{"PUT", pkgs + "/shop", `{"name":"shop","classes":[{"key":"K","state_spec":{"serialization_format":"json"}}]}`, "state_spec.serialization_format" + without},
 		{"PUT", pkgs + "/shop", `{"name":"shop","classes":[{"key":"K","state_spec":{"consistency_model":"STRONG"}}]}`, ""},
 		{"PUT", pkgs + "/shop", `{"name":"shop","classes":[{"key":"K"}],"functions":[{"key":"f","provision_config":{"container_image":"f"}}]}`, ""},

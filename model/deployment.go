@@ -56,6 +56,8 @@ type DeploymentObserved struct {
 	// DefaultCluster is where the deployment belongs while it does not say where. It is decided
 	// when the deployment is new, and stays.
 	DefaultCluster string `json:"default_cluster,omitempty"`
+	// VolumeClaim is the PersistentVolumeClaim with the objects; empty: they are in memory.
+	VolumeClaim string `json:"volume_claim,omitempty"`
 }
 
 // RequestNote tells which request led to a generation of a document.
@@ -109,6 +111,9 @@ const (
 	// ConditionReachable tells whether the clusters with units are reachable, that
 	// is, whether the others say how things are or how they last were.
 	ConditionReachable = "Reachable"
+	// ConditionPersistent tells whether the objects of a persistent class are on a volume. Other
+	// classes don't have it.
+	ConditionPersistent = "Persistent"
 )
 
 // Reasons of conditions that decide how a deployment is.
@@ -124,6 +129,8 @@ const (
 	ReasonObjectsAtStake = "ObjectsAtStake"
 	// ReasonNotPlanned is the reason of all other conditions when there is no plan.
 	ReasonNotPlanned = "NotPlanned"
+	// ReasonNoVolume is the reason of ConditionPersistent when a deployment in one cluster got none.
+	ReasonNoVolume = "NoVolume"
 )
 
 // ConditionStatus is True, False or Unknown.
@@ -182,6 +189,8 @@ type ODGMDataSpec struct {
 	Options map[string]string `json:"options,omitempty" since:"0.7"`
 	// ZenohMode is how the data grid joins the platform's network: peer or client.
 	ZenohMode *string `json:"zenoh_mode,omitempty" since:"0.7"`
+	// Volume is for Kubernetes; no CRM gets it.
+	Volume *VolumeSpec `json:"volume,omitempty" since:"0.7"`
 }
 
 // TelemetryConfig configures what the deployed functions export. Enabled

@@ -27,7 +27,6 @@ func (p *Package) Ineffective() []string {
 		if s := p.Classes[i].StateSpec; s != nil {
 			found.add(len(s.KeySpecs) > 0, "state_spec.key_specs"+noEffect)
 			found.add(s.DefaultProvider != "", "state_spec.default_provider"+noEffect)
-			found.add(s.Persistent, "state_spec.persistent"+noEffect)
 			found.add(s.SerializationFormat != "", "state_spec.serialization_format"+noEffect)
 			if s.ConsistencyModel == ConsistencyReadYourWrite || s.ConsistencyModel == ConsistencyBoundedStaleness {
 				found.add(true, "state_spec.consistency_model "+string(s.ConsistencyModel)+noEffect+", only STRONG has one")

@@ -22,7 +22,6 @@ functions: [{key: f, function_type: CUSTOM}, {key: g, function_type: WASM}]`, ni
 - {key: K, state_spec: {persistent: true, default_provider: memory}}
 - {key: L, state_spec: {persistent: true, serialization_format: json, key_specs: [{name: a, key_type: string}]}}`, []string{
 			"state_spec.default_provider is stored and has no effect",
-			"state_spec.persistent is stored and has no effect",
 			"state_spec.key_specs is stored and has no effect",
 			"state_spec.serialization_format is stored and has no effect",
 		}},

@@ -19,6 +19,8 @@ type DeploymentUnit struct {
 	ODGM             *UnitODGM                `json:"odgm,omitempty"`
 	Telemetry        *TelemetryConfig         `json:"telemetry,omitempty"`
 	SelectedTemplate string                   `json:"selected_template,omitempty"`
+	// Volume is nil where the data grid keeps its objects in memory.
+	Volume *UnitVolume `json:"volume,omitempty"`
 
 	// StandsFor is the id that a new unit with this content would have; empty: the
 	// unit's own. It is another one where the unit was changed in place.
@@ -114,10 +116,12 @@ type UnitStatus struct {
 	// Grid is a digest of what the unit's data grid was made with: only a unit with
 	// the same one can take its place without a new data grid. Empty: not known.
 	Grid string `json:"grid,omitempty"`
-	// Stateful: the data grid holds objects, which end with it.
+	// Stateful: the data grid holds objects.
 	Stateful bool `json:"stateful,omitempty"`
 	// Copies: the data grid copies its objects to those of the deployment's other units.
 	Copies bool `json:"copies,omitempty"`
+	// Volume is where the data grid keeps its objects; nil: in memory.
+	Volume *UnitVolume `json:"volume,omitempty"`
 	// Served: the unit ran at some time, so there may be objects in its data grid.
 	Served bool `json:"served,omitempty"`
 	// GridPod names the process of the data grid when the unit was last seen to run;

@@ -49,6 +49,7 @@ func (c *checker) deployment(d *Deployment) {
 	c.functionSpecs(d.Functions)
 	c.deploymentReplicas(d.Replicas)
 	c.odgm(d.ODGM)
+	c.volume(d)
 	c.telemetry(d.Telemetry)
 	c.classLabel(d)
 	c.placement(d)

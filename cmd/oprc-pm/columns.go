@@ -47,8 +47,11 @@ var deploymentColumns = []column[model.Deployment]{
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
 }
 
-// objectPlaces says in how many places objects are kept that a pod's end takes along.
+// objectPlaces says that objects are on a volume, or how many data grids have them in memory.
 func objectPlaces(d model.Deployment, _ time.Time) string {
+	if d.Persistent().Status == model.ConditionTrue {
+		return "volume"
+	}
 	if d.Status == nil || d.Status.ObjectPlaces == 0 {
 		return ""
 	}

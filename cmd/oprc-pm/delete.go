@@ -243,6 +243,10 @@ func endText(d model.Deployment, along bool) (text string) {
 	if along {
 		text = "  deployment/" + d.Key + " goes with it\n"
 	}
+	if d.VolumeClaim != "" {
+		return text + fmt.Sprintf("  its objects stay on claim %[1]s: apply it again to go on with them\n"+
+			"  to delete them, in the CRM's namespace: kubectl delete pvc %[1]s\n", d.VolumeClaim)
+	}
 	if len(d.PlacedOn) > 0 {
 		text += fmt.Sprintf("  this ends %s in %s, with the objects held there\n", model.Counted(len(d.PlacedOn), "unit"), model.NameList(d.Summary().Clusters))
 	}

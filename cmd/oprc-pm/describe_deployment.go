@@ -91,6 +91,7 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 	for _, way := range next[1:] {
 		fields = append(fields, "", way)
 	}
+	fields = append(fields, objectsFields(dep)...)
 	if text := manifest.StaysAt(dep); text != "" {
 		fields = append(fields, "Note", "it "+text)
 	}

@@ -154,10 +154,10 @@ func TestFieldsWithoutEffectAreToldOnce(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const text = `name: shop
-classes: [{key: A, state_spec: {persistent: true}}, {key: B, state_spec: {persistent: true}}]
+classes: [{key: A, state_spec: {default_provider: memory}}, {key: B, state_spec: {default_provider: memory}}]
 deployments: [{key: d, class_key: A, functions: [{function_key: f, qos_requirement: {availability: 0.9}}]}]
 `
-	const want = "warning: package/shop: state_spec.persistent is stored and has no effect\n" +
+	const want = "warning: package/shop: state_spec.default_provider is stored and has no effect\n" +
 		"warning: deployment/d: functions.qos_requirement is stored and has no effect, nfr_requirements of the deployment has one\n"
 	for _, line := range []string{"apply --dry-run=client -f -", "apply --dry-run=server -f -", "plan -f -", "apply -f -", "import -f -"} {
 		r := cli(t, server, text, strings.Fields(line)...)

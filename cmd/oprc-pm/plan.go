@@ -219,6 +219,12 @@ func (p *program) printPlanProblems(d client.Plan) {
 	if len(d.Stranded) > 0 {
 		p.printf("  can't leave %s: %s\n", strings.Join(d.Stranded, ", "), cell(cmp.Or(d.Stays, "no other cluster fits")))
 	}
+	if d.Objects != "" {
+		p.printf("  objects: %s\n", cell(d.Objects))
+	}
+	if d.Warning != "" {
+		p.printf("  warning: %s\n", cell(d.Warning))
+	}
 	if d.Waits != "" {
 		p.printf("  waits: %s\n", cell(d.Waits))
 		for _, way := range d.Ways {

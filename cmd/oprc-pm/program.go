@@ -129,7 +129,7 @@ func (p *program) rootCommand() *cobra.Command {
 	}
 	add("node", p.serverCommand(), p.devCommand(), p.gitopsCommand(), p.crmSimCommand(), p.checkCommand())
 	add("client", p.applyCommand(), p.getCommand(), p.describeCommand(), p.diffCommand(), p.planCommand(), p.rehearseCommand(),
-		p.createCommand(), p.deleteCommand(), p.clustersCommand(), p.rolloutCommand(), p.exportCommand(), p.importCommand(),
+		p.createCommand(), p.deleteCommand(), p.clustersCommand(), p.rolloutCommand(), p.logsCommand(), p.objectsCommand(), p.exportCommand(), p.importCommand(),
 		p.cordonCommand(), p.uncordonCommand(), p.drainCommand(), p.clusterCommand(), p.accessCommand(), p.tokenCommand(),
 		p.loginCommand(), p.logoutCommand(), p.contextCommand(), p.projectCommand(), p.webhookCommand())
 	add("other", p.tlsCommand(), p.takeoverCommand(), p.auditCommand(), p.debugCommand(), p.benchCommand(), p.versionCommand(), p.completionCommand())
@@ -140,7 +140,6 @@ func (p *program) rootCommand() *cobra.Command {
 var foreignCommands = map[string]string{
 	"rollback": "use oprc-pm rollout undo NAME",
 	"undo":     "use oprc-pm rollout undo NAME",
-	"logs":     "oprc-pm describe deployment NAME says why a unit doesn't run, and oprc-pm get events what happened",
 	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
 }
 

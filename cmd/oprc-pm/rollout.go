@@ -19,7 +19,7 @@ func (p *program) rolloutCommand() *cobra.Command {
   oprc-pm rollout undo Record`,
 	})
 	cmd.AddCommand(p.rolloutStatusCommand(), p.rolloutActionCommand(client.Pause), p.rolloutActionCommand(client.Resume),
-		p.rolloutHistoryCommand(), p.rolloutUndoCommand())
+		p.rolloutHistoryCommand(), p.rolloutUndoCommand(), p.rolloutActionCommand(client.Restart))
 	return cmd
 }
 
@@ -45,6 +45,16 @@ that moment, not for later changes.`,
   oprc-pm rollout resume Record --lose-objects`,
 		}
 		loseObjectsFlag(cmd, &lose)
+	}
+	if action == client.Restart {
+		cmd = &cobra.Command{
+			Use:   "restart DEPLOYMENT...",
+			Short: "Restart data grids that are on volumes",
+			Long: `Replace the pod of a data grid that is on a volume: for the image that its CRM has
+now, after a full disk has grown, or when a shard did not open. Its objects don't
+answer for some seconds. A deployment with objects in memory is refused.`,
+			Example: `  oprc-pm rollout restart Record`,
+		}
 	}
 	cmd.Args = usageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = p.completeNames(client.Deployments)

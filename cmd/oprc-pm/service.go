@@ -143,6 +143,7 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(controlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: s.backend.store, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
+		KnowVolumes: s.backend.knowNewFields,
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -155,11 +156,12 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	believed := issuers.New(s.cfg.Auth.Issuers, s.logger)
 	httpCfg := httpConfig(s.cfg)
 	httpCfg.Scripts.ArtifactBaseURL = artifactBase(s.cfg, s.advertised)
+	asking := records.New(fleet, inv, records.DefaultConfig())
 	s.api = httpapi.New(httpCfg, httpapi.Deps{
 		Store: s.backend.store, Members: s.backend.members, Admin: s.backend.admin, Logger: s.logger, Metrics: set,
 		Snapshots: s.backups, NotReady: s.backups.Undecided,
 		Clusters: records.NewClusters(inv, orchestrator.Monitor(), func() time.Duration { return s.backend.store.Status().LastContact }),
-		Records:  records.New(fleet, inv, records.DefaultConfig()),
+		Records:  asking, Kubernetes: asking,
 		Configured: func(cluster string) bool {
 			_, named := crmCfg.Clusters[cluster]
 			return named

@@ -185,6 +185,8 @@ func (r *rollout) warn() {
 			case c.Status != model.ConditionFalse:
 			case c.Type == model.ConditionPlanned:
 				_, _ = fmt.Fprintf(r.p.err, "warning: deployment/%s runs, but not as asked for (%s): %s\n", key, cell(c.Reason), cell(c.Message))
+			case c.Type == model.ConditionPersistent && !slices.Contains(r.p.warned.ended, message(c.Message)):
+				r.p.warn("deployment/"+key, c.Message) // some causes show only once the data grid has started
 			case c.Type == model.ConditionReachable:
 				_, _ = fmt.Fprintf(r.p.err, "warning: deployment/%s runs as far as is known: %s\n", key, cell(c.Message))
 			}

@@ -19,6 +19,8 @@ type warnings struct {
 	order []string
 	// more are the things that a warning holds for besides the first.
 	more map[string]*sameWarning
+	// ended are those that endWarnings has summed up.
+	ended []string
 }
 
 type sameWarning struct {
@@ -80,5 +82,5 @@ func (p *program) endWarnings() {
 			_, _ = fmt.Fprintf(p.err, "%s: %d more (%s, …): %s\n", same.label, same.count, message(strings.Join(same.named, ", ")), text)
 		}
 	}
-	p.warned = warnings{}
+	p.warned = warnings{ended: append(p.warned.ended, p.warned.order...)}
 }

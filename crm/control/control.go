@@ -77,6 +77,8 @@ type Deps struct {
 	Inventory *inventory.Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
+	// KnowVolumes says which node would plan without volumes; nil: none would.
+	KnowVolumes func() error
 	// Tracer makes the spans of calls to CRMs; nil: there are none.
 	Tracer *tracing.Tracer
 	// Now is the clock of what is recorded; nil means time.Now.
@@ -123,7 +125,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
-		Tracer: deps.Tracer,
+		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes,
 	}); err != nil {
 		return nil, fmt.Errorf("make dispatcher: %w", err)
 	}

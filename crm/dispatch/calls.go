@@ -240,8 +240,13 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 	}
 	switch t.call {
 	case callDeploy:
+		if _, able := client.(crm.Volumes); t.unit.Volume != nil && !able {
+			o.err = errNoAccess(t)
+			return o
+		}
 		var response model.CRMResponse
 		response, o.err = client.Deploy(ctx, t.from, t.unit)
+		o.noVolume = crm.NoVolume(o.err)
 		if o.crmID = response.ID; o.crmID == "" {
 			o.crmID = t.unit.ID
 		}
@@ -249,7 +254,7 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 		changer, able := client.(crm.Changer)
 		if !able {
 			// Its access was taken away: it waits for that, and the unit runs on.
-			o.err = &crm.CallError{Cluster: t.record.Cluster, Call: callChange, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
+			o.err = errNoAccess(t)
 			return o
 		}
 		unit := t.unit
@@ -257,26 +262,49 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 		o.err = changer.Change(ctx, t.from, unit)
 	case callStatus:
 		var state crm.UnitState
-		if watcher, able := client.(crm.Watcher); able && t.unit.ID != "" {
-			state, o.err = watcher.StatusOf(ctx, t.from, id, t.unit, t.note)
-		} else {
-			state.CRMStatus, o.err = client.Status(ctx, t.from, id)
-			if !able && t.record.Message == crm.AwaitsFunctions {
-				message := "its data grid waits for access to the cluster's Kubernetes"
-				state.Status, state.Message = string(model.UnitDeploying), &message
-			}
-		}
-		if o.err == nil {
+		if state, o.err = statusOf(ctx, client, t, id); o.err == nil {
 			o = answered(t.record.Cluster, state.Status, textOf(state.Message))
-			o.grid, o.differs = state.Grid, state.Differs
-			if state.Serves && t.record.Phase == model.UnitRunning && t.record.Runs == "" {
-				o.condition, o.message = string(t.record.Phase), t.record.Message
+			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
+			if t.record.GridPod == "" {
+				o.shardType = state.ShardType
 			}
 		}
 	case callDelete:
 		o.err = client.Delete(ctx, t.from, id)
 	}
 	return o
+}
+
+// statusOf asks how a unit is, in the best way that the client has.
+func statusOf(ctx context.Context, client crm.Client, t task, id string) (state crm.UnitState, err error) {
+	watcher, watches := client.(crm.Watcher)
+	volumes, onVolume := client.(crm.Volumes)
+	onVolume = onVolume && t.record.Volume != nil
+	switch {
+	case watches && t.unit.ID != "":
+		state, err = watcher.StatusOf(ctx, t.from, id, t.unit, t.note)
+	case onVolume:
+		state, err = volumes.StandBy(ctx, t.from, id, t.record.Volume)
+	default:
+		state.CRMStatus, err = client.Status(ctx, t.from, id)
+		if !watches && (t.record.Message == crm.AwaitsFunctions || t.record.Volume != nil && !t.record.Served) {
+			state.Status, state.Message = string(model.UnitDeploying), new("its data grid waits for access to the cluster's Kubernetes")
+		}
+	}
+	if state.Serves && t.record.Phase == model.UnitRunning && t.record.Runs == "" {
+		state.Status, state.Message = string(t.record.Phase), &t.record.Message
+	}
+	if err == nil && onVolume && crm.PhaseOf(state.Status) == model.UnitRunning && state.Grid != t.record.GridPod {
+		// Each process of the data grid is checked once.
+		if checked, err := volumes.VerifyGrid(ctx, t.from, id, t.record.Volume); err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
+			return checked, err
+		}
+	}
+	return state, err
+}
+
+func errNoAccess(t task) error {
+	return &crm.CallError{Cluster: t.record.Cluster, Call: t.call, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
 }
 
 const noAccessText = "there is no access to the cluster's Kubernetes any more"

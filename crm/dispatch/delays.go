@@ -103,7 +103,7 @@ func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Du
 	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold)
 	next, gone := applyOutcome(record, *o, r.now())
 	t.listen(record, next, *o, now)
-	return wait, gone || !sameUnit(record, next)
+	return wait, gone || o.noVolume != "" || !sameUnit(record, next)
 }
 
 // textMin and textMax bound the time after which another text of a cluster is

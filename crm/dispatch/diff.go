@@ -67,8 +67,11 @@ func (s step) crowded(have []model.UnitStatus, cluster string) bool {
 }
 
 // oneAtATime tells that a cluster must not have a second unit of the deployment: its class has
-// a state, or had one.
+// a state, or had one. Units that share a volume may overlap, since it takes one pod at a time.
 func (s step) oneAtATime(have []model.UnitStatus, cluster string) bool {
+	if !slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return !s.plan.TakesOver(&u) }) {
+		return false
+	}
 	return s.treats(cluster).Platform &&
 		(s.plan.Stateful || slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Stateful }))
 }

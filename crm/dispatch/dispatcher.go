@@ -60,6 +60,8 @@ type Deps struct {
 	Policy  plan.Policy
 	Logger  *slog.Logger
 	Metrics *metrics.Set
+	// KnowVolumes says which node would plan without volumes; nil: none would.
+	KnowVolumes func() error
 	// Tracer makes the spans of calls that came of traced requests; nil: there are none.
 	Tracer *tracing.Tracer
 	// Now is the clock of what is recorded. What is waited for is measured by one

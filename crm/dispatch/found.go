@@ -26,7 +26,7 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	}
 	note := crm.Note{
 		Unit: cmp.Or(record.CRMID, record.ID), Deployment: d.Key,
-		Grid: record.Grid, Stateful: record.Stateful, Copies: record.Copies, ShardType: d.ShardType,
+		Grid: record.Grid, Stateful: record.Stateful, Copies: record.Copies, ShardType: d.ShardType, Volume: record.Volume,
 	}
 	if at := slices.IndexFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == record.Cluster }); at >= 0 {
 		note.Nodes = d.PlacedOn[at].NodeIDs
@@ -66,7 +66,7 @@ func (l lesson) addFound(d model.Deployment, units []model.UnitStatus, now time.
 		units = append(units, model.UnitStatus{
 			ID: note.Unit, CRMID: note.Unit, DeploymentKey: d.Key, Cluster: ref.Cluster,
 			Generation: d.Generation, Revision: d.Revision, Phase: model.UnitDeploying, Message: foundText, LastTransitionTime: now,
-			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful,
+			Grid: note.Grid, Stateful: note.Stateful, Copies: note.Copies, Served: note.Stateful, Volume: note.Volume,
 		})
 	}
 	if len(units) > count {
@@ -98,6 +98,9 @@ func (l lesson) placeFound(d *model.Deployment) {
 	}
 	for ref, note := range l.found() {
 		d.ShardType = note.ShardType
+		if note.Volume != nil {
+			d.VolumeClaim = note.Volume.Claim
+		}
 		if !isPlaced(d.PlacedOn, ref.Cluster) {
 			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
 		}

@@ -27,6 +27,7 @@ func (s step) describe(record model.UnitStatus, unit model.DeploymentUnit) model
 	}
 	if s.treats(record.Cluster).Platform {
 		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.plan.Stateful, plan.Copies(&unit)
+		record.Volume = unit.Volume
 	}
 	return record
 }

@@ -12,7 +12,7 @@ func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) p
 		Deployment: deployment, Package: pkg,
 		Clusters:   planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment),
 		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
-		DefaultCluster: d.defaultCluster(deployment),
+		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -17,13 +18,20 @@ func (q question) objectEvents(d decision) []model.Event {
 			events = append(events, q.event(model.EventWarning, ReasonObjectsAtStake, "%s", now.Message))
 		}
 	}
+	next := model.Deployment{DeploymentObserved: d.observed}
+	if c := next.Persistent(); c.Status == model.ConditionFalse && q.s.deployment.Persistent().Status != c.Status && q.w.plan.NoVolume != plan.StartedInMemory {
+		events = append(events, q.event(model.EventWarning, model.ReasonNoVolume, "%s", c.Message))
+	}
 	for _, unit := range d.units {
 		if old, exists := findUnit(q.units, refOf(unit)); exists && unit.Phase == model.UnitDeleting && plan.HoldsObjects(q.w.plan, old, q.manners(old.Cluster)) {
-			events = append(events, q.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds",
-				unit.ID, unit.Message, q.w.plan.Class))
+			events = append(events, q.gridEnds(unit))
 		}
 		switch old, exists := findUnit(q.s.units, refOf(unit)); {
-		case !exists:
+		case !exists, unit.Message == crm.HandedOver:
+		case old.GridPod != "" && unit.GridPod != old.GridPod && unit.Volume != nil:
+			e := q.unitEvent(unit, "DataGridResumed", "the data grid of unit %s has restarted with the objects on claim %s", unit.ID, unit.Volume.Claim)
+			e.Type = model.EventNormal
+			events = append(events, e)
 		case old.Phase != model.UnitDeleting && unit.Phase == model.UnitDeleting && unit.Message == carriedText:
 			e := q.unitEvent(unit, "ObjectsCarried", "unit %s ends: its objects are in %s", unit.ID, model.NameList(q.w.selected()))
 			e.Type = model.EventNormal
@@ -36,6 +44,19 @@ func (q question) objectEvents(d decision) []model.Event {
 		}
 	}
 	return events
+}
+
+// gridEnds tells what becomes of the objects of a unit that ends.
+func (q question) gridEnds(unit model.UnitStatus) model.Event {
+	switch {
+	case q.w.plan.TakesOver(&unit):
+		e := q.unitEvent(unit, "ObjectsCarried", "unit %s ends: its successor has the objects on claim %s", unit.ID, unit.Volume.Claim)
+		e.Type = model.EventNormal
+		return e
+	case unit.Volume != nil:
+		return q.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s); objects stay behind on claim %s", unit.ID, unit.Message, unit.Volume.Claim)
+	}
+	return q.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds", unit.ID, unit.Message, q.w.plan.Class)
 }
 
 // unitEvent is a warning about one unit.

@@ -44,6 +44,10 @@ type outcome struct {
 	copied  time.Time
 	// grid names the process of the unit's data grid, where that can be seen.
 	grid string
+	// noVolume is why the cluster gives the unit no volume.
+	noVolume string
+	// shardType is that of a unit that is seen to run in Kubernetes for the first time.
+	shardType string
 	// attempt counts the calls that failed in a row, this one included, retryAt
 	// is when the next one is made; of a failed call.
 	attempt uint32

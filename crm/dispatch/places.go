@@ -136,6 +136,9 @@ func placesNow(w wish, placed []model.PlacedCluster, units []model.UnitStatus, o
 // objects of the one before it, there or in the place that it takes over. What is lost holds up
 // nothing; a cluster that misses a call is not.
 func heldFor(p plan.Plan, placed []model.PlacedCluster, cluster string, lost func(string) bool) bool {
+	if _, held := p.VolumeStake(); held {
+		return true // a volume outlasts the outage of its cluster, and a new unit would be empty
+	}
 	if _, held := p.StakeIn(cluster); held {
 		return true
 	}

@@ -242,7 +242,7 @@ func (w *world) kubectl(method, cluster, kind, name, body string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	r.Header.Set("Content-Type", "application/merge-patch+json")
+	r.Header.Set("Content-Type", "application/strategic-merge-patch+json")
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	response, err := (&http.Client{Transport: transport, Timeout: patience}).Do(r)

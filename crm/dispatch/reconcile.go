@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -94,20 +95,35 @@ func (r *run) question(ctx context.Context, s situation, learnt lesson) (questio
 			q.shardType = "" // for good: it is not changed later
 		}
 	}
-	planner, err := r.planner(ctx, s, q.shardType)
+	q.defaultCluster = r.defaultCluster(s.deployment)
+	err := r.desire(ctx, &q, learnt)
+	if shardType := learnt.legacyShardType(&s.deployment); err == nil && shardType != "" {
+		if units := reopenAdoption(&q.w.plan, q.units); units != nil {
+			q.shardType, q.units = shardType, units
+			err = r.desire(ctx, &q, learnt)
+		}
+	}
 	if err != nil {
 		return question{}, err
 	}
-	q.defaultCluster = r.defaultCluster(s.deployment)
+	q.w.plan, q.manners, q.waits, err = r.keep(ctx, &q.s, q.w.plan, q.units)
+	return q, err
+}
+
+// desire plans the deployment of q.
+func (r *run) desire(ctx context.Context, q *question, learnt lesson) error {
+	planner, err := r.planner(ctx, q.s, q.shardType, learnt.noVolume(q.units))
+	if err != nil {
+		return err
+	}
 	q.w = wisher{
-		s: s, asked: learnt.asked, stuck: learnt.stuck, now: now, make: planner,
+		s: q.s, asked: learnt.asked, stuck: learnt.stuck, now: q.now, make: planner,
 		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
 	}.wish()
 	if !q.w.unplanned && !q.w.deleting {
-		q.units = plan.Adopt(q.w.plan, q.units)
+		q.units, q.shardType = plan.Adopt(q.w.plan, q.units), q.w.plan.ShardType
 	}
-	q.w.plan, q.manners, q.waits, err = r.keep(ctx, &q.s, q.w.plan, q.units)
-	return q, err
+	return nil
 }
 
 // manners are how a cluster's CRM treats its units; those of a cluster that does not
@@ -122,13 +138,16 @@ func (r *run) manners(cluster string) plan.Manners {
 
 // planner returns a function that plans a deployment, or returns the plan that was
 // made before when it would be the same.
-func (r *run) planner(ctx context.Context, s situation, shardType string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+func (r *run) planner(ctx context.Context, s situation, shardType, noVolume string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.pkg == nil || s.deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
 	r.mu.Lock()
 	kept, epoch := r.knowledgeOf(s.deployment.Key).plan, r.epoch
 	r.mu.Unlock()
+	if kept != nil && (noVolume != "" || kept.plan.ShardType != shardType) {
+		kept = nil
+	}
 	if !kept.holds(s, s.deployment.AvoidedClusters, epoch) {
 		// The inventory must know what was committed before what is planned here,
 		// a cluster that the deployment names for instance.
@@ -145,7 +164,7 @@ func (r *run) planner(ctx context.Context, s situation, shardType string) (func(
 		d := s.deployment
 		d.AvoidedClusters = avoided
 		in := r.PlanInput(d, *s.pkg)
-		in.ShardType, in.Before = shardType, s.revision
+		in.ShardType, in.Before, in.NoVolume = shardType, s.revision, cmp.Or(noVolume, in.NoVolume)
 		made, err := plan.Make(in)
 		if err == nil {
 			r.mu.Lock()

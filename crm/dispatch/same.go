@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 func sameObserved(a, b model.DeploymentObserved) bool {
 	return a.ObservedGeneration == b.ObservedGeneration && a.Condition == b.Condition && a.Revision == b.Revision && a.ShardType == b.ShardType && a.DefaultCluster == b.DefaultCluster &&
 		slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) && sameSummary(a.Status, b.Status) &&
-		sameRollout(a.RolloutStatus, b.RolloutStatus) &&
+		a.VolumeClaim == b.VolumeClaim && sameRollout(a.RolloutStatus, b.RolloutStatus) &&
 		plan.SamePlaces(a.PlacedOn, b.PlacedOn) && slices.EqualFunc(a.AvoidedClusters, b.AvoidedClusters, sameAvoided)
 }
 
@@ -52,7 +53,8 @@ func sameFigure(a, b *float64) bool {
 }
 
 func sameUnit(a, b model.UnitStatus) bool {
-	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt)
+	same := a.LastTransitionTime.Equal(b.LastTransitionTime) && sameTime(a.NextRetryAt, b.NextRetryAt) && reflect.DeepEqual(a.Volume, b.Volume)
+	a.Volume, b.Volume = nil, nil
 	a.LastTransitionTime, b.LastTransitionTime = time.Time{}, time.Time{}
 	a.NextRetryAt, b.NextRetryAt = nil, nil
 	return same && a == b

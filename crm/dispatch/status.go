@@ -40,7 +40,8 @@ type view struct {
 func (q question) observe(v view) model.DeploymentObserved {
 	o := observer{question: q, view: v, wanted: wantedRecords(q.w, v.records)}
 	d := q.s.deployment
-	verdicts := []model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}
+	claim, persistent := o.persistence()
+	verdicts := append([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent...)
 	for i := range verdicts {
 		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], q.now)
 	}
@@ -60,6 +61,7 @@ func (q question) observe(v view) model.DeploymentObserved {
 		AvoidedClusters:    q.w.avoided,
 		ShardType:          q.shardType,
 		DefaultCluster:     q.defaultCluster,
+		VolumeClaim:        claim,
 	}
 }
 
@@ -227,7 +229,7 @@ func (o observer) objectPlaces() uint32 {
 	holds := map[string]bool{}
 	for _, unit := range o.records {
 		of := o.manners(unit.Cluster)
-		if of.Platform && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(o.w.plan, unit, of) {
+		if of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(o.w.plan, unit, of) {
 			holds[unit.Cluster] = o.silence(unit.Cluster) == nil
 		}
 	}

@@ -62,6 +62,7 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 		Availability: v.Health.Availability, Nodes: v.Health.NodeCount, ReadyNodes: v.Health.ReadyNodes,
 		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Manners: v.Manners(),
 	}
+	cluster.Undetected = cluster.Manners.Platform && !cluster.Manners.InPlace && (v.Health.LastSeen.IsZero() || v.Health.InPlace)
 	if load := v.Health.Load; load != nil {
 		cluster.CPU, cluster.Memory = hundredths(load.CPU), hundredths(load.Memory)
 	}

@@ -3,8 +3,9 @@
 // its resource, the ClassRuntime, and of the Deployments it makes of it, a unit
 // is changed in place, its pods are seen, and it is ended cleanly.
 //
-// What it promises: a data grid that holds objects is never ended by a call of
-// this package. It owns the few fields that it sets and leaves all others to the
+// What it promises: no change ends a data grid that holds objects in memory, and no call deletes
+// a bound claim.
+// It owns the few fields that it sets and leaves all others to the
 // CRM. Each call may be repeated, and what is as it should be is not written. An
 // error says which kind it is (errors.Is with ErrNotFound and the others).
 //

@@ -31,6 +31,8 @@ var (
 	ErrTemporary = errors.New("temporary")
 	// ErrInvalid: what was asked for is refused and will be refused again.
 	ErrInvalid = errors.New("invalid")
+	// ErrNoVolume: the cluster cannot keep objects on a volume.
+	ErrNoVolume = errors.New("no volume")
 )
 
 // Error is a failed call.
@@ -60,6 +62,13 @@ func notYet(format string, args ...any) error {
 func invalid(format string, args ...any) error {
 	return &Error{Kind: ErrInvalid, Reason: fmt.Sprintf(format, args...)}
 }
+
+func noVolume(format string, args ...any) error {
+	return &Error{Kind: ErrNoVolume, Reason: fmt.Sprintf(format, args...)}
+}
+
+// LacksRight tells that Kubernetes accepts the credentials, and their Role lacks a right.
+func LacksRight(err error) bool { return errors.Is(err, ErrForbidden) && apierrors.IsForbidden(err) }
 
 // failed says what the error of a request means. verb and resource are those of
 // the request, as roles name them.

@@ -28,6 +28,10 @@ type State struct {
 	// Ready: some pod of each function and of the data grid is ready, whatever its
 	// content.
 	Ready bool
+	// Outdated: its data grid is on a volume and is to run another image, see Renew.
+	Outdated bool
+	// ShardType is that of its ClassRuntime.
+	ShardType string
 	// Reason says in a line why something cannot start; empty when nothing is
 	// wrong.
 	Reason string
@@ -36,14 +40,15 @@ type State struct {
 	Note Note
 }
 
-// Grid is the pod of a unit's data grid. It keeps its objects in memory: another
-// pod, or one more restart, means that it began anew, without them.
+// Grid is the pod of a unit's data grid. Another pod, or one more restart, means that it
+// began anew, without the objects that it had in memory.
 type Grid struct {
 	// Pod is its name; empty when there is none.
 	Pod string
 	// Started is when its container did; zero while it does not run.
 	Started  time.Time
 	Restarts int
+	Ready    bool
 }
 
 // Look tells how a unit stands that is to run these functions.
@@ -115,7 +120,7 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 		s.Missing, s.Protected = u.made(), false
 		return
 	}
-	s.Note = noteOf(grid.Metadata)
+	s.Note, s.Outdated, s.ShardType = noteOf(grid.Metadata), grid.outdated(own), u.runtime.Spec.Grid.ShardType
 	if grid.waits() && len(own) == 0 {
 		s.Held, s.Protected = true, false
 		return
@@ -169,7 +174,7 @@ func gridOf(pods []pod) Grid {
 	if best == nil {
 		return Grid{}
 	}
-	g := Grid{Pod: best.Metadata.Name}
+	g := Grid{Pod: best.Metadata.Name, Ready: best.ready()}
 	for _, c := range best.Status.ContainerStatuses {
 		g.Restarts += c.RestartCount
 		if c.State.Running != nil {

@@ -11,7 +11,7 @@ import (
 
 func TestLook(t *testing.T) {
 	t.Parallel()
-	grid := Grid{Pod: "u-odgm-1", Started: time.Date(2026, 1, 1, 0, 0, 5, 0, time.UTC), Restarts: 2}
+	grid := Grid{Pod: "u-odgm-1", Started: time.Date(2026, 1, 1, 0, 0, 5, 0, time.UTC), Restarts: 2, Ready: true}
 	runs := func(change func(*State)) State {
 		s := State{Found: true, Current: true, Carried: true, Ready: true, Grid: grid}
 		change(&s)

@@ -9,6 +9,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Note is what stands at the data grid of a unit, so that a control plane without a record
@@ -26,6 +28,8 @@ type Note struct {
 	// neither follows from the documents.
 	Nodes     []uint64 `json:"nodes,omitempty"`
 	ShardType string   `json:"shard_type,omitempty"`
+	// Volume is where the data grid keeps its objects; nil: in memory.
+	Volume *model.UnitVolume `json:"volume,omitempty"`
 }
 
 // Equal tells whether two notes say the same.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -31,7 +32,9 @@ type Config struct {
 type Namespace struct {
 	name   string
 	client dynamic.Interface
-	close  func()
+	// raw is for answers that are no objects. Only their contexts bound its requests.
+	raw   rest.Interface
+	close func()
 	// config is for connections to pods, which are not requests.
 	config *rest.Config
 }
@@ -81,7 +84,11 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
-	return &Namespace{name: name, client: calls, config: config, close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) }}, nil
+	raw, err := rest.UnversionedRESTClientForConfigAndClient(dynamic.ConfigFor(config), &http.Client{Transport: client.Transport})
+	if err != nil {
+		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
+	}
+	return &Namespace{name: name, client: calls, raw: raw, config: config, close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) }}, nil
 }
 
 // Close drops idle connections. Calls in flight go on.

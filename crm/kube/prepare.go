@@ -9,11 +9,15 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 const (
 	// classLabel has the unit's class on all that belongs to its data grid.
 	classLabel = "oaas.io/class"
+	// gridContainer is the name that the CRM gives to the container of a data grid.
+	gridContainer = "odgm"
 	// placeholder is the image of a data grid that the CRM has not written yet.
 	placeholder = "oprc-pm/awaits-crm"
 	// waitsAnnotation is on the Deployment of a data grid that has never begun.
@@ -32,24 +36,26 @@ const (
 //   - with half a minute to end in, which it ignores, and answers callers all the while.
 //
 // The Deployment itself has no labels: the CRM would take it for its own, and make nothing.
-func (n *Namespace) Prepare(ctx context.Context, id, class string) error {
+// volume may be nil.
+func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model.UnitVolume) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
 		return err // what is there stays as it is
 	}
-	return n.prepare(ctx, runtimeName(id), class)
+	return n.prepare(ctx, runtimeName(id), class, volume)
 }
 
-func (n *Namespace) prepare(ctx context.Context, runtime, class string) error {
+func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *model.UnitVolume) error {
 	base := baseName(runtime)
 	labels := map[string]any{"app": gridName(base), classLabel: class, ownerLabel: runtime}
-	pod := map[string]any{
-		"terminationGracePeriodSeconds": int64(shortGrace),
-		"containers":                    []any{map[string]any{"name": "odgm", "image": placeholder}},
-	}
+	container := map[string]any{"name": gridContainer, "image": placeholder}
+	pod := map[string]any{"terminationGracePeriodSeconds": int64(shortGrace), "containers": []any{container}}
 	spec := map[string]any{
 		"paused": true, "selector": map[string]any{"matchLabels": labels},
 		"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": pod},
+	}
+	if volume != nil {
+		mount(spec, pod, container, volume.Claim)
 	}
 	if err := n.make(ctx, manager, gridName(base), map[string]any{
 		"metadata": map[string]any{"name": gridName(base), "annotations": map[string]any{waitsAnnotation: "true"}},
@@ -58,10 +64,15 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string) error {
 		return err
 	}
 	// What manager owns of it ends with the next thing it does to the Deployment.
-	return n.make(ctx, softManager, gridName(base), map[string]any{
-		"metadata": map[string]any{"name": gridName(base)},
-		"spec":     map[string]any{"template": map[string]any{"spec": map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}}},
-	})
+	owner := softManager
+	pod = map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}
+	spec = map[string]any{"template": map[string]any{"spec": pod}}
+	if volume != nil {
+		owner, container = volumeManager, map[string]any{"name": gridContainer}
+		pod["containers"] = []any{container}
+		mount(spec, pod, container, volume.Claim)
+	}
+	return n.make(ctx, owner, gridName(base), map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }
 
 // make applies to a Deployment whether it is there or not.
@@ -96,7 +107,12 @@ func (n *Namespace) Begin(ctx context.Context, id string) error {
 		}
 		ready = ready && d != nil && d.settled() && d.Status.AvailableReplicas >= min(1, d.Spec.Replicas)
 	}
-	if !ready && time.Since(grid.Metadata.CreationTimestamp) < patienceForFunctions {
+	// While another unit serves from the volume, there is no hurry.
+	rivals, err := n.rivals(ctx, u)
+	if err != nil {
+		return err
+	}
+	if !ready && (len(rivals) > 0 || time.Since(grid.Metadata.CreationTimestamp) < patienceForFunctions) {
 		return notYet("the unit's data grid begins when its functions are ready")
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})

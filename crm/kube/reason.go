@@ -67,6 +67,9 @@ func (p *pod) trouble() string {
 		why, _, _ := strings.Cut(scheduled.Message, " preemption: ")
 		return "no node has room: " + why
 	}
+	if p.onLostMachine() {
+		return p.machineReason()
+	}
 	if p.Status.Phase == "Failed" {
 		return strings.TrimSpace("pod failed: " + p.Status.Reason + " " + p.Status.Message)
 	}

@@ -64,6 +64,9 @@ type classRuntime struct {
 		Addons    []string                       `json:"addons"`
 		Class     string                         `json:"package_class_key"`
 		Functions []model.FunctionDeploymentSpec `json:"functions"`
+		Grid      struct {
+			ShardType string `json:"shard_type"`
+		} `json:"odgm_config"`
 	} `json:"spec"`
 	Status struct {
 		Phase              string `json:"phase"`
@@ -126,6 +129,13 @@ func (s *podSpec) function() *container {
 type podSpec struct {
 	Containers                    []container `json:"containers"`
 	TerminationGracePeriodSeconds int64       `json:"terminationGracePeriodSeconds"`
+	NodeName                      string      `json:"nodeName"`
+	Volumes                       []struct {
+		Name  string `json:"name"`
+		Claim struct {
+			Name string `json:"claimName"`
+		} `json:"persistentVolumeClaim"`
+	} `json:"volumes"`
 }
 
 type container struct {

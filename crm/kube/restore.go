@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 const (
@@ -19,7 +21,7 @@ const (
 // The CRM looks at a resource whenever it changes, but makes nothing for one of
 // which something is there unless its specification changed: then a word changes
 // that means nothing to it.
-func (n *Namespace) Restore(ctx context.Context, id string) error {
+func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVolume) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
 		return err
@@ -44,7 +46,7 @@ func (n *Namespace) Restore(ctx context.Context, id string) error {
 	} else if err := n.awaitEnd(ctx, u); err != nil {
 		return err
 	} else if u.wantsGrid() && u.runtime.Spec.Class != "" {
-		if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class); err != nil && !errors.Is(err, ErrForbidden) {
+		if err := n.prepare(ctx, u.runtime.Metadata.Name, u.runtime.Spec.Class, volume); err != nil && (volume != nil || !errors.Is(err, ErrForbidden)) {
 			return err
 		}
 	}

@@ -18,10 +18,13 @@ var (
 // Name returns the name of the namespace.
 func (n *Namespace) Name() string { return n.name }
 
-// MissingRights returns those of Rules that the credentials lack, as VERB RESOURCE.
+// MissingRights returns the required Rules that the credentials lack, as VERB RESOURCE.
 func (n *Namespace) MissingRights(ctx context.Context) ([]string, error) {
 	var missing []string
 	for _, rule := range Rules() {
+		if rule.Optional {
+			continue
+		}
 		name, part, _ := strings.Cut(rule.Resource, "/")
 		for _, verb := range rule.Verbs {
 			answer, err := n.review(ctx, accessReviews, "SelfSubjectAccessReview", map[string]any{"resourceAttributes": map[string]any{

@@ -10,6 +10,8 @@ type Rule struct {
 	Group    string
 	Resource string
 	Verbs    []string
+	// Optional: units are changed in place without it. Roles of release 0.6 lack it.
+	Optional bool
 }
 
 // Rules returns just the rights that are needed.
@@ -22,6 +24,8 @@ func Rules() []Rule {
 		// The API server has asked for either, depending on its version.
 		{Group: pods.Group, Resource: pods.Resource + "/portforward", Verbs: []string{"create", "get"}},
 		{Group: knativeServices.Group, Resource: knativeServices.Resource, Verbs: []string{"list"}},
+		{Resource: claims.Resource, Verbs: []string{"get", "create", "patch", "delete"}, Optional: true},
+		{Resource: podLogs.Resource, Verbs: []string{"get"}, Optional: true},
 	}
 }
 

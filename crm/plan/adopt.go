@@ -33,11 +33,11 @@ func Adopt(p Plan, have []model.UnitStatus) []model.UnitStatus {
 // lost tells that a cluster does not have a unit any more that an earlier package manager
 // made.
 func lost(record model.UnitStatus) bool {
-	return record.CRMID == "" && record.Phase != model.UnitDeleting && (record.Adoption != "" || record.StandsFor != "" && !ownID(record.ID))
+	return record.CRMID == "" && record.Phase != model.UnitDeleting && (record.Adoption != "" || record.StandsFor != "" && !OwnID(record.ID))
 }
 
-// ownID tells whether an id is of the form that unitID gives.
-func ownID(id string) bool {
+// OwnID tells whether an id is of the form that unitID gives.
+func OwnID(id string) bool {
 	hash := id[strings.LastIndexByte(id, '-')+1:]
 	return len(hash) == idHashLength && strings.Trim(hash, "abcdefghijklmnopqrstuvwxyz234567") == ""
 }

@@ -63,6 +63,9 @@ type state struct {
 
 // work is one run of Make.
 type work struct {
+	// onVolume: one cluster is selected, whatever the availability.
+	onVolume bool
+
 	in     *Input
 	d      *model.Deployment
 	policy Policy
@@ -103,8 +106,8 @@ func (w *work) release() {
 // named so.
 const namedTargets = "named targets"
 
-func newWork(in *Input, class model.Class) *work {
-	w := &work{in: in, d: &in.Deployment, policy: in.Policy.withDefaults(), failback: true}
+func newWork(in *Input, class model.Class, onVolume bool) *work {
+	w := &work{in: in, d: &in.Deployment, policy: in.Policy.withDefaults(), failback: true, onVolume: onVolume}
 	w.memory = scratches.Get().(*scratch)
 	w.words.text = w.memory.text
 	w.clusters = in.Clusters
@@ -123,6 +126,9 @@ func newWork(in *Input, class model.Class) *work {
 		}
 	}
 	w.want = newDemand(w.d, class, w.policy)
+	if onVolume {
+		w.want.fixed, w.want.quorum, w.want.notes = 1, false, nil
+	}
 	w.terms = w.resolveTerms()
 	if requirements := w.terms.requirements(); requirements != "" {
 		w.namedWish = w.want.digest(namedTargets, requirements)

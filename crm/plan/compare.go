@@ -79,7 +79,8 @@ func arrival(p Plan, n int, have []model.UnitStatus) Change {
 	}
 	_, here := p.StakeIn(unit.TargetCluster)
 	_, there := p.StakeIn(replaces)
-	change.Waits = here || there
+	_, anywhere := p.VolumeStake()
+	change.Waits = here || there || anywhere
 	return change
 }
 
@@ -105,7 +106,13 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 			change.Reason = "moves to cluster " + successor.TargetCluster
 		}
 	}
-	if change.Action == ChangeRemove && HoldsObjects(p, record, Manners{}) && !slices.ContainsFunc(p.Leaving, isRecord) {
+	switch {
+	case change.Action != ChangeRemove, !HoldsObjects(p, record, Manners{}), slices.ContainsFunc(p.Leaving, isRecord):
+	case p.TakesOver(&record):
+		change.Reason += ", which goes on with its objects"
+	case record.Volume != nil:
+		change.Reason += "; objects stay behind on claim " + record.Volume.Claim
+	default:
 		change.Reason += "; its data grid ends, with the objects that only it holds"
 	}
 	return change

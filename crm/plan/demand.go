@@ -42,13 +42,17 @@ func (p Policy) withDefaults() Policy {
 
 func within01(x float64) bool { return x >= 0 && x <= 1 } // false for NaN
 
+func isStrong(class model.Class) bool {
+	return class.StateSpec != nil && class.StateSpec.ConsistencyModel == model.ConsistencyStrong
+}
+
 func newDemand(d *model.Deployment, class model.Class, policy Policy) demand {
 	want := demand{availability: policy.Availability, most: policy.MaxClusters}
 	if asked := d.NFRRequirements.Availability; asked != nil && within01(*asked) {
 		want.availability = *asked
 	}
 	want.availability = min(want.availability, mostAvailability)
-	want.quorum = class.StateSpec != nil && class.StateSpec.ConsistencyModel == model.ConsistencyStrong
+	want.quorum = isStrong(class)
 	if d.Placement != nil && d.Placement.Clusters != nil {
 		asked := max(1, int(*d.Placement.Clusters))
 		want.fixed = min(asked, want.most)

@@ -10,8 +10,8 @@ import (
 )
 
 // GridOf digests what the data grid of a unit is made with: all that CRMs put into
-// its environment. A data grid holds its objects in memory, and another environment
-// is another process, so units with different digests cannot take each other's place.
+// its environment. Another environment is another process, so a unit cannot be changed in
+// place to one with another digest.
 //
 // Where data grids copy objects to each other, what one is told of the others does not
 // count: it goes on without knowing that another one came or went.

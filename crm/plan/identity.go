@@ -44,21 +44,23 @@ func hashTemplate(d *model.Deployment, class model.Class, functions []model.Func
 	functions, _ = unitFunctions(functions, d.Replicas, 0)
 	grid := wishedGrid(d, class)
 	var nodes map[string][]uint64
+	var volume *model.VolumeSpec
 	if d.ODGM != nil {
-		nodes = d.ODGM.EnvNodeIDs
+		nodes, volume = d.ODGM.EnvNodeIDs, d.ODGM.Volume
 	}
 	return shortHash(sha256.Sum256(encode(struct {
 		Unit      model.DeploymentUnit
 		Templates map[string]string
 		Nodes     map[string][]uint64
 		Overrides map[string]model.EnvOverride `json:",omitempty"`
+		Volume    *model.VolumeSpec            `json:",omitempty"`
 	}{
 		Unit: model.DeploymentUnit{
 			DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Functions: functions,
 			FunctionBindings: notNil(class.FunctionBindings), NFRRequirements: d.NFRRequirements,
 			ODGM: &grid, Telemetry: fillTelemetry(d.Telemetry),
 		},
-		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides,
+		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides, Volume: volume,
 	}, d.Key)))
 }
 

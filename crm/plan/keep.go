@@ -30,6 +30,9 @@ type Stake struct {
 	Cluster, Unit string
 	// Way is another way on than losing the objects; empty: there is none.
 	Way string
+	// Claim has the objects, and Why says why the plan does not go on with it; empty: they are in
+	// memory.
+	Claim, Why string
 }
 
 // Keep joins a plan with the units that are recorded. Units of the plan take the ids of
@@ -76,7 +79,9 @@ func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners)
 		case !manners(record.Cluster).Platform || !HoldsObjects(p, *record, manners(record.Cluster)):
 		case p.carries(record, manners):
 			p.Leaving = append(p.Leaving, Stake{Cluster: record.Cluster, Unit: record.ID})
-		case p.Allows(*record):
+		case p.Allows(*record), p.TakesOver(record):
+		case record.Volume != nil:
+			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.Volume.Claim, Why: p.whyNotTakenOver(record)})
 		default:
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, manners)})
 		}
@@ -153,6 +158,9 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners f
 // its cluster has it with a data grid, and it is not on its way out already. One that is
 // wanted again while it was on its way out is Pending.
 func HoldsObjects(p Plan, record model.UnitStatus, of Manners) bool {
+	if record.Volume != nil {
+		return record.Served && record.Phase != model.UnitDeleting // also while its cluster has lost the unit
+	}
 	return record.CRMID != "" && !(of.Platform && len(record.ID) > maxHoldingUnitID) &&
 		record.Phase != model.UnitDeleting && record.Phase != model.UnitPending && (p.Stateful || record.Stateful)
 }
@@ -233,7 +241,20 @@ func (p Plan) StakesText() string {
 	for i, s := range p.Stakes {
 		clusters[i] = s.Cluster
 	}
-	return fmt.Sprintf("it would lose the objects of %s in %s", p.Class, model.NameList(slices.Compact(clusters)))
+	text := fmt.Sprintf("it would lose the objects of %s in %s", p.Class, model.NameList(slices.Compact(clusters)))
+	if s, found := p.VolumeStake(); found {
+		text += fmt.Sprintf(": %s, so objects stay behind on claim %s", s.Why, s.Claim)
+	}
+	return text
+}
+
+// VolumeStake returns the stake whose objects are on a volume, if there is one.
+func (p Plan) VolumeStake() (Stake, bool) {
+	at := slices.IndexFunc(p.Stakes, func(s Stake) bool { return s.Claim != "" })
+	if at < 0 {
+		return Stake{}, false
+	}
+	return p.Stakes[at], true
 }
 
 // Ways are the ways on for a change that waits for objects, each a line. lose is how to

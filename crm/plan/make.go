@@ -29,7 +29,20 @@ func Make(in Input) (Plan, error) {
 	}
 	class := in.Package.Classes[at]
 	in.reword(&class)
-	w := newWork(&in, class)
+	if class.StateSpec != nil && class.StateSpec.Persistent {
+		return makePersistent(in, class)
+	}
+	plan, err := makePlan(in, class, false)
+	if d.ODGM != nil && d.ODGM.Volume != nil {
+		plan.NoVolume = "odgm.volume needs a class with state_spec.persistent: true"
+	}
+	return plan, err
+}
+
+// makePlan plans a class on a volume, or in memory.
+func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
+	d := &in.Deployment
+	w := newWork(&in, class, onVolume)
 	defer w.release()
 	plan := Plan{UnknownEnvs: w.readTargets()}
 	if err := w.checkTargets(plan.UnknownEnvs); err != nil {
@@ -53,13 +66,19 @@ func Make(in Input) (Plan, error) {
 	}
 	functions = in.rewordFunctions(functions)
 	w.assignNodeIDs()
+	if in.ShardType != "" && NeverPlaced(d) && isStrong(class) && len(w.places) == 1 {
+		in.ShardType = "raft" // as the platform's own package manager does
+	}
 	units, vacant, least, notes := w.buildUnits(class, functions)
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
 	plan.Functions, plan.Template = functions, hashTemplate(d, class, functions)
 	plan.Grid, plan.Bindings = d.ODGM, namesOf(class.FunctionBindings)
 	plan.ShardType, plan.Avoided = in.ShardType, d.AvoidedClusters
 	plan.Deployment, plan.Class, plan.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
-	if plan.Stateful && w.onPlatform() && !Copies(&slices.Concat(units, vacant)[0]) {
+	if onVolume && d.ODGM != nil && (d.ODGM.ShardType != nil && *d.ODGM.ShardType != "none" || d.ODGM.ReplicaCount != nil && *d.ODGM.ReplicaCount > 1) {
+		plan.Requirements.note("odgm: on a volume, shard_type is none and replica_count is 1")
+	}
+	if plan.Stateful && !onVolume && w.onPlatform() && !Copies(&slices.Concat(units, vacant)[0]) {
 		plan.Requirements.note("odgm: shards of type %s don't copy their objects to each other, so a move to another cluster would lose them",
 			shardTypeText(units))
 	}

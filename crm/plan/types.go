@@ -28,6 +28,8 @@ type Input struct {
 	// DefaultCluster is where the deployment belongs while it does not say where; empty: the
 	// clusters are chosen.
 	DefaultCluster string
+	// NoVolume is why a persistent class must run in memory; empty: no reason is known.
+	NoVolume string
 	// Explain asks for a verdict about every cluster. It costs time; the
 	// dispatcher does without.
 	Explain bool
@@ -64,6 +66,8 @@ type Cluster struct {
 	ToLeave bool
 	// Manners are how its CRM treats units; they do not count for a place.
 	Manners Manners
+	// Undetected: access to its Kubernetes may yet be found.
+	Undetected bool
 }
 
 // Neighbours tell where deployments run, for affinity.
@@ -153,8 +157,10 @@ type Plan struct {
 	// Leaving are units that go as soon as others of the plan have their objects; Keep
 	// fills them in.
 	Leaving []Stake
-	// ShardType is Input.ShardType.
+	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
+	// NoVolume is why objects are in memory though a volume was asked for.
+	NoVolume string
 	// Avoided are the clusters that the deployment was moved away from.
 	Avoided []model.AvoidedCluster
 }

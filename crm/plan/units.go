@@ -26,6 +26,10 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 		NFRRequirements:  w.d.NFRRequirements,
 		Telemetry:        fillTelemetry(w.d.Telemetry),
 	}
+	if w.onVolume {
+		common.Volume = volumeOf(w.d, &grid)
+		putOnVolume(&grid, common.Volume, w.places[0].nodeIDs[0])
+	}
 	shared := hashCommon(common, grid, w.allNodeIDs())
 	units = make([]model.DeploymentUnit, 0, len(w.places))
 	for _, p := range w.places {
@@ -97,7 +101,7 @@ func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	grid := model.UnitODGM{}
 	if odgm := d.ODGM; odgm != nil {
 		grid = model.UnitODGM{
-			Collections: odgm.Collections, PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
+			PartitionCount: odgm.PartitionCount, ReplicaCount: odgm.ReplicaCount,
 			ShardType: odgm.ShardType, Log: odgm.Log, Options: odgm.Options, ZenohMode: odgm.ZenohMode,
 		}
 	}
@@ -106,9 +110,7 @@ func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 		maps.Copy(options, grid.Options)
 		grid.Options = options
 	}
-	if len(grid.Collections) == 0 {
-		grid.Collections = []string{d.PackageName + "." + d.ClassKey}
-	}
+	grid.Collections = d.Collections()
 	if grid.Log == nil {
 		log := "info"
 		grid.Log = &log

@@ -22,6 +22,7 @@ const (
 
 	callKubeGet     = "kube-get"
 	callKubeList    = "kube-list"
+	callKubeCreate  = "kube-create"
 	callKubePatch   = "kube-patch"
 	callKubeDelete  = "kube-delete"
 	callKubeForward = "kube-forward"
@@ -29,7 +30,7 @@ const (
 )
 
 var callNames = []string{callHealth, callDeploy, callStatus, callRecord, callRecords, callDelete, callCheck, callTopology, callFigures,
-	callKubeGet, callKubeList, callKubePatch, callKubeDelete, callKubeForward, callKubeReview}
+	callKubeGet, callKubeList, callKubeCreate, callKubePatch, callKubeDelete, callKubeForward, callKubeReview}
 
 // Protocols of a call.
 const (

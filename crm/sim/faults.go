@@ -44,6 +44,8 @@ type Faults struct {
 	Units []UnitFault `json:"units,omitempty"`
 	// Images are those that fare badly on a platform; the first match counts.
 	Images []ImageFault `json:"images,omitempty"`
+	// Volumes is what is wrong with volumes on a platform.
+	Volumes VolumeFault `json:"volumes,omitempty"`
 }
 
 // UnitFault is what befalls the units that match all of its patterns (of
@@ -82,7 +84,7 @@ func (f Faults) Validate() error {
 	if f.Status != 0 && !validStatus(f.Status) {
 		errs = append(errs, errors.New("status must be between 200 and 599"))
 	}
-	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented))
+	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented), f.Volumes.Validate())
 	for i, u := range f.Units {
 		if err := u.validate(); err != nil {
 			errs = append(errs, fmt.Errorf("units[%d]: %w", i, err))

@@ -21,6 +21,8 @@ type (
 	PlatformDelays = field.Delays
 	// Gateway is how clients reach the objects of a cluster.
 	Gateway = field.Gateway
+	// VolumeFault is what is wrong with volumes in a cluster.
+	VolumeFault = field.VolumeFault
 	// Losses are what the clients of a class have lost.
 	Losses = field.Losses
 )
@@ -94,5 +96,5 @@ func (s *Sim) DeleteObject(kind, name string) error {
 	return err
 }
 
-// CrashGrid restarts the container of a unit's data grid, which is empty then.
+// CrashGrid restarts the container of a unit's data grid.
 func (s *Sim) CrashGrid(id string) error { return s.field.CrashGrid(id) }

@@ -76,6 +76,9 @@ func serveGrid(cluster *field.Cluster, pod string, stream httpstream.Stream) {
 		case "/oprc.DataService/Stats":
 			stats := gridStats(cluster.Shards(pod))
 			return call.SendMsg(&stats)
+		case "/oprc.DataService/Capabilities":
+			answer := protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), protowire.EncodeBool(cluster.ReportsPipeline(pod)))
+			return call.SendMsg(&answer)
 		case "/oprc.DataService/ListObjects":
 			return listObjects(cluster, pod, request, call)
 		}

@@ -22,6 +22,8 @@ var fieldRoutes = sync.OnceValue(func() http.Handler {
 	}
 	mux.HandleFunc("/api/v1/namespaces/{namespace}/pods/{name}/portforward", serveForward)
 	mux.HandleFunc("POST /apis/authorization.k8s.io/v1/selfsubjectaccessreviews", serveRights)
+	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/log", serveLog)
+	mux.HandleFunc("GET /openapi/v3/apis/oaas.io/v1alpha1", serveSchema)
 	addControl(mux)
 	addFieldControl(mux)
 	mux.HandleFunc("/", noKubeRoute)
@@ -56,12 +58,48 @@ func serveRights(w http.ResponseWriter, r *http.Request) {
 	answerKube(w, r, s, x)
 }
 
+// serveSchema has only the field of ClassRuntimes in which the platform's releases differ.
+func serveSchema(w http.ResponseWriter, r *http.Request) {
+	properties := map[string]any{}
+	if simOf(r).faults.get().Volumes != field.OldRelease {
+		properties["zenoh_mode"] = map[string]any{"type": "string"}
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"properties": properties})
+}
+
+// serveLog sends the log of a pod, always with timestamps.
+func serveLog(w http.ResponseWriter, r *http.Request) {
+	s, pod := simOf(r), r.PathValue("name")
+	var lines []string
+	x := newExchange(protocolKube, callKubeGet, "", r.Header.Get)
+	x.call.Object = "pods/" + pod + "/log"
+	x.shown.verified = r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	x.do = func(*Call) (_ answer, err error) {
+		lines, err = s.field.Log(pod, r.URL.Query().Get("previous") == "true")
+		if refused, is := errors.AsType[*field.Refusal](err); is {
+			err = &refusal{refused.Status, refused.Reason, refused.Message}
+		}
+		return answer{}, err
+	}
+	if _, _, err := s.run(r.Context(), x); err != nil {
+		kubeRefuse(w, asRefusal(err))
+		return
+	}
+	if tail, err := strconv.Atoi(r.URL.Query().Get("tailLines")); err == nil && tail >= 0 {
+		lines = lines[max(0, len(lines)-tail):]
+	}
+	w.Header().Set("Content-Type", "text/plain")
+	_, _ = io.WriteString(w, strings.Join(lines, "")) // the caller may have gone
+}
+
 func noKubeRoute(w http.ResponseWriter, _ *http.Request) {
 	kubeRefuse(w, &refusal{http.StatusNotFound, "NotFound", "the server could not find the requested resource"})
 }
 
 // kubeKinds are the kinds that each group of the API server has.
-var kubeKinds = map[string]string{"classruntimes": "/apis/oaas.io/", "deployments": "/apis/apps/", "replicasets": "/apis/apps/", "pods": "/api/v1/"}
+var kubeKinds = map[string]string{
+	"classruntimes": "/apis/oaas.io/", "deployments": "/apis/apps/", "replicasets": "/apis/apps/", "pods": "/api/v1/", "persistentvolumeclaims": "/api/v1/",
+}
 
 func serveKube(w http.ResponseWriter, r *http.Request) {
 	if group := kubeKinds[r.PathValue("kind")]; group == "" || !strings.HasPrefix(r.URL.Path, group) {
@@ -83,6 +121,8 @@ func serveKube(w http.ResponseWriter, r *http.Request) {
 		request.Verb, call = "list", callKubeList
 	case r.Method == http.MethodGet:
 		request.Verb, call = "get", callKubeGet
+	case r.Method == http.MethodPost && name == "":
+		request.Verb, request.DryRun, call = "create", r.URL.Query().Has("dryRun"), callKubeCreate
 	case r.Method == http.MethodPatch && name != "":
 		request.Verb, call = "patch", callKubePatch
 	case r.Method == http.MethodDelete && name != "":

@@ -47,7 +47,8 @@ func odgmFromProto(o *crmpb.OdgmConfig) *model.UnitODGM {
 	}
 	odgm := &model.UnitODGM{
 		Collections: o.GetCollections(), PartitionCount: o.PartitionCount, ReplicaCount: o.ReplicaCount,
-		ShardType: o.ShardType, Log: o.Log, NodeID: o.GetOdgmNodeId(), EnvNodeIDs: map[string][]uint64{},
+		ShardType: o.ShardType, Log: o.Log, Options: o.GetOptions(), ZenohMode: o.ZenohMode,
+		NodeID: o.GetOdgmNodeId(), EnvNodeIDs: map[string][]uint64{},
 	}
 	for env, ids := range o.GetEnvNodeIds() {
 		odgm.EnvNodeIDs[env] = ids.GetIds()
@@ -197,7 +198,7 @@ func provisionFromProto(p *crmpb.ProvisionConfig) *model.ProvisionConfig {
 		MaxConcurrency: p.GetMaxConcurrency(), NeedHTTP2: p.GetNeedHttp2(),
 		CPURequest: (*model.Quantity)(p.CpuRequest), MemoryRequest: (*model.Quantity)(p.MemoryRequest),
 		CPULimit: (*model.Quantity)(p.CpuLimit), MemoryLimit: (*model.Quantity)(p.MemoryLimit),
-		MinScale: p.MinScale, MaxScale: p.MaxScale,
+		MinScale: p.MinScale, MaxScale: p.MaxScale, WasmFuel: p.WasmFuel,
 	}
 	if p.Port != nil {
 		port := uint16(p.GetPort())

@@ -152,7 +152,7 @@ func New(cfg Config) *Sim {
 		rng:    rand.New(rand.NewPCG(cfg.Seed, 0x6f707263)),
 	}
 	if cfg.Platform != nil {
-		s.field = cfg.Platform.Join(cfg.Name, s.image)
+		s.field = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes })
 	}
 	return s
 }

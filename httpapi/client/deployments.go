@@ -158,6 +158,19 @@ func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option
 	return s.act(ctx, key, core.LoseObjects, opts)
 }
 
+// Restart replaces the pod of a data grid on a volume. The call returns before the new pod runs.
+func (s Deployments) Restart(ctx context.Context, key string) (Result, error) {
+	k := write(http.MethodPost, 0, nil, core.Deployments, key, core.Restart)
+	k.NotTwice = true
+	return s.c.change(ctx, k, nil)
+}
+
+// Logs reads what the pods of a deployment wrote. To follow them, call it again with the answer's
+// Next as q.After.
+func (s Deployments) Logs(ctx context.Context, key string, q model.LogQuery) (model.Logs, error) {
+	return get[model.Logs](ctx, s.c, read(core.LogParameters(q), core.Deployments, key, "logs"), nil)
+}
+
 func (s Deployments) act(ctx context.Context, key, action string, opts []Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Deployments, key, action), opts)
 }

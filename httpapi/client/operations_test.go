@@ -98,7 +98,11 @@ var operations = map[string]calls{
 		return only(c.Deployments.Rollback(ctx, "x", 3, client.IfVersion(4)))
 	},
 		func(ctx context.Context, c pm) error { return only(c.Deployments.PlanRollback(ctx, "x", 3)) }},
-	"pauseDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
+	"pauseDeployment":   {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
+	"restartDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Restart(ctx, "x")) }},
+	"getLogs": {func(ctx context.Context, c pm) error {
+		return only(c.Deployments.Logs(ctx, "x", model.LogQuery{Cluster: "a", DataGrid: true, Previous: true, Tail: 5, After: "c"}))
+	}},
 	"resumeDeployment": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Resume(ctx, "x", client.IfVersion(4)))
 	}},

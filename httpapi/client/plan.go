@@ -51,6 +51,9 @@ type Plan struct {
 	Stays    string   `json:"stays"`
 	// Template names what the units run.
 	Template string `json:"template"`
+	// Objects says where they will be. Warning is about the volume of a persistent class.
+	Objects string `json:"objects"`
+	Warning string `json:"warning"`
 	// Waits says which objects would be lost, so that the change waits for Deployments.LoseObjects.
 	Waits string `json:"waits"`
 	// Ways are what can be done about a change that waits.
@@ -110,6 +113,8 @@ type DeletionPlan struct {
 	// Deployments that go with a package, and how many more that are not named.
 	Deployments []string `json:"deployments"`
 	Omitted     int      `json:"omitted"`
+	// Claims stay, with their objects.
+	Claims []string `json:"claims"`
 	// Units that end, and the clusters that they are in. Those of a cluster that is removed are
 	// forgotten, and go on there.
 	Units    int      `json:"units"`

@@ -32,6 +32,8 @@ const (
 	Access
 	// Insides are what nodes tell of themselves: settings, log lines, profiles.
 	Insides
+	// Logs are what the pods of deployments write. They may hold the data of users.
+	Logs
 	resources
 )
 
@@ -86,7 +88,7 @@ var roles = []struct {
 	},
 	{
 		role:      model.RoleDeveloper,
-		inProject: right(Packages, Write) | right(Deployments, Write) | right(RuntimeStates, Write),
+		inProject: right(Packages, Write) | right(Deployments, Write) | right(RuntimeStates, Write) | right(Logs, Read),
 	},
 	{
 		role:       model.RoleOperator,

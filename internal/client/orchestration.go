@@ -37,6 +37,9 @@ type Plan struct {
 	Waits string `json:"waits,omitempty"`
 	// Ways are what can be done about that.
 	Ways []string `json:"ways,omitempty"`
+	// Objects says where they will be. Warning is about the volume of a persistent class.
+	Objects string `json:"objects,omitempty"`
+	Warning string `json:"warning,omitempty"`
 }
 
 // Changed reports whether anything would be done.

@@ -273,6 +273,18 @@ func (c *cluster) DataGrid(ctx context.Context, _ crm.Origin, _ string) (crm.Dat
 	return copied{}, nil
 }
 
+var _ crm.Volumes = (*cluster)(nil)
+
+// VerifyGrid implements crm.Volumes. A rehearsal assumes that every volume works.
+func (c *cluster) VerifyGrid(ctx context.Context, from crm.Origin, id string, volume *model.UnitVolume) (crm.UnitState, error) {
+	return c.StandBy(ctx, from, id, volume)
+}
+
+// StandBy implements crm.Volumes.
+func (c *cluster) StandBy(ctx context.Context, from crm.Origin, id string, _ *model.UnitVolume) (crm.UnitState, error) {
+	return c.StatusOf(ctx, from, id, model.DeploymentUnit{}, crm.Note{})
+}
+
 // copied is a data grid whose objects the others have.
 type copied struct{}
 

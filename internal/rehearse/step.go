@@ -164,7 +164,11 @@ func (c comparison) lostWithClusters(key string) []LostObjects {
 		}) {
 			continue
 		}
-		lost = append(lost, LostObjects{Deployment: key, Cluster: u.Cluster, Unit: u.ID, Reason: "only cluster " + u.Cluster + " holds them"})
+		reason := "only cluster " + u.Cluster + " holds them"
+		if u.Volume != nil {
+			reason += ", on claim " + u.Volume.Claim + ": they return with the cluster"
+		}
+		lost = append(lost, LostObjects{Deployment: key, Cluster: u.Cluster, Unit: u.ID, Reason: reason})
 	}
 	return lost
 }

@@ -12,13 +12,14 @@ import (
 
 // Request is a call to the API server of a cluster, about one kind in its namespace.
 type Request struct {
-	// Verb is get, list, patch or delete; Kind as in paths, deployments for instance.
+	// Verb is get, list, create, patch or delete; Kind as in paths, deployments for instance.
 	Verb, Kind, Name string
 	// Selector of labels, for a list.
 	Selector string
 	// ContentType says what kind of patch Body is; Manager and Force go with it.
 	ContentType, Manager string
 	Force                bool
+	DryRun               bool
 	// Grace of a deletion in seconds, when Body doesn't say it; negative: none given.
 	Grace int
 	Body  []byte
@@ -37,11 +38,15 @@ type Result struct {
 func (c *Cluster) API(r Request) (Result, error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
-	k, known := map[string]kind{"classruntimes": classRuntimes, "deployments": deployments, "replicasets": replicaSets, "pods": pods}[r.Kind]
+	k, known := map[string]kind{"classruntimes": classRuntimes, "deployments": deployments, "replicasets": replicaSets, "pods": pods, claims.plural: claims}[r.Kind]
 	if !known {
 		return Result{}, notFound("the server could not find the requested resource")
 	}
 	switch {
+	case k == claims && c.volumes() == OldRole:
+		return Result{}, forbidden(r.Verb, k.plural)
+	case k == claims && r.Verb == "create":
+		return c.createClaim(r)
 	case r.Verb == "list":
 		return c.list(k, r.Selector)
 	case r.Verb == "get":
@@ -49,7 +54,7 @@ func (c *Cluster) API(r Request) (Result, error) {
 			return Result{Body: shown, Unit: c.unitOf(k, r.Name)}, nil
 		}
 		return Result{}, absent(k, r.Name)
-	case r.Verb == "patch" && (k == classRuntimes || k == deployments):
+	case r.Verb == "patch" && (k == classRuntimes || k == deployments || k == claims && r.ContentType == patchMerge):
 		return c.patch(k, r)
 	case r.Verb == "delete":
 		return c.remove(k, r)
@@ -82,6 +87,8 @@ func (c *Cluster) names(k kind) []string {
 		return slices.Sorted(maps.Keys(c.runtimes))
 	case deployments:
 		return slices.Sorted(maps.Keys(c.deployments))
+	case claims:
+		return slices.Sorted(maps.Keys(c.claims))
 	case replicaSets:
 		var names []string
 		for _, d := range c.deployments {
@@ -116,6 +123,10 @@ func (c *Cluster) find(k kind, name string) *resource {
 	case replicaSets:
 		if set := c.set(name); set != nil {
 			return &set.resource
+		}
+	case claims:
+		if v := c.claims[name]; v != nil {
+			return &v.resource
 		}
 	case pods:
 		if p := c.pods[name]; p != nil && !p.ended {
@@ -183,10 +194,13 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 			k.full(), r.Name, seen, present.uid)
 	}
 	before := present.version
-	if k == deployments {
+	switch k {
+	case claims:
+		err = c.change(present, edit, func(tree) error { return nil }, func() {})
+	case deployments:
 		d := c.deployments[r.Name]
 		err = c.change(present, edit, d.read, func() { c.roll(d) })
-	} else {
+	default:
 		class := c.runtimes[r.Name]
 		err = c.change(present, edit, class.read, func() { c.notice(class) })
 	}
@@ -298,6 +312,9 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 		c.deleteDeployment(c.deployments[r.Name], -1)
 	case replicaSets:
 		c.deleteSet(c.set(r.Name), options.PropagationPolicy == "Orphan")
+	case claims:
+		c.claims[r.Name].deleted = c.platform.time
+		c.collect(c.claims[r.Name])
 	case pods:
 		result.Body = c.show(k, r.Name)
 		p := c.pods[r.Name]

@@ -103,6 +103,7 @@ func (c *Cluster) gridDeployment(r *classRuntime) tree {
 		vars["ODGM_MEMBERS"] = strings.Join(membersOf(grid), ",")
 		if len(grid.Collections) > 0 {
 			vars["ODGM_COLLECTION"] = c.collections(r)
+			vars["OPRC_ZENOH_MODE"] = *cmp.Or(grid.ZenohMode, new("peer"))
 			if grid.Log != nil {
 				vars["ODGM_LOG"] = *grid.Log
 			}
@@ -134,6 +135,7 @@ type collection struct {
 	ReplicaCount   uint32                  `json:"replica_count"`
 	Assignments    []model.ShardAssignment `json:"shard_assignments"`
 	ShardType      string                  `json:"shard_type"`
+	Options        map[string]string       `json:"options,omitempty"`
 	Invocations    struct {
 		Routes routes `json:"fn_routes"`
 	} `json:"invocations"`
@@ -177,7 +179,7 @@ func (c *Cluster) collections(r *classRuntime) string {
 	grid := r.spec.ODGM
 	list := make([]collection, len(grid.Collections))
 	for i, name := range grid.Collections {
-		one := collection{Name: name, PartitionCount: 1, ReplicaCount: 1, ShardType: "none"}
+		one := collection{Name: name, PartitionCount: 1, ReplicaCount: 1, ShardType: "none", Options: grid.Options}
 		if grid.PartitionCount != nil {
 			one.PartitionCount = *grid.PartitionCount
 		}

@@ -23,13 +23,15 @@ type Image struct {
 type Cluster struct {
 	platform *Platform
 	// name is that of the namespace too.
-	name   string
-	images func(image string) Image
+	name    string
+	images  func(image string) Image
+	volumes func() VolumeFault
 
 	// What follows is the platform's mutex's.
 	runtimes    map[string]*classRuntime
 	deployments map[string]*deployment
 	pods        map[string]*pod
+	claims      map[string]*claim
 	// owned are the Deployments of each class, callable the pods of each service.
 	owned    map[string]map[string]*deployment
 	callable map[string]map[string]*pod
@@ -41,16 +43,16 @@ type Cluster struct {
 }
 
 // Join adds a cluster, or returns the one that has the name, as when its CRM
-// starts again. images tells how images fare; it is asked with the platform locked.
-func (p *Platform) Join(name string, images func(image string) Image) *Cluster {
+// starts again. images and volumes tell how these fare; they are asked with the platform locked.
+func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()
 	if c := p.clusters[name]; c != nil {
-		c.images = images
+		c.images, c.volumes = images, volumes
 		return c
 	}
 	c := &Cluster{
-		platform: p, name: name, images: images,
+		platform: p, name: name, images: images, volumes: volumes, claims: map[string]*claim{},
 		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
 		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{},
 	}

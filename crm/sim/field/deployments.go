@@ -27,6 +27,7 @@ type deploymentSpec struct {
 	Replicas        *int
 	Paused          bool
 	MinReadySeconds int
+	Strategy        struct{ Type string }
 	Selector        struct{ MatchLabels map[string]string }
 	Template        struct {
 		Metadata struct{ Labels map[string]string }
@@ -136,6 +137,15 @@ func (c *Cluster) roll(d *deployment) {
 		}
 		c.endSurplus(all, len(all)-want)
 		return
+	}
+	if d.spec.Strategy.Type == "Recreate" {
+		c.endSurplus(old, len(old))
+		for _, p := range c.callable[d.name] {
+			if p.set != current && !p.ended {
+				return
+			}
+		}
+		old = nil
 	}
 	surge, away := (want+3)/4, want/4
 	availableFresh := c.countAvailable(fresh)

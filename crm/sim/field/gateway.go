@@ -145,6 +145,7 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 	if called == nil {
 		return Answer{}, unreachable("%s: function %s does not answer", class, service)
 	}
+	s.cluster.log(called, "invoked %q on object %q", binding, id)
 	return Answer{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image}, nil
 }
 

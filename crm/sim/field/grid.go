@@ -35,6 +35,8 @@ type share struct {
 	// began is when it did; it copies at a fixed interval from then on. copying: that is due.
 	began   time.Time
 	copying bool
+	// folders are those of its partitions on a volume; nil: it has none.
+	folders map[uint32]*folder
 }
 
 // object is a state of an object. Deleted ones are remembered while another data grid
@@ -45,6 +47,8 @@ type object struct {
 	writes  int
 	last    uint64
 	deleted bool
+	// fromDisk: it was read at a start and not exchanged since.
+	fromDisk bool
 }
 
 // member is a node of the data grid that holds a collection.
@@ -53,8 +57,9 @@ type member struct {
 	node       uint64
 }
 
-// startGrid makes a data grid of what stands in a pod's environment. It is empty.
+// startGrid makes a data grid of what stands in a pod's environment.
 func (c *Cluster) startGrid(p *pod) {
+	p.old = c.volumes() == OldRelease || c.volumes() == OldDataGrid
 	var collections []collection
 	if err := json.Unmarshal([]byte(p.set.spec.env("ODGM_COLLECTION")), &collections); err != nil {
 		return // it has none
@@ -88,6 +93,7 @@ func (c *Cluster) startGrid(p *pod) {
 				}
 			}
 		}
+		c.openDisk(s)
 		known := member{one.Name, node}
 		s.copies = one.ShardType == typeMST || one.ShardType == typeRaft && !platform.members[known]
 		if one.ShardType == typeRaft {
@@ -181,14 +187,14 @@ func (p *Platform) copyOut(s *share) {
 }
 
 // settle gives two data grids the same state of an object. New objects are kept; of
-// two states the older one survives in one case of three.
+// two states the older one survives in one case of three, and always if it comes from a disk.
 func (p *Platform) settle(a, b *share, id string) {
 	if !a.pairs(b, a.partition(id)) {
 		return
 	}
 	x, inA := a.objects[id]
 	y, inB := b.objects[id]
-	if x.last == y.last {
+	if x.last == y.last && !x.fromDisk && !y.fromDisk {
 		return
 	}
 	newer, older := x, y
@@ -196,12 +202,13 @@ func (p *Platform) settle(a, b *share, id string) {
 		newer, older = y, x
 	}
 	state := newer
-	if inA && inB && p.rng.IntN(3) == 0 {
+	if inA && inB && x.last != y.last && (older.fromDisk || p.rng.IntN(3) == 0) {
 		state = older
 		lost := p.lost[a.Name]
 		lost.Reverted++
 		p.lost[a.Name] = lost
 	}
+	state.fromDisk = false
 	p.store(a, id, state)
 	p.store(b, id, state)
 }

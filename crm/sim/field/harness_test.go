@@ -28,7 +28,7 @@ func newLab(t *testing.T, cfg Config) *lab {
 func (l *lab) wait(d time.Duration) { l.time = l.time.Add(d) }
 
 func (l *lab) cluster(name string) *Cluster {
-	return l.Join(name, func(image string) Image { return l.images[image] })
+	return l.Join(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" })
 }
 
 // unit is one of class s.C with a function that is bound twice, on node 1 of two.

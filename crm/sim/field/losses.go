@@ -58,6 +58,7 @@ func (p *Platform) Ended() []EndedGrid {
 func (c *Cluster) endGrid(ending *pod) {
 	p := c.platform
 	for _, s := range ending.grid {
+		c.closeDisk(s)
 		rest := slices.DeleteFunc(slices.Clone(p.grids[s.Name]), func(other *share) bool { return other == s })
 		p.grids[s.Name] = rest
 		if len(rest) == 0 {
@@ -80,8 +81,8 @@ func (c *Cluster) endGrid(ending *pod) {
 			p.ended = append(p.ended, ended)
 			p.ended = p.ended[max(0, len(p.ended)-keptEnded):]
 		}
-		// Of two in one cluster, the gateway goes on asking the one that is gone.
-		if !ending.early && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
+		// Of two in one cluster, the gateway goes on asking the one that is gone, if that was a peer.
+		if !ending.early && ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
 			c.blind[s.Name] = true
 		}
 	}

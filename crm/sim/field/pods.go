@@ -30,6 +30,11 @@ type pod struct {
 	grid []*share
 	// early: the class was not available yet when it was told to end.
 	early bool
+	// claim is the volume that it was given; old: it is a data grid that knows no disks.
+	claim *claim
+	old   bool
+	// log is that of its container, lastLog that of the one before.
+	log, lastLog []string
 }
 
 // crashLoop is why a container waits that has ended before.
@@ -46,12 +51,14 @@ type podSpec struct {
 	Containers []struct {
 		Name, Image    string
 		Env            []struct{ Name, Value string }
+		VolumeMounts   []struct{ MountPath string }
 		ReadinessProbe map[string]any
 		Lifecycle      struct {
 			PreStop struct{ Sleep struct{ Seconds int } }
 		}
 	}
 	TerminationGracePeriodSeconds *int
+	Volumes                       []struct{ PersistentVolumeClaim struct{ ClaimName string } }
 }
 
 func (s *podSpec) env(name string) string {
@@ -97,6 +104,7 @@ func (c *Cluster) startPod(set *replicaSet) {
 	c.pods[name], owner.pods[name] = p, p
 	index(c.callable, text(p.labels(), "app"), name, p)
 	platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	c.schedule(p)
 }
 
 // startContainer starts the container of a pod, or tries again later.
@@ -107,11 +115,16 @@ func (c *Cluster) startContainer(p *pod) {
 	platform := c.platform
 	image := c.images(p.image)
 	platform.touch(&p.resource)
+	if why := c.schedule(p); why != "" {
+		p.waiting, p.message = unschedulable, "0/1 nodes are available: "+why
+		platform.at(platform.again(platform.cfg.Delays.Start), func() { c.startContainer(p) })
+		return
+	}
+	c.log(p, "simulated container of %s starts", p.image)
 	if image.Waiting != "" {
 		p.waiting, p.message = image.Waiting, image.Message
 		if p.waiting == crashLoop {
-			p.restarts++
-			p.crashed = "Error"
+			c.crash(p, "Error")
 		}
 		platform.at(platform.again(platform.cfg.Delays.Again), func() { c.startContainer(p) })
 		return
@@ -187,6 +200,7 @@ func (c *Cluster) podEnded(p *pod) {
 	}
 	p.ended = true
 	c.endGrid(p)
+	c.collect(p.claim)
 	// Callers go on trying it for a while.
 	c.platform.in(c.platform.cfg.Delays.Endpoints, func() {
 		delete(c.pods, p.name)
@@ -219,7 +233,7 @@ func (c *Cluster) answering(service string) *pod {
 	return nil
 }
 
-// CrashGrid restarts the container of a unit's data grid, which is empty then.
+// CrashGrid restarts the container of a unit's data grid.
 func (c *Cluster) CrashGrid(unit string) error {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -232,8 +246,7 @@ func (c *Cluster) CrashGrid(unit string) error {
 			continue
 		}
 		c.endGrid(p)
-		p.restarts++
-		p.crashed = "OOMKilled"
+		c.crash(p, "OOMKilled")
 		p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
 		p.waiting, p.message = crashLoop, "back-off restarting failed container"
 		c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })

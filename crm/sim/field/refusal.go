@@ -39,3 +39,7 @@ func badRequest(format string, args ...any) *Refusal {
 func unreachable(format string, args ...any) *Refusal {
 	return &Refusal{http.StatusBadGateway, "BadGateway", fmt.Sprintf(format, args...)}
 }
+
+func forbidden(verb, resource string) *Refusal {
+	return &Refusal{http.StatusForbidden, "Forbidden", fmt.Sprintf("%s is forbidden: the user cannot %s resource %[1]q", resource, verb)}
+}

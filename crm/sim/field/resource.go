@@ -19,6 +19,7 @@ var (
 	deployments   = kind{"deployments", "Deployment", "apps/v1"}
 	replicaSets   = kind{"replicasets", "ReplicaSet", "apps/v1"}
 	pods          = kind{"pods", "Pod", "v1"}
+	claims        = kind{"persistentvolumeclaims", "PersistentVolumeClaim", "v1"}
 )
 
 // full is the plural with its group, as in messages of the API server.

@@ -46,6 +46,8 @@ type gridSpec struct {
 	ShardType      *string                            `json:"shard_type,omitempty"`
 	Invocations    *invocationsSpec                   `json:"invocations,omitempty"`
 	Log            *string                            `json:"log,omitempty"`
+	Options        map[string]string                  `json:"options,omitempty"`
+	ZenohMode      *string                            `json:"zenoh_mode,omitempty"`
 	EnvNodeIDs     map[string][]uint64                `json:"env_node_ids,omitempty"`
 	NodeID         *uint64                            `json:"node_id,omitempty"`
 	Assignments    map[string][]model.ShardAssignment `json:"collection_assignments,omitempty"`
@@ -65,6 +67,9 @@ type routeSpec struct {
 // create makes the ClassRuntime of a unit.
 func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	spec := specOf(name, unit)
+	if spec.ODGM != nil && c.volumes() == OldRelease {
+		spec.ODGM.ZenohMode = nil
+	}
 	labels := tree{idLabel: name}
 	if err := checkLabels(classRuntimes, name, labels); err != nil {
 		return err
@@ -100,7 +105,7 @@ func specOf(name string, unit model.DeploymentUnit) runtimeSpec {
 	grid := unit.ODGM
 	spec.ODGM = &gridSpec{
 		Collections: grid.Collections, PartitionCount: grid.PartitionCount, ReplicaCount: grid.ReplicaCount, ShardType: grid.ShardType,
-		Log: grid.Log, EnvNodeIDs: grid.EnvNodeIDs, Assignments: grid.CollectionAssignments,
+		Log: grid.Log, Options: grid.Options, ZenohMode: grid.ZenohMode, EnvNodeIDs: grid.EnvNodeIDs, Assignments: grid.CollectionAssignments,
 	}
 	if grid.NodeID != 0 {
 		spec.ODGM.NodeID = &grid.NodeID

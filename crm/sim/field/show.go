@@ -25,6 +25,10 @@ func (c *Cluster) show(k kind, name string) tree {
 		shown["status"] = c.deploymentStatus(d)
 	case replicaSets:
 		c.showSet(c.set(name), shown, metadata)
+	case claims:
+		if deleted := c.claims[name].deleted; !deleted.IsZero() {
+			metadata["deletionTimestamp"] = stamp(deleted)
+		}
 	case pods:
 		c.showPod(c.pods[name], shown, metadata)
 		setDefault(shown, defaultGrace, "spec", "terminationGracePeriodSeconds")
@@ -176,6 +180,12 @@ func (c *Cluster) showPod(p *pod, shown, metadata tree) {
 			"name": p.set.spec.Containers[0].Name, "image": p.image, "ready": ready, "started": running,
 			"restartCount": p.restarts, "state": state, "lastState": last,
 		}},
+	}
+	if p.claim != nil {
+		setDefault(shown, "machine-1", "spec", "nodeName")
+		if running && c.volumes() == LostMachine {
+			shown["status"].(tree)["conditions"] = []tree{{"type": "Ready", "status": "False"}, {"type": "ContainersReady", "status": "True"}}
+		}
 	}
 	if p.waiting == unschedulable {
 		status := shown["status"].(tree)

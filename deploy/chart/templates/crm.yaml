@@ -12,6 +12,8 @@ rules:
 - {apiGroups: [""], resources: ["pods"], verbs: [list, delete]}
 - {apiGroups: [""], resources: ["pods/portforward"], verbs: [create, get]}
 - {apiGroups: ["serving.knative.dev"], resources: ["services"], verbs: [list]}
+- {apiGroups: [""], resources: ["persistentvolumeclaims"], verbs: [get, create, patch, delete]}
+- {apiGroups: [""], resources: ["pods/log"], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

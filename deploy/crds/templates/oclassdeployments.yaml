@@ -360,6 +360,17 @@ spec:
                     type: integer
                   shard_type:
                     type: string
+                  volume:
+                    description: volume is for Kubernetes; no CRM gets it.
+                    properties:
+                      size:
+                        description: 'size is the least size; left out: 10Gi for a
+                          new claim. A claim grows and never shrinks. Text, or a number.'
+                        x-kubernetes-preserve-unknown-fields: true
+                      storage_class:
+                        description: storage_class is nil for the default of the cluster.
+                        type: string
+                    type: object
                   zenoh_mode:
                     description: 'zenoh_mode is how the data grid joins the platform''s
                       network: peer or client.'

@@ -5,7 +5,8 @@ import { Ways } from "./cells";
 import { EventTable } from "./events";
 import { Return, Revisions } from "./history";
 import { clusters, watchDeployment } from "./live";
-import { Ago, Empty, Failure, Loading, Mark, Said, Until, lookOf, stateLooks } from "./parts";
+import { Logs } from "./logs";
+import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -34,6 +35,7 @@ const tabs = [
   ["placement", "Placement"],
   ["history", "History"],
   ["events", "Events"],
+  ["logs", "Logs"],
   ["yaml", "YAML"],
 ] as const;
 
@@ -95,6 +97,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
       {tab === "events" && <Told name={name} version={version} />}
+      {tab === "logs" && <Logs name={name} clusters={[...new Set(units.map((u) => u.cluster))]} />}
       {tab === "yaml" && <Yaml name={name} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>There is no such page of {name}.</Empty>}
     </>
@@ -173,6 +176,15 @@ function WaysOn({ name, version }: { name: string; version: number }) {
 
 const sentence = (text: string): string => (/[.!?]$/.test(text) ? text : text + ".");
 
+/** Where the objects are, and what ends them. */
+function Objects({ document }: { document: Deployment }) {
+  const persistent = document.conditions?.find((c) => c.type === "Persistent");
+  const places = document.status?.object_places;
+  if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
+  if (persistent?.status === "False") return <p class="note">The class is persistent, but {persistent.message}</p>;
+  return places ? <p class="soft">Objects are in memory, in {counted(places, "data grid")}. They end with the last pod that has them.</p> : null;
+}
+
 function Now({ document, units }: { document: Deployment; units: Unit[] }) {
   const known = useStore(clusters);
   const target = document.rollout_status?.revision;
@@ -182,6 +194,7 @@ function Now({ document, units }: { document: Deployment; units: Unit[] }) {
   };
   return (
     <>
+      <Objects document={document} />
       {units.length === 0 ? (
         <Empty>Nothing of it is in any cluster.</Empty>
       ) : (

@@ -96,9 +96,14 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
           )}
           <p class={value.units > 0 ? "warn" : undefined}>
             {value.units > 0
-              ? `${counted(value.units, "unit")} in ${value.clusters.join(", ")} ${value.units === 1 ? "ends" : "end"}, with the objects held there.`
+              ? `${counted(value.units, "unit")} in ${value.clusters.join(", ")} ${value.units === 1 ? "ends" : "end"}${!value.claims ? ", with the objects held there" : value.units > value.claims.length ? ", with the objects in memory" : ""}.`
               : "Nothing runs that would end."}
           </p>
+          {value.claims && (
+            <p>
+              Objects on volumes stay. To delete them too: <code>kubectl delete pvc {value.claims.join(" ")}</code>
+            </p>
+          )}
           {value.message && <p class="note">{value.message}.</p>}
           {many > 0 && (
             <p>

@@ -35,6 +35,8 @@ export interface Deployment {
   updated_at?: string;
   deletion_requested_at?: string;
   conditions?: Condition[];
+  volume_claim?: string;
+  status?: { object_places?: number };
   rollout?: { paused?: boolean };
   rollout_status?: { phase: string; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
@@ -216,6 +218,7 @@ export interface DeletionPlan {
   omitted: number;
   units: number;
   clusters: string[];
+  claims?: string[];
   message?: string;
 }
 

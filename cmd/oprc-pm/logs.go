@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+func (p *program) logsCommand() *cobra.Command {
+	var q model.LogQuery
+	var follow bool
+	cmd := p.clientFlags(&cobra.Command{
+		Use:   "logs DEPLOYMENT",
+		Short: "Print what the pods of a deployment write",
+		Long: `Print the newest lines of a deployment's functions, from all clusters, in the order
+of time. Each line begins with its cluster and pod.
+
+You need the role developer in the deployment's project, and the control plane
+needs access to Kubernetes (see clusters access).`,
+		Example: `  oprc-pm logs Record
+  oprc-pm logs Record --previous
+  oprc-pm logs Record --data-grid --cluster edge -f`,
+		Args:              usageArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: p.completeNames(client.Deployments),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if q.Tail < 1 || q.Tail > model.MaxLogLines {
+				return usagef("--tail must be from 1 to %d", model.MaxLogLines)
+			}
+			return p.logs(cmd.Context(), strings.TrimPrefix(args[0], "deployment/"), q, follow)
+		},
+	})
+	cmd.Flags().BoolVar(&q.DataGrid, "data-grid", false, "show the data grid, which also runs WebAssembly functions")
+	cmd.Flags().BoolVar(&q.Previous, "previous", false, "show the containers that ran before the last crash")
+	cmd.Flags().StringVar(&q.Cluster, "cluster", "", "show this cluster only")
+	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "how many of the newest lines of each pod")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new lines and new pods until interrupted")
+	return cmd
+}
+
+func (p *program) logs(ctx context.Context, key string, q model.LogQuery, follow bool) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var told []string
+	for {
+		logs, err := client.Get[model.Logs](ctx, c, client.Resource(client.Deployments, key, "logs"), client.LogParameters(q))
+		switch code := model.CodeOf(err); {
+		case err == nil:
+			q.After = logs.Next
+		case q.After != "" && ctx.Err() != nil:
+			return nil
+		case q.After != "" && slices.Contains([]model.Code{model.CodeUnavailable, model.CodeClusterUnavailable, model.CodeClusterTimeout}, code):
+			logs.Notes = []string{err.Error() + "; trying again"}
+		default:
+			return fmt.Errorf("read the logs of deployment/%s: %w", key, err)
+		}
+		for _, note := range logs.Notes {
+			if !slices.Contains(told, note) {
+				p.errorf("note: %s\n", message(note))
+			}
+		}
+		told = logs.Notes
+		for _, line := range logs.Lines {
+			p.printf("%s\n", strings.Map(withoutControl, line.Cluster+"/"+line.Pod+" "+line.Text))
+		}
+		if !follow || !wait.For(ctx, time.Second) {
+			return nil
+		}
+	}
+}
+
+// withoutControl keeps a pod from steering the terminal. Tabs indent stack traces.
+func withoutControl(r rune) rune {
+	if r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
+		return unicode.ReplacementChar
+	}
+	return r
+}

@@ -1,0 +1,114 @@
+package kube
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+var podLogs = resource{Version: "v1", Resource: "pods/log"}
+
+// A line is cut after maxLineBytes, and of each pod the newest maxLogBytes are kept.
+const maxLineBytes, maxLogBytes = 8 << 10, 512 << 10
+
+// LogSource is a container with a log.
+type LogSource struct {
+	Pod, Container string
+	// Troubled: it is not ready, or has restarted.
+	Troubled bool
+}
+
+// LogSources returns the containers of a unit's functions, or of its data grid.
+func (n *Namespace) LogSources(ctx context.Context, id string, dataGrid bool) ([]LogSource, error) {
+	u, err := n.unit(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	all, err := list[pod](ctx, n, pods, ownerLabel, u.runtime.Metadata.Name)
+	for i := 0; err == nil && i < len(u.services); i++ {
+		var more []pod
+		more, err = list[pod](ctx, n, pods, "serving.knative.dev/service", u.services[i].Metadata.Name)
+		all = append(all, more...)
+	}
+	var sources []LogSource
+	for i := range all {
+		p := &all[i]
+		if isGrid := p.Metadata.Labels["app"] == gridName(u.base); isGrid != dataGrid || len(p.Spec.Containers) == 0 {
+			continue
+		}
+		container := cmp.Or(p.Spec.function().Name, p.Spec.Containers[0].Name)
+		if dataGrid {
+			container = gridContainer
+		}
+		restarted := slices.ContainsFunc(p.Status.ContainerStatuses, func(c containerStatus) bool { return c.RestartCount > 0 })
+		sources = append(sources, LogSource{Pod: p.Metadata.Name, Container: container, Troubled: restarted || !p.ready()})
+	}
+	slices.SortFunc(sources, func(a, b LogSource) int { return cmp.Compare(a.Pod, b.Pod) })
+	return slices.CompactFunc(sources, func(a, b LogSource) bool { return a.Pod == b.Pod }), err
+}
+
+// LogRequest selects the newest Tail lines of a container that are later than After.
+type LogRequest struct {
+	LogSource
+	Previous bool
+	Tail     int
+	After    time.Time
+}
+
+// Log reads lines. cut tells that older ones were left out for their size.
+func (n *Namespace) Log(ctx context.Context, r LogRequest) (lines []model.LogLine, cut bool, err error) {
+	request := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", r.Pod, "log").Param("container", r.Container).
+		Param("timestamps", "true").Param("previous", strconv.FormatBool(r.Previous)).Param("tailLines", strconv.Itoa(r.Tail))
+	if !r.After.IsZero() {
+		request.Param("sinceTime", r.After.UTC().Format(time.RFC3339)) // it takes whole seconds
+	}
+	body, err := request.Stream(ctx)
+	if err == nil {
+		defer body.Close()
+		lines, cut, err = readLog(body, r)
+	}
+	return lines, cut, n.failed("get", podLogs, err)
+}
+
+// colours are what the platform's programs write even without a terminal.
+var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
+
+func readLog(body io.Reader, r LogRequest) (lines []model.LogLine, cut bool, err error) {
+	reader, size := bufio.NewReaderSize(body, maxLineBytes), 0
+	for {
+		start, long, err := reader.ReadLine()
+		if errors.Is(err, io.EOF) {
+			return lines, cut, nil
+		}
+		line := string(start)
+		if long {
+			line += "…"
+		}
+		for long && err == nil {
+			_, long, err = reader.ReadLine()
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, false, err
+		}
+		stamp, text, _ := strings.Cut(line, " ")
+		at, err := time.Parse(time.RFC3339Nano, stamp)
+		if err != nil || !at.After(r.After) {
+			continue // a line without a time is the kubelet's, for a container that it has removed
+		}
+		text = strings.ToValidUTF8(colours.ReplaceAllString(text, ""), "\uFFFD")
+		lines = append(lines, model.LogLine{Time: at.UTC(), Pod: r.Pod, Text: text})
+		for size += len(text); size > maxLogBytes || len(lines) > r.Tail; cut = true {
+			size -= len(lines[0].Text)
+			lines = lines[1:]
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package kube
+
+import (
+	"context"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// restartManager owns the annotation with which kubectl rollout restart replaces pods, too.
+const restartManager = "oprc-pm-restart"
+
+// Restart replaces the pod of a data grid on a volume. First the CRM writes the Deployment again,
+// so the new pod has the image and the variables that the CRM has now.
+func (n *Namespace) Restart(ctx context.Context, id string) error {
+	u, err := n.restartable(ctx, id)
+	if err == nil {
+		err = n.hold(ctx, u)
+	}
+	if err != nil {
+		return err
+	}
+	before := u.runtime.Metadata.Generation
+	if err := n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}}); err != nil {
+		return err
+	}
+	for u.runtime.Status.ObservedGeneration <= before {
+		if !wait.For(ctx, 4*endLook) {
+			return notYet("the CRM has not answered the change of ClassRuntime %s", u.runtime.Metadata.Name)
+		}
+		if u, err = n.restartable(ctx, id); err != nil {
+			return err
+		}
+	}
+	grid := u.grid()
+	grid.Metadata.ResourceVersion = "" // its status changes all the time now
+	mark := map[string]any{"kubectl.kubernetes.io/restartedAt": time.Now().UTC().Format(time.RFC3339Nano)}
+	if err := n.apply(ctx, restartManager, grid, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}}); err != nil {
+		return err
+	}
+	return n.apply(ctx, manager, grid, true, map[string]any{})
+}
+
+// Renew resumes the Deployment of an outdated data grid. Protect pauses it again.
+func (n *Namespace) Renew(ctx context.Context, id string) error {
+	u, err := n.restartable(ctx, id)
+	if err != nil {
+		return err
+	}
+	return n.apply(ctx, manager, u.grid(), true, map[string]any{})
+}
+
+// restartable reads a unit whose data grid can end without a loss.
+func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
+	u, err := n.changeable(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	grid := u.grid()
+	if grid == nil || grid.waits() || grid.Spec.Replicas == 0 {
+		return nil, notYet("the unit has no data grid now")
+	}
+	name := grid.Spec.Template.Spec.claim()
+	if name == "" {
+		return nil, invalid("the data grid has no volume, so a restart would lose its objects")
+	}
+	_, err = n.liveClaim(ctx, name)
+	return u, err
+}
+
+// outdated tells that a paused data grid on a volume is to run another image than it does. Other
+// differences don't count: the CRM writes the same variables in another order each time.
+func (d *deployment) outdated(pods []pod) bool {
+	template := pod{Spec: d.Spec.Template.Spec}
+	return d.Spec.Paused && template.Spec.claim() != "" && d.Status.UpdatedReplicas == 0 &&
+		len(pods) == 1 && !pods[0].Metadata.deleting() && pods[0].image(gridContainer) != template.image(gridContainer)
+}

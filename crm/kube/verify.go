@@ -1,0 +1,73 @@
+package kube
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// No call tells whether a data grid writes to disk, and older ones ignore the option. But
+	// only those that do report releaseVariable, as member 4 of their capabilities. Setting it
+	// changes nothing else: true is their default.
+	capabilitiesMethod = "/oprc.DataService/Capabilities"
+	releaseVariable    = "ODGM_EVENT_PIPELINE_ENABLED"
+	// patienceForCount is how long a data grid may take to list its shards.
+	patienceForCount = 2 * time.Second
+)
+
+// VerifyGrid checks that a data grid has its volume, writes to disk and has opened all shards.
+// Kubernetes calls it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
+func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
+	base := baseName(runtimeName(id))
+	grids, err := n.gridPods(ctx, base)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(grids, func(p pod) bool { return p.Spec.claim() != v.Claim }) {
+		return invalid("the data grid runs without its volume; kubectl -n %s delete deployment %s has it made again", n.name, gridName(base))
+	}
+	g, err := n.DataGrid(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer g.Close()
+	switch writes, err := g.writesToDisk(ctx); {
+	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused.Load() != nil:
+		return noVolume("the data grid cannot be asked whether it writes to disk: %v", err)
+	case err != nil:
+		return notYet("its data grid does not answer yet")
+	case !writes:
+		return noVolume("the data grid does not write to disk: its image is older than " + diskRelease)
+	}
+	counting, cancel := context.WithTimeout(ctx, patienceForCount)
+	defer cancel()
+	open, err := g.Shards(counting)
+	if deadline, _ := counting.Deadline(); !time.Now().Before(deadline) && ctx.Err() == nil {
+		return nil // it counts every object, which takes long on a large volume
+	}
+	if want := len(slices.Compact(slices.Sorted(slices.Values(v.Collections)))) * int(v.Partitions); err == nil && len(open) < want {
+		return notYet("its data grid has opened %d of %d shards; if that stays, see oprc-pm logs --data-grid, then oprc-pm rollout restart", len(open), want)
+	}
+	return err
+}
+
+func (g *DataGrid) writesToDisk(ctx context.Context) (writes bool, err error) {
+	if g.conn == nil {
+		return false, notYet("the unit has no data grid now")
+	}
+	var request, answer []byte
+	if err := g.conn.Invoke(ctx, capabilitiesMethod, &request, &answer, grpc.ForceCodec(bytesCodec{})); err != nil {
+		return false, g.explain(err)
+	}
+	err = eachField(answer, func(number protowire.Number, value uint64, _ []byte) error {
+		writes = writes || number == 4 && value != 0
+		return nil
+	})
+	return writes, err
+}

@@ -1,0 +1,139 @@
+package kube
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A change that needs another data grid is another unit, also on a volume. The new unit starts
+// its functions beside the old one. Then its data grid's pod waits for the claim, and TakeVolume
+// ends the old data grid. Kubernetes does the rest, so no outage depends on the control plane.
+
+const (
+	// volumeManager owns the fields that put a data grid on its volume.
+	volumeManager = "oprc-pm-volume"
+	// gridGroup gets the files of a volume. Kubernetes adds it to the groups of the container.
+	gridGroup = 65532
+	// patienceForVolume is how long a pod waits for its claim to be bound.
+	patienceForVolume = 2 * time.Minute
+)
+
+// mount adds a claim to the spec of a data grid's Deployment.
+func mount(spec, pod, container map[string]any, claim string) {
+	spec["strategy"] = map[string]any{"type": "Recreate"}
+	pod["securityContext"] = map[string]any{"fsGroup": int64(gridGroup), "fsGroupChangePolicy": "OnRootMismatch"}
+	pod["volumes"] = []any{map[string]any{"name": "data", "persistentVolumeClaim": map[string]any{"claimName": claim}}}
+	container["volumeMounts"] = []any{map[string]any{"name": "data", "mountPath": model.VolumeMount}}
+	container["env"] = []any{map[string]any{"name": releaseVariable, "value": "true"}}
+}
+
+// claim returns the claim that a pod mounts; empty: none.
+func (s *podSpec) claim() string {
+	for _, v := range s.Volumes {
+		if v.Name == "data" {
+			return v.Claim.Name
+		}
+	}
+	return ""
+}
+
+// rivals returns the data grids of other units that have a pod on the same claim.
+func (n *Namespace) rivals(ctx context.Context, u *unit) ([]deployment, error) {
+	own := u.grid()
+	if own == nil || own.Spec.Template.Spec.claim() == "" {
+		return nil, nil
+	}
+	grids, err := list[deployment](ctx, n, deployments, classLabel, u.runtime.Spec.Class)
+	return slices.DeleteFunc(grids, func(d deployment) bool {
+		return d.Metadata.Name == own.Metadata.Name || d.Spec.Template.Spec.claim() != own.Spec.Template.Spec.claim() ||
+			d.Spec.Replicas == 0 || d.waits()
+	}), err
+}
+
+// VolumeTaken tells whether the data grid of another unit uses the claim of this one.
+func (n *Namespace) VolumeTaken(ctx context.Context, id string) (bool, error) {
+	u, err := n.unit(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	rivals, err := n.rivals(ctx, u)
+	return len(rivals) > 0, err
+}
+
+// TakeVolume is for a unit whose data grid is not ready. It ends the data grid that has the
+// volume, if this one finds all its objects. The error says what the pod waits for: ErrNotYet
+// passes by itself, ErrInvalid does not, and ErrNoVolume is a claim that was not bound in time.
+// Without an error the volume is not the cause.
+func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolume) error {
+	u, err := n.changeable(ctx, id)
+	if err != nil {
+		return err
+	}
+	all, err := list[pod](ctx, n, pods, classLabel, u.runtime.Spec.Class)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(p pod) bool { return p.Spec.claim() != v.Claim })
+	if at := slices.IndexFunc(all, func(p pod) bool { return p.onLostMachine() }); at >= 0 {
+		return invalid("%s", all[at].machineReason())
+	}
+	own := podsOf(all, gridName(u.base))
+	at := slices.IndexFunc(own, func(p pod) bool { return !p.Metadata.deleting() && p.Spec.NodeName == "" })
+	if at < 0 {
+		return nil
+	}
+	c, err := n.liveClaim(ctx, v.Claim)
+	if err != nil {
+		return err
+	}
+	if err := n.endRivals(ctx, u, v); err != nil {
+		return err
+	}
+	scheduled := find(own[at].Status.Conditions, "PodScheduled")
+	switch {
+	case len(all) > 1, strings.Contains(scheduled.Message, onePod) && c.bound():
+		return notYet("its data grid starts when the one before it has released the volume")
+	case c.bound(), scheduled.Reason == "Unschedulable" && !strings.Contains(strings.ToLower(scheduled.Message), "volume"):
+		return nil
+	case min(time.Since(own[at].Metadata.CreationTimestamp), time.Since(c.Metadata.CreationTimestamp)) < patienceForVolume:
+		return notYet("claim %s waits for a volume of storage class %q", v.Claim, c.class())
+	}
+	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, v.Claim)
+}
+
+// endRivals ends the other data grids on a unit's claim. It goes by the notes at their
+// Deployments, not by the caller's records.
+func (n *Namespace) endRivals(ctx context.Context, u *unit, v *model.UnitVolume) error {
+	rivals, err := n.rivals(ctx, u)
+	if err != nil {
+		return err
+	}
+	for i := range rivals {
+		if note := noteOf(rivals[i].Metadata); note.Volume != nil && !v.Covers(note.Volume) {
+			return notYet("unit %s has the volume, with shards that this unit would not open", note.Unit)
+		}
+		if err := n.apply(ctx, manager, &rivals[i], true, map[string]any{"paused": true, "replicas": int64(0)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// onLostMachine tells that the kubelet of a pod is silent. The node controller then turns Ready
+// to False and leaves the rest as the kubelet reported it last.
+func (p *pod) onLostMachine() bool {
+	return find(p.Status.Conditions, "Ready").Status == "False" && find(p.Status.Conditions, "ContainersReady").Status == "True" &&
+		find(p.Status.Conditions, "Ready").Reason != "ReadinessGatesNotReady"
+}
+
+func (p *pod) machineReason() string {
+	reason := "machine " + p.Spec.NodeName + " does not answer"
+	if p.Spec.claim() != "" {
+		reason += ", and keeps the volume until it returns, is deleted or has the taint node.kubernetes.io/out-of-service"
+	}
+	return reason
+}

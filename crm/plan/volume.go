@@ -1,0 +1,188 @@
+package plan
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The options with which a data grid writes to disk.
+const (
+	backendOption, diskBackend = "storage_backend", "fjall"
+	pathOption, defaultPath    = "storage_path", model.VolumeMount + "/odgm"
+)
+
+// StartedInMemory is Plan.NoVolume for a deployment that exists without a volume.
+const StartedInMemory = "only a new deployment gets a volume"
+
+// NeverPlaced tells whether a deployment is yet to get its first plan.
+func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
+
+// makePersistent plans a persistent class on a volume if it can have one, else in memory.
+func makePersistent(in Input, class model.Class) (Plan, error) {
+	why := volumeObstacle(&in, class)
+	if why == "" {
+		p, err := makePlan(backToVolume(in), class, true)
+		if err != nil {
+			return p, err
+		}
+		if why, err = clusterObstacle(&in, &p); err != nil {
+			return Plan{}, err
+		}
+		if why == "" {
+			return p, nil
+		}
+	}
+	p, err := makePlan(in, class, false)
+	p.NoVolume = why
+	return p, err
+}
+
+// volumeObstacle says why a deployment gets no volume in any cluster; empty: it may get one.
+func volumeObstacle(in *Input, class model.Class) string {
+	d := &in.Deployment
+	grid := wishedGrid(d, class)
+	volume := volumeOf(d, &grid)
+	switch {
+	case d.SeveralClusters():
+		return severalClusters
+	case cmp.Or(grid.Options[backendOption], diskBackend) != diskBackend:
+		return "the option storage_backend is not " + diskBackend
+	case !strings.HasPrefix(volume.Path+"/", model.VolumeMount+"/"):
+		return "the option storage_path is not below " + model.VolumeMount
+	case uint64(len(volume.Collections))*uint64(volume.Partitions) > maxShards:
+		return fmt.Sprintf("it has more than %d shards", maxShards)
+	case in.NoVolume == "" && d.VolumeClaim == "" && !NeverPlaced(d):
+		return StartedInMemory
+	}
+	return in.NoVolume
+}
+
+const severalClusters = "it runs in several clusters, and a volume needs a deployment in one"
+
+// clusterObstacle says why the selected cluster gives no volume, as far as that is known without
+// asking its Kubernetes.
+func clusterObstacle(in *Input, p *Plan) (string, error) {
+	if len(p.Placed) > 1 {
+		return severalClusters, nil
+	}
+	at := slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == p.Units[0].TargetCluster })
+	switch c := &in.Clusters[at]; {
+	case c.Manners.Seen(), in.Deployment.VolumeClaim != "":
+		return "", nil
+	case c.Undetected:
+		// The choice of memory is final, so it waits for the facts.
+		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
+	case !c.Manners.Platform:
+		return fmt.Sprintf("the CRM of cluster %s is not the platform's", c.Name), nil
+	default:
+		return fmt.Sprintf("there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s", c.Name), nil
+	}
+}
+
+// backToVolume plans from the cluster that has the volume while a move away from it is not done.
+// So the move is dropped when its cause ends.
+func backToVolume(in Input) Input {
+	if placed := in.Deployment.PlacedOn; len(placed) == 1 && placed[0].Replaces != "" && placed[0].For == "" {
+		home := placed[0]
+		home.Cluster, home.Replaces = home.Replaces, ""
+		if !slices.ContainsFunc(in.Deployment.AvoidedClusters, func(a model.AvoidedCluster) bool { return a.Cluster == home.Cluster }) {
+			in.Deployment.PlacedOn = []model.PlacedCluster{home}
+		}
+	}
+	return in
+}
+
+// volumeOf describes the volume of a deployment. The name of the claim must never change: a
+// deployment that is applied again finds its objects by it.
+func volumeOf(d *model.Deployment, grid *model.UnitODGM) *model.UnitVolume {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", d.Key, d.PackageName, d.ClassKey))
+	v := &model.UnitVolume{
+		Claim: idBase(d.Key) + "-" + shortHash(sum), Path: path.Clean(cmp.Or(grid.Options[pathOption], defaultPath)),
+		Collections: grid.Collections, Partitions: 1,
+	}
+	if grid.PartitionCount != nil {
+		v.Partitions = *grid.PartitionCount
+	}
+	if d.ODGM != nil {
+		v.Request = d.ODGM.Volume
+	}
+	return v
+}
+
+// putOnVolume makes a data grid write to its volume and exchange objects with no other one.
+func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
+	options := map[string]string{}
+	maps.Copy(options, grid.Options)
+	options[backendOption], options[pathOption] = diskBackend, v.Path
+	grid.Options, grid.ShardType, grid.ReplicaCount = options, new("none"), new(uint32(1))
+	// Gateways go on asking a peer that is gone.
+	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
+	grid.CollectionAssignments = make(map[string][]model.ShardAssignment, len(v.Collections))
+	for _, collection := range v.Collections {
+		rows := make([]model.ShardAssignment, v.Partitions)
+		for partition := range v.Partitions {
+			id := diskShard(collection, partition)
+			rows[partition] = model.ShardAssignment{Primary: id, Replica: []uint64{node}, Shards: []uint64{id}}
+		}
+		grid.CollectionAssignments[collection] = rows
+	}
+}
+
+// diskShard is the id of a shard on disk. The data grid names the shard's folder after it, so it
+// must never change. It has 53 bits, which every reader of JSON keeps exactly.
+func diskShard(collection string, partition uint32) uint64 {
+	sum := sha256.Sum256([]byte(collection))
+	return binary.BigEndian.Uint64(sum[:])>>(64-53+shardBits)<<shardBits | uint64(partition+1)
+}
+
+// Volume returns the volume of the plan's only unit; nil: objects are in memory.
+func (p *Plan) Volume() *model.UnitVolume {
+	if len(p.Units) == 0 {
+		return nil
+	}
+	return p.Units[0].Volume
+}
+
+// TakesOver tells whether the plan's unit goes on with all objects on the volume of a recorded one.
+func (p *Plan) TakesOver(record *model.UnitStatus) bool {
+	return p.Volume().Covers(record.Volume) && p.Units[0].TargetCluster == record.Cluster
+}
+
+// whyNotTakenOver says why the plan does not go on with the volume of a recorded unit.
+func (p *Plan) whyNotTakenOver(record *model.UnitStatus) string {
+	switch v, old := p.Volume(), record.Volume; {
+	case v == nil:
+		return cmp.Or(p.NoVolume, "the class is not persistent any more")
+	case p.Units[0].TargetCluster != record.Cluster:
+		return "a volume does not move to cluster " + p.Units[0].TargetCluster
+	case v.Claim != old.Claim:
+		return "another class gets another volume"
+	case v.Path != old.Path:
+		return "the option storage_path was " + old.Path
+	case v.Partitions < old.Partitions:
+		return fmt.Sprintf("partition_count was %d", old.Partitions)
+	default:
+		return "the collections were " + model.NameList(old.Collections)
+	}
+}
+
+// ObjectsText says for people where the plan's objects are; empty: the class has none.
+func (p *Plan) ObjectsText() string {
+	switch {
+	case p.Volume() != nil:
+		return fmt.Sprintf("on claim %s in cluster %s", p.Volume().Claim, p.Units[0].TargetCluster)
+	case !p.Stateful || len(p.Units) == 0:
+		return ""
+	case len(p.Units) > 1 && Copies(&p.Units[0]):
+		return "in memory, copied between the data grids; they end with the last pod that has them"
+	}
+	return "in memory; they end with the pod of their data grid"
+}

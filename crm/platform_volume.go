@@ -1,0 +1,141 @@
+package crm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Volumes is a Client that can put data grids on volumes.
+type Volumes interface {
+	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
+	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
+	// StandBy is StatusOf for a unit on a volume that is not wanted any more. If a successor took
+	// the volume and is gone, the unit's data grid starts again.
+	StandBy(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
+}
+
+// VolumeAdmin is a Client that serves the requests of users about volumes.
+type VolumeAdmin interface {
+	// CheckVolume finds out whether a unit can get its volume, and changes nothing; see NoVolume
+	// for the error. since is when its claim was made, if that is bound already.
+	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error)
+	// Restart replaces the pod of a data grid on a volume.
+	Restart(ctx context.Context, from Origin, id string) error
+}
+
+var (
+	_ Volumes     = (*platformClient)(nil)
+	_ VolumeAdmin = (*platformClient)(nil)
+)
+
+// HandedOver is the message of a unit whose volume has gone to its successor.
+const HandedOver = "its successor has taken over the volume"
+
+// NoVolume returns why a cluster gives no volume, if that is the error; else "".
+func NoVolume(err error) string {
+	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
+		return Printable(known.Reason)
+	}
+	return ""
+}
+
+// CheckVolume implements VolumeAdmin.
+func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error) {
+	err = c.once(ctx, CallStatus, from, func(ctx context.Context) (err error) {
+		since, err = c.checkVolume(ctx, &unit)
+		return c.explain(CallStatus, err)
+	})
+	return since, err
+}
+
+func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (time.Time, error) {
+	since, err := c.namespace.CheckVolume(ctx, unit)
+	if kube.LacksRight(err) {
+		err = &kube.Error{Kind: kube.ErrNoVolume, Reason: fmt.Sprintf("the rights for claims are missing; %s gives them", grantCommand(ctx, c.cluster, c.namespace))}
+	}
+	return since, err
+}
+
+// prepareVolume makes the claim of a new unit, and the Deployment that mounts it.
+func (c *platformClient) prepareVolume(ctx context.Context, unit *model.DeploymentUnit) error {
+	if _, err := c.checkVolume(ctx, unit); err != nil {
+		return err
+	}
+	if err := c.namespace.EnsureClaim(ctx, unit); err != nil {
+		return err
+	}
+	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume)
+}
+
+// tendVolume gets a data grid onto its volume. An error says why it is not there yet.
+func (c *platformClient) tendVolume(ctx context.Context, id string, volume *model.UnitVolume, seen *kube.State) error {
+	switch {
+	case volume == nil, seen.Held, seen.Missing:
+		return nil
+	case seen.Outdated:
+		if err := c.namespace.Renew(ctx, id); err != nil {
+			return err
+		}
+		return &kube.Error{Kind: kube.ErrNotYet, Reason: "its data grid gets another image"}
+	case !seen.Grid.Ready:
+		return c.namespace.TakeVolume(ctx, id, volume)
+	}
+	return nil
+}
+
+// stateFrom turns an error about a volume into the state of the unit. Other errors stay errors.
+func stateFrom(id string, err error) (UnitState, error) {
+	switch {
+	case err == nil:
+		return newState(id, conditionRunning, ""), nil
+	case errors.Is(err, kube.ErrNotYet):
+		return newState(id, conditionDeploying, err.Error()), nil
+	case errors.Is(err, kube.ErrInvalid), errors.Is(err, kube.ErrNoVolume):
+		state := newState(id, conditionDown, err.Error())
+		state.NoVolume = NoVolume(err)
+		return state, nil
+	}
+	return UnitState{}, err
+}
+
+// VerifyGrid implements Volumes.
+func (c *platformClient) VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (state UnitState, err error) {
+	err = c.once(ctx, CallObjects, from, func(ctx context.Context) (err error) {
+		state, err = stateFrom(id, c.namespace.VerifyGrid(ctx, id, volume))
+		return c.explain(CallObjects, err)
+	})
+	return state, err
+}
+
+// StandBy implements Volumes.
+func (c *platformClient) StandBy(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (state UnitState, err error) {
+	err = c.once(ctx, CallStatus, from, func(ctx context.Context) error {
+		taken, err := c.namespace.VolumeTaken(ctx, id)
+		if err != nil {
+			return c.explain(CallStatus, err)
+		}
+		seen, err := c.namespace.Look(ctx, id, nil)
+		switch {
+		case err != nil:
+		case taken && !seen.Grid.Ready:
+			state = newState(id, conditionDeploying, HandedOver)
+		default:
+			seen.Current = true // whatever it runs
+			state, err = c.tend(ctx, id, volume, seen)
+		}
+		return c.explain(CallStatus, err)
+	})
+	return state, err
+}
+
+// Restart implements VolumeAdmin.
+func (c *platformClient) Restart(ctx context.Context, from Origin, id string) error {
+	return c.once(ctx, CallChange, from, func(ctx context.Context) error {
+		return c.explain(CallChange, c.namespace.Restart(ctx, id))
+	})
+}

@@ -1,0 +1,57 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/model"
+)
+
+var errNoKubernetes = errors.New("no access to Kubernetes")
+
+// askAs is ask for a question that needs access to the cluster's Kubernetes.
+func askAs[C any](ctx context.Context, r *Reader, cluster string, question func(context.Context, C) error) error {
+	return ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none struct{}, err error) {
+		able, is := client.(C)
+		if !is {
+			return none, errNoKubernetes
+		}
+		return none, question(ctx, able)
+	}).err
+}
+
+// refusal words an error of askAs for clients of the API.
+func refusal(cluster string, err error) error {
+	failure := Failure(cluster, err)
+	switch class := crm.ClassOf(err); {
+	case errors.Is(err, errNoKubernetes):
+		return model.Errorf(model.CodeConflict, "there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s", cluster)
+	case class == crm.ClassTerminal, class == crm.ClassPending:
+		return model.Errorf(model.CodeConflict, "cluster %s: %s", cluster, failure.Message)
+	}
+	return failure
+}
+
+// CheckVolume asks the cluster of a unit for its volume. obstacle is why there will be none, and
+// since is when a bound claim was made. Both are zero if the cluster does not answer.
+func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time) {
+	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
+		since, err = c.CheckVolume(ctx, crm.Origin{}, unit)
+		return err
+	})
+	return crm.NoVolume(err), since
+}
+
+// Restart replaces the pod of a unit's data grid, which must be on a volume.
+func (r *Reader) Restart(ctx context.Context, unit model.UnitStatus) error {
+	err := askAs(ctx, r, unit.Cluster, func(ctx context.Context, c crm.VolumeAdmin) error {
+		return c.Restart(ctx, crm.Origin{}, cmp.Or(unit.CRMID, unit.ID))
+	})
+	if err != nil {
+		return refusal(unit.Cluster, err)
+	}
+	return nil
+}

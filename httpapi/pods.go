@@ -1,0 +1,118 @@
+package httpapi
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// developerUnits returns the units of the deployment in the path, to a developer of its project.
+// Other writes are limited to projects when they are committed; these requests commit nothing.
+func (rq request) developerUnits() (key string, units []model.UnitStatus, err error) {
+	if key, err = rq.pathParam("key"); err != nil {
+		return "", nil, err
+	}
+	var d model.Deployment
+	var found bool
+	if _, err = rq.view(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		if d, found, err = readDeployment(r, key); err == nil && found {
+			units, err = storage.DecodeUnits(r, key)
+		}
+		return err
+	}); err != nil {
+		return "", nil, err
+	}
+	if !found {
+		return "", nil, deploymentMissing(key)
+	}
+	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
+	defer ctx.release()
+	now := rq.standing() // the view may have brought a change of the caller's rights
+	if err := now.check(ctx); err != nil {
+		return "", nil, err
+	}
+	project := cmp.Or(d.Project, model.DefaultProject)
+	if c := now.caller; c != nil && rq.s.cfg.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.route.resource, rq.route.verb) {
+		rq.s.metrics.refusals[whyNoRight].Inc()
+		return "", nil, model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
+			project, shell.Quote(c.Principal))
+	}
+	if rq.s.deps.Kubernetes == nil {
+		return "", nil, model.Errorf(model.CodeConflict, "this node has no access to Kubernetes")
+	}
+	return key, units, nil
+}
+
+func (rq request) logQuery() (q model.LogQuery, err error) {
+	if q.Cluster, err = rq.queryName("cluster"); err != nil {
+		return q, err
+	}
+	if q.DataGrid, _, err = rq.queryBool("data_grid"); err != nil {
+		return q, err
+	}
+	if q.Previous, _, err = rq.queryBool("previous"); err != nil {
+		return q, err
+	}
+	if q.After, _, err = rq.query("after"); err != nil {
+		return q, err
+	}
+	var given bool
+	if q.Tail, given, err = rq.queryCount("tail"); err == nil && given && (q.Tail < 1 || q.Tail > model.MaxLogLines) {
+		err = invalidField("tail", "must be from 1 to %d", model.MaxLogLines)
+	}
+	return q, err
+}
+
+func (s *Server) handleLogs(rq request) error {
+	q, err := rq.logQuery()
+	if err != nil {
+		return err
+	}
+	key, units, err := rq.developerUnits()
+	if err != nil {
+		return err
+	}
+	if q.Cluster != "" {
+		if units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != q.Cluster }); len(units) == 0 {
+			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", key, q.Cluster)
+		}
+	}
+	ctx := rq.deadline(s.live.Load().RequestTimeout)
+	defer ctx.release()
+	logs, err := s.deps.Kubernetes.Logs(ctx, units, q)
+	if err != nil {
+		return err
+	}
+	return rq.answerLarge(&logs)
+}
+
+// handleRestart replaces the pod of a data grid on a volume. It answers once Kubernetes has the
+// order.
+func (s *Server) handleRestart(rq request) error {
+	key, units, err := rq.developerUnits()
+	if err != nil {
+		return err
+	}
+	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting })
+	switch {
+	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
+		return model.Errorf(model.CodeConflict, "deployment %q has its objects in memory, and a restart would lose them", key)
+	case len(units) == 0:
+		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", key)
+	}
+	// During a change there are two units, and only one of them has a pod to restart.
+	ctx := rq.deadline(s.live.Load().RequestTimeout)
+	defer ctx.release()
+	for _, unit := range units {
+		if err = s.deps.Kubernetes.Restart(ctx, unit); err == nil {
+			return rq.answerJSON(fasthttp.StatusOK, append(appendOutcome(nil, key, "restarted", "The data grid gets a new pod"), '}', '\n'))
+		}
+	}
+	return err
+}

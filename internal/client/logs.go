@@ -1,0 +1,30 @@
+package client
+
+import (
+	"net/url"
+	"strconv"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Restart is the action that replaces the pod of a deployment's data grid.
+const Restart = "restart"
+
+// LogParameters are the query of a request for logs.
+func LogParameters(q model.LogQuery) url.Values {
+	values := url.Values{}
+	for name, value := range map[string]string{"cluster": q.Cluster, "after": q.After} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	for name, on := range map[string]bool{"data_grid": q.DataGrid, "previous": q.Previous} {
+		if on {
+			values.Set(name, "true")
+		}
+	}
+	if q.Tail != 0 {
+		values.Set("tail", strconv.Itoa(q.Tail))
+	}
+	return values
+}

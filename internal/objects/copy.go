@@ -1,0 +1,87 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Outcome is what became of one object.
+type Outcome int
+
+const (
+	// Copied: the target has it now.
+	Copied Outcome = iota
+	// Equal: the target had it already.
+	Equal
+	// Differs: the target has another value, and keeps it.
+	Differs
+	// Unreadable: the source lists it and does not return it. It was deleted meanwhile, or its id
+	// is one that the gateway cannot address.
+	Unreadable
+)
+
+// Parallel is how many objects are copied at once.
+const Parallel = 8
+
+// Copy copies all objects of a partition. It calls report for each, never twice at once.
+func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o Outcome)) error {
+	var reporting sync.Mutex
+	for cursor := ""; ; {
+		ids, next, err := g.page(ctx, from, cursor)
+		if err != nil {
+			return err
+		}
+		group, ctx := errgroup.WithContext(ctx)
+		group.SetLimit(Parallel)
+		slices.Sort(ids)
+		for _, id := range slices.Compact(ids) { // each copy of a partition lists them
+			group.Go(func() error {
+				outcome, err := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
+				if err == nil {
+					reporting.Lock()
+					defer reporting.Unlock()
+					report(id, outcome)
+				}
+				return err
+			})
+		}
+		if err := group.Wait(); err != nil || next == "" {
+			return err
+		}
+		cursor = next
+	}
+}
+
+func (g Gateway) copyOne(ctx context.Context, from, to string, overwrite bool) (Outcome, error) {
+	source, err := g.read(ctx, from)
+	if err != nil || source == nil {
+		return Unreadable, err
+	}
+	target, err := g.read(ctx, to)
+	switch {
+	case err != nil, target == nil:
+	case bytes.Equal(source, target):
+		return Equal, nil
+	case !overwrite:
+		return Differs, nil
+	default:
+		_, err = g.call(ctx, http.MethodDelete, to, nil) // a write keeps the entries that it does not name
+	}
+	if err == nil {
+		_, err = g.call(ctx, http.MethodPut, to, source)
+	}
+	if err == nil {
+		target, err = g.read(ctx, to)
+	}
+	if err == nil && !bytes.Equal(source, target) {
+		err = fmt.Errorf("%s reads back with another value: does a client write there?", to)
+	}
+	return Copied, err
+}

@@ -1,0 +1,128 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+const (
+	// The tries of one request outlast the restart of a data grid.
+	tries, firstPause = 8, 50 * time.Millisecond
+	requestTimeout    = time.Minute
+	maxAnswer         = 64 << 20
+	// pageSize is the most that the gateway lists at once.
+	pageSize = "1000"
+)
+
+// Gateway is the platform's gateway.
+type Gateway struct {
+	URL    string
+	Client *http.Client
+}
+
+// Partition is one partition of a collection.
+type Partition struct {
+	Collection string
+	Number     uint32
+}
+
+func (p Partition) path() string {
+	return fmt.Sprintf("/api/class/%s/%d/objects", url.PathEscape(p.Collection), p.Number)
+}
+
+var errNotFound = errors.New("the gateway answers 404")
+
+// call sends a request, and again after a failure that may pass. All requests here are idempotent.
+func (g Gateway) call(ctx context.Context, method, path string, body []byte) ([]byte, error) {
+	for try := 1; ; try++ {
+		status, answer, err := g.send(ctx, method, path, body)
+		switch {
+		case err != nil:
+		case status == http.StatusNotFound:
+			err = errNotFound
+		case status/100 != 2:
+			err = fmt.Errorf("the gateway answers %d %.200q", status, answer)
+		default:
+			return answer, nil
+		}
+		passes := status == 0 || status >= http.StatusInternalServerError || status == http.StatusTooManyRequests
+		if !passes || try == tries || !wait.For(ctx, firstPause<<(try-1)) {
+			return nil, fmt.Errorf("%s %s: %w", method, path, err)
+		}
+	}
+}
+
+func (g Gateway) send(ctx context.Context, method, path string, body []byte) (status int, answer []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(g.URL, "/")+path, bytes.NewReader(body))
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	request.Header.Set("Content-Type", "application/json")
+	response, err := g.Client.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close()
+	if answer, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer)); len(answer) == maxAnswer {
+		err = fmt.Errorf("the answer is larger than %d MiB", maxAnswer>>20)
+	}
+	return response.StatusCode, answer, err
+}
+
+// page lists ids from a cursor on. next is empty at the end.
+func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {
+	query := url.Values{"limit": {pageSize}}
+	if cursor != "" {
+		query.Set("cursor", cursor)
+	}
+	answer, err := g.call(ctx, http.MethodGet, p.path()+"?"+query.Encode(), nil)
+	if err != nil {
+		return nil, "", err
+	}
+	var list struct {
+		Objects []struct {
+			ID string `json:"object_id"`
+		} `json:"objects"`
+		Next string `json:"next_cursor"`
+	}
+	if json.Unmarshal(answer, &list) != nil || list.Objects == nil || cursor != "" && list.Next == cursor {
+		return nil, "", fmt.Errorf("GET %s: %.80q is not the next page of objects", p.path(), answer)
+	}
+	for _, object := range list.Objects {
+		ids = append(ids, object.ID)
+	}
+	return ids, list.Next, nil
+}
+
+// read returns an object without its address and with sorted members, so that equal objects have
+// equal bytes; nil: there is none.
+func (g Gateway) read(ctx context.Context, path string) ([]byte, error) {
+	answer, err := g.call(ctx, http.MethodGet, path, nil)
+	if errors.Is(err, errNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var object map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(answer))
+	decoder.UseNumber()
+	if err := decoder.Decode(&object); err != nil {
+		return nil, fmt.Errorf("GET %s: decode the object: %w", path, err)
+	}
+	delete(object, "metadata")
+	return json.Marshal(object)
+}

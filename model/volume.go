@@ -1,0 +1,75 @@
+package model
+
+import (
+	"regexp"
+	"slices"
+)
+
+// VolumeSpec describes the volume of a class with state_spec.persistent.
+type VolumeSpec struct {
+	// Size is the least size; nil: 10Gi for a new claim. A claim grows and never shrinks.
+	Size *Quantity `json:"size,omitempty"`
+	// StorageClass is nil for the default of the cluster.
+	StorageClass *string `json:"storage_class,omitempty"`
+}
+
+// VolumeMount is where a data grid has its volume.
+const VolumeMount = "/data"
+
+// UnitVolume says where on disk the data grid of a unit keeps its objects.
+type UnitVolume struct {
+	// Claim is a PersistentVolumeClaim in the CRM's namespace. It outlives unit and deployment.
+	Claim string `json:"claim"`
+	// Path has a folder for each partition of each collection.
+	Path        string   `json:"path"`
+	Collections []string `json:"collections"`
+	Partitions  uint32   `json:"partitions"`
+	// Request is the deployment's odgm.volume.
+	Request *VolumeSpec `json:"request,omitempty"`
+}
+
+// Covers tells whether a data grid with v finds every object that one with old has written.
+// Either may be nil, for memory.
+func (v *UnitVolume) Covers(old *UnitVolume) bool {
+	return v != nil && old != nil && v.Claim == old.Claim && v.Path == old.Path && v.Partitions >= old.Partitions &&
+		!slices.ContainsFunc(old.Collections, func(name string) bool { return !slices.Contains(v.Collections, name) })
+}
+
+// SeveralClusters tells whether the deployment explicitly asks for more than one cluster.
+func (d *Deployment) SeveralClusters() bool {
+	return len(d.TargetEnvs) > 1 || d.Placement != nil && d.Placement.Clusters != nil && *d.Placement.Clusters > 1
+}
+
+// Persistent returns the condition of that type; without one it is empty.
+func (d *Deployment) Persistent() Condition { return d.condition(ConditionPersistent) }
+
+// Collections are the names under which the gateway finds the deployment's objects.
+func (d *Deployment) Collections() []string {
+	if d.ODGM != nil && len(d.ODGM.Collections) > 0 {
+		return d.ODGM.Collections
+	}
+	return []string{d.PackageName + "." + d.ClassKey}
+}
+
+// storageClassName also matches the empty name, which selects volumes without a class.
+var storageClassName = regexp.MustCompile(`^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?)?$`)
+
+func (c *checker) volume(d *Deployment) {
+	if d.ODGM == nil || d.ODGM.Volume == nil {
+		return
+	}
+	c.enter("odgm")
+	defer c.leave()
+	c.enter("volume")
+	defer c.leave()
+	if d.SeveralClusters() {
+		c.report("needs a deployment in one cluster: with several, a data grid that returns with its old disk overwrites newer values")
+	}
+	v := d.ODGM.Volume
+	if milli, ok := c.quantity("size", v.Size); ok && milli < 1000<<20 {
+		c.reportAt("size", "must be 1Mi or more, such as 10Gi, got %s", *v.Size)
+	}
+	if v.StorageClass != nil && !storageClassName.MatchString(*v.StorageClass) {
+		c.reportAt("storage_class", "must be a name from kubectl get storageclasses, got %s", echo(*v.StorageClass))
+	}
+}
