@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -29,10 +30,11 @@ copy is read back. FROM is only read, so you can interrupt and repeat the comman
 To move a class from memory to a volume:
   1. Give the class state_spec.persistent: true. What runs stays as it is.
   2. Apply a second deployment, in one cluster, with other odgm.collections.
-  3. Copy. Then stop the writers, and copy again with --overwrite.
+  3. Stop the writers, and copy.
   4. Point the callers at the new collection, and delete the first deployment.
 
-Objects that only TO has stay there. Triggers are copied as they are, and may fire.`,
+For a shorter stop, copy beforehand too, and use --overwrite in step 3. But nothing
+is deleted in TO: neither objects nor entries. Triggers are copied, and may fire.`,
 		Example:           example,
 		Args:              usageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
@@ -112,14 +114,17 @@ func (p *program) copyObjects(ctx context.Context, from, to, gateway string, ove
 		}
 	}
 	p.printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
-	if n := count[objects.Differs]; n > 0 {
-		return fmt.Errorf("not copied: %s with another value in deployment/%s, such as %q; --overwrite replaces them", model.Counted(n, "object"), to, sample[objects.Differs])
+	var errs []error
+	for outcome, why := range []string{
+		objects.Differs:    "the target has another value; --overwrite replaces it",
+		objects.Mismatch:   "the target has entries that the source lacks, or has deleted the id; copy into a new collection",
+		objects.Unreadable: "the gateway lists it and does not return it; repeat the command if it was just deleted",
+	} {
+		if o := objects.Outcome(outcome); why != "" && count[o] > 0 {
+			errs = append(errs, fmt.Errorf("%s not copied, such as %q: %s", model.Counted(count[o], "object"), sample[o], why))
+		}
 	}
-	if n := count[objects.Unreadable]; n > 0 {
-		return fmt.Errorf("not copied: %s that the gateway lists and does not return, such as %q; repeat the command if they were just deleted",
-			model.Counted(n, "object"), sample[objects.Unreadable])
-	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // objectsFields are the lines of describe that say where the objects of a deployment are.

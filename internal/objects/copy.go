@@ -3,7 +3,6 @@ package objects
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,6 +21,9 @@ const (
 	Equal
 	// Differs: the target has another value, and keeps it.
 	Differs
+	// Mismatch: it was written and reads back otherwise. A write keeps the entries that it does not
+	// name, and does not bring back a deleted object.
+	Mismatch
 	// Unreadable: the source lists it and does not return it. It was deleted meanwhile, or its id
 	// is one that the gateway cannot address.
 	Unreadable
@@ -41,7 +43,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(Parallel)
 		slices.Sort(ids)
-		for _, id := range slices.Compact(ids) { // each copy of a partition lists them
+		for _, id := range slices.Compact(ids) { // a page may have an id twice
 			group.Go(func() error {
 				outcome, err := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
 				if err == nil {
@@ -66,22 +68,19 @@ func (g Gateway) copyOne(ctx context.Context, from, to string, overwrite bool) (
 	}
 	target, err := g.read(ctx, to)
 	switch {
-	case err != nil, target == nil:
+	case err != nil:
+		return Differs, err
 	case bytes.Equal(source, target):
 		return Equal, nil
-	case !overwrite:
+	case target != nil && !overwrite:
 		return Differs, nil
-	default:
-		_, err = g.call(ctx, http.MethodDelete, to, nil) // a write keeps the entries that it does not name
 	}
-	if err == nil {
-		_, err = g.call(ctx, http.MethodPut, to, source)
-	}
-	if err == nil {
+	// Never delete first: a data grid acknowledges writes to a deleted id, and hides them for good.
+	if _, err = g.call(ctx, http.MethodPut, to, source); err == nil {
 		target, err = g.read(ctx, to)
 	}
-	if err == nil && !bytes.Equal(source, target) {
-		err = fmt.Errorf("%s reads back with another value: does a client write there?", to)
+	if !bytes.Equal(source, target) {
+		return Mismatch, err
 	}
 	return Copied, err
 }

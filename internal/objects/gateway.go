@@ -48,7 +48,7 @@ func (g Gateway) call(ctx context.Context, method, path string, body []byte) ([]
 		status, answer, err := g.send(ctx, method, path, body)
 		switch {
 		case err != nil:
-		case status == http.StatusNotFound:
+		case status == http.StatusNotFound, status == http.StatusBadRequest && bytes.Contains(answer, []byte("INVALID_OBJECT_ID")):
 			err = errNotFound
 		case status/100 != 2:
 			err = fmt.Errorf("the gateway answers %d %.200q", status, answer)
@@ -83,7 +83,21 @@ func (g Gateway) send(ctx context.Context, method, path string, body []byte) (st
 }
 
 // page lists ids from a cursor on. next is empty at the end.
+//
+// The gateway answers with an empty list when no data grid replies, and with 502 only for a single
+// object. So the last page counts only if the partition answers, and lists no more a second time.
 func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {
+	if ids, next, err = g.list(ctx, p, cursor); err != nil || next != "" {
+		return ids, next, err
+	}
+	if _, err := g.read(ctx, p.path()+"/any"); err != nil {
+		return nil, "", fmt.Errorf("partition %d of %s does not answer: %w", p.Number, p.Collection, err)
+	}
+	more, next, err := g.list(ctx, p, cursor)
+	return append(ids, more...), next, err
+}
+
+func (g Gateway) list(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {
 	query := url.Values{"limit": {pageSize}}
 	if cursor != "" {
 		query.Set("cursor", cursor)
