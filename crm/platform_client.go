@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -237,7 +238,10 @@ func (c *platformClient) explain(call string, err error) error {
 	if !errors.As(err, &known) {
 		return failed
 	}
-	failed.Reason = "Kubernetes: " + Printable(known.Reason)
+	failed.Reason = Printable(known.Reason)
+	if !strings.HasPrefix(failed.Reason, "Kubernetes ") {
+		failed.Reason = "Kubernetes: " + failed.Reason
+	}
 	switch {
 	case errors.Is(err, kube.ErrNotFound):
 		failed.Class = ClassNotFound

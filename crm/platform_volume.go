@@ -12,6 +12,8 @@ import (
 
 // Volumes is a Client that can put data grids on volumes.
 type Volumes interface {
+	// RequireClaim refuses a claim that was deleted.
+	RequireClaim(ctx context.Context, from Origin, name string) error
 	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
 	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
 	// StandBy is StatusOf for a unit on a volume that is not wanted any more. If a successor took
@@ -101,6 +103,13 @@ func stateFrom(id string, err error) (UnitState, error) {
 		return state, nil
 	}
 	return UnitState{}, err
+}
+
+// RequireClaim implements Volumes.
+func (c *platformClient) RequireClaim(ctx context.Context, from Origin, name string) error {
+	return c.once(ctx, CallStatus, from, func(ctx context.Context) error {
+		return c.explain(CallStatus, c.namespace.RequireClaim(ctx, name))
+	})
 }
 
 // VerifyGrid implements Volumes.

@@ -27,6 +27,8 @@ type task struct {
 	late bool
 	// first: the deployment has no other unit in the cluster, as far as is recorded.
 	first bool
+	// claimUsed: objects were written to the unit's claim, so no empty one may take its name.
+	claimUsed bool
 	// note is what is left at the unit.
 	note crm.Note
 }
@@ -94,6 +96,7 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 		next := task{
 			key: d.Key, call: call, record: record, unit: unit, track: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
+			claimUsed: claimUsed(units, record),
 		}
 		if leaves {
 			next.heirs = heirs
@@ -238,6 +241,11 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 	if id == "" {
 		id = t.record.ID // never accepted, or the answer was lost
 	}
+	if volumes, able := client.(crm.Volumes); able && t.claimUsed && (t.call == callDeploy || t.call == callChange) {
+		if o.err = volumes.RequireClaim(ctx, t.from, t.record.Volume.Claim); o.err != nil {
+			return o
+		}
+	}
 	switch t.call {
 	case callDeploy:
 		if _, able := client.(crm.Volumes); t.unit.Volume != nil && !able {
@@ -294,7 +302,7 @@ func statusOf(ctx context.Context, client crm.Client, t task, id string) (state 
 	if state.Serves && t.record.Phase == model.UnitRunning && t.record.Runs == "" {
 		state.Status, state.Message = string(t.record.Phase), &t.record.Message
 	}
-	if err == nil && onVolume && crm.PhaseOf(state.Status) == model.UnitRunning && state.Grid != t.record.GridPod {
+	if err == nil && onVolume && state.Grid != "" && state.Grid != t.record.GridPod {
 		// Each process of the data grid is checked once.
 		if checked, err := volumes.VerifyGrid(ctx, t.from, id, t.record.Volume); err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
 			return checked, err
@@ -307,7 +315,7 @@ func errNoAccess(t task) error {
 	return &crm.CallError{Cluster: t.record.Cluster, Call: t.call, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
 }
 
-const noAccessText = "there is no access to the cluster's Kubernetes any more"
+const noAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"
 
 func textOf(text *string) string {
 	if text == nil {

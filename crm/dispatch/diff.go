@@ -114,6 +114,9 @@ func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.De
 		}
 		return record
 	case isWanted:
+		if _, held := s.plan.VolumeStake(); held && record.Phase == model.UnitDeleting {
+			return record // its pod would compete for the volume
+		}
 		if record.Phase == model.UnitDeleting {
 			return enter(record, model.UnitPending, "wanted again", now)
 		}
@@ -168,6 +171,9 @@ func (s step) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*mod
 
 // betterOld tells whether old unit a is more likely to serve than old unit b.
 func betterOld(a, b model.UnitStatus) bool {
+	if servedOnVolume(a) && servedOnVolume(b) && a.Revision != b.Revision {
+		return a.Revision > b.Revision // it has taken the volume
+	}
 	if aRuns, bRuns := a.Phase == model.UnitRunning, b.Phase == model.UnitRunning; aRuns != bRuns {
 		return aRuns
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -91,7 +92,7 @@ func (l lesson) found() map[storage.UnitRef]*crm.Note {
 	return all
 }
 
-// placeFound has a deployment that is new here count as placed where its units were found.
+// placeFound has a deployment that is new here count as placed where its units, or its claim, were found.
 func (l lesson) placeFound(d *model.Deployment) {
 	if !isNew(*d) {
 		return
@@ -104,6 +105,9 @@ func (l lesson) placeFound(d *model.Deployment) {
 		if !isPlaced(d.PlacedOn, ref.Cluster) {
 			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
 		}
+	}
+	if len(d.PlacedOn) == 0 && l.claimIn != "" {
+		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: l.claimIn}}
 	}
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }

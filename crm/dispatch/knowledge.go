@@ -29,6 +29,9 @@ type knowledge struct {
 	stuck []string
 	// sought tells how far the search for units of a new deployment is.
 	sought search
+	// claimIn is the cluster in which that search found a claim, made at claimMade.
+	claimIn   string
+	claimMade time.Time
 	// written is the index of the last command about the deployment, generation
 	// what it was about.
 	written, generation uint64
@@ -149,6 +152,7 @@ type lesson struct {
 	reports   map[storage.UnitRef]outcome
 	asked     map[string]*request
 	stuck     []string
+	claimIn   string
 }
 
 // take copies what was learnt; settle drops it once it is recorded.
@@ -158,7 +162,7 @@ func (r *run) take(key string) lesson {
 	k := r.knowledgeOf(key)
 	l := lesson{
 		r: r, knowledge: k, outcomes: map[storage.UnitRef]outcome{},
-		reports: map[storage.UnitRef]outcome{}, asked: map[string]*request{}, stuck: k.stuck,
+		reports: map[storage.UnitRef]outcome{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
 	}
 	for ref, t := range k.units {
 		if t.outcome != nil {

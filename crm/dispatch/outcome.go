@@ -164,6 +164,9 @@ func failureText(o outcome) string {
 func applyCondition(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {
 	phase := crm.PhaseOf(o.condition)
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning)
+	if record.Volume != nil && o.grid != "" {
+		record.Served, record.GridPod = true, o.grid // it takes writes, whatever its functions do
+	}
 	if phase == model.UnitRunning && o.grid != "" {
 		record.GridPod = o.grid
 	}

@@ -62,7 +62,9 @@ func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []mo
 // serve.
 func holds(places []model.PlacedCluster, units []model.UnitStatus, cluster string) bool {
 	return cluster != "" && !isPlaced(places, cluster) &&
-		slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster && couldServe(u) })
+		slices.ContainsFunc(units, func(u model.UnitStatus) bool {
+			return u.Cluster == cluster && (couldServe(u) || servedOnVolume(u) && u.Phase == model.UnitPending)
+		})
 }
 
 func isPlaced(places []model.PlacedCluster, cluster string) bool {

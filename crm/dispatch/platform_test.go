@@ -238,6 +238,9 @@ func (w *world) scaleByHand(cluster, name string, replicas int) {
 func (w *world) kubectl(method, cluster, kind, name, body string) {
 	w.t.Helper()
 	url := fmt.Sprintf("%s/apis/apps/v1/namespaces/%s/%s/%s", w.sims[cluster].URL(), cluster, kind, name)
+	if kind == "pods" {
+		url = strings.Replace(url, "apis/apps", "api", 1)
+	}
 	r, err := http.NewRequestWithContext(w.t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
 		w.t.Fatal(err)

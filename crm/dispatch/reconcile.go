@@ -112,7 +112,7 @@ func (r *run) question(ctx context.Context, s situation, learnt lesson) (questio
 
 // desire plans the deployment of q.
 func (r *run) desire(ctx context.Context, q *question, learnt lesson) error {
-	planner, err := r.planner(ctx, q.s, q.shardType, learnt.noVolume(q.units))
+	planner, err := r.planner(ctx, q.s, q.shardType, learnt.noVolume(&q.s.deployment, q.units))
 	if err != nil {
 		return err
 	}

@@ -58,16 +58,21 @@ func (r *run) seek(ctx context.Context, s situation) bool {
 	k := r.knowledgeOf(d.Key)
 	if k.sought == notSought {
 		k.sought = seeking
-		r.wg.Go(func() { r.search(ctx, d, clusters) })
+		r.wg.Go(func() { r.search(ctx, s, clusters) })
 	}
 	return k.sought == seeking
 }
 
-func (r *run) search(ctx context.Context, d model.Deployment, clusters []string) {
+func (r *run) search(ctx context.Context, s situation, clusters []string) {
+	d := s.deployment
 	var group errgroup.Group
 	group.SetLimit(seekingAtOnce)
 	for _, cluster := range clusters {
-		group.Go(func() error { r.searchIn(ctx, d, cluster); return nil })
+		group.Go(func() error {
+			r.searchIn(ctx, d, cluster)
+			r.searchClaim(ctx, s, cluster)
+			return nil
+		})
 	}
 	_ = group.Wait() // none of them fails
 	r.mu.Lock()

@@ -1,8 +1,10 @@
 package dispatch
 
 import (
+	"context"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -10,10 +12,44 @@ import (
 // A new persistent deployment is planned on a volume. If the cluster turns out to give none
 // before any unit has served, the deployment is planned again, in memory and for good.
 
+func servedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Served }
+
+// claimUsed tells whether some unit has served from the claim of a record.
+func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
+	return record.Volume != nil && slices.ContainsFunc(unitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
+		return servedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
+	})
+}
+
+// searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
+// the new one is placed there. Of several it is the newest.
+func (r *run) searchClaim(ctx context.Context, s situation, cluster string) {
+	d := &s.deployment
+	client, _ := r.deps.Fleet.Client(cluster)
+	admin, able := client.(crm.VolumeAdmin)
+	persistent := func(c model.Class) bool { return c.Key == d.ClassKey && c.StateSpec != nil && c.StateSpec.Persistent }
+	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
+	if !able || s.pkg == nil || !slices.ContainsFunc(s.pkg.Classes, persistent) || slices.ContainsFunc(d.TargetEnvs, named) || !r.deps.Gate.Allow(cluster) {
+		return
+	}
+	// A cluster that does not answer cannot be chosen.
+	made, _ := admin.CheckVolume(ctx, crm.Origin{Deployment: d.Key}, model.DeploymentUnit{
+		DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Volume: &model.UnitVolume{Claim: plan.ClaimOf(d)},
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if k := r.knowledgeOf(d.Key); made.After(k.claimMade) {
+		k.claimIn, k.claimMade = cluster, made
+	}
+}
+
 // noVolume says why a deployment falls back to memory; empty: it does not.
-func (l lesson) noVolume(units []model.UnitStatus) string {
-	if slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served }) {
+func (l lesson) noVolume(d *model.Deployment, units []model.UnitStatus) string {
+	switch {
+	case slices.ContainsFunc(units, servedOnVolume):
 		return ""
+	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served }) && (d.VolumeClaim != "" || plan.NeverPlaced(d)):
+		return plan.StartedInMemory // a unit was found running
 	}
 	for ref, o := range l.outcomes {
 		// No earlier release took odgm.volume, so a deployment with it may wait for its volume.
@@ -36,7 +72,7 @@ func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
 // volume returns the claim that has the deployment's objects or is to get them, and its cluster.
 func (o observer) volume() (claim, cluster string) {
 	for _, unit := range o.records {
-		if unit.Volume != nil && unit.Served && unit.Phase != model.UnitDeleting {
+		if servedOnVolume(unit) && unit.Phase != model.UnitDeleting {
 			return unit.Volume.Claim, unit.Cluster
 		}
 	}
@@ -55,7 +91,7 @@ func (o observer) persistence() (string, []model.Condition) {
 	switch why := o.w.plan.NoVolume; {
 	case o.w.deleting || o.w.unplanned:
 		return o.s.deployment.VolumeClaim, before
-	case claim != "" && slices.ContainsFunc(o.records, func(u model.UnitStatus) bool { return u.Volume != nil && u.Served }):
+	case claim != "" && slices.ContainsFunc(o.records, servedOnVolume):
 		c = verdict(kind, model.ConditionTrue, "OnVolume", "objects are on claim %s in cluster %s", claim, cluster)
 	case claim != "":
 		c = verdict(kind, model.ConditionUnknown, "AwaitingVolume", "the data grid has not opened claim %s in cluster %s yet", claim, cluster)

@@ -111,6 +111,9 @@ func TestObjectsOnAVolumeSurvive(t *testing.T) {
 		"the pod is deleted": func(w *world, u model.UnitStatus) {
 			w.must(w.sims["a"].DeleteObject("pods", strings.Split(u.GridPod, "/")[0]))
 		},
+		"the pod is deleted by force": func(w *world, u model.UnitStatus) {
+			w.kubectl(http.MethodDelete, "a", "pods", strings.Split(u.GridPod, "/")[0], `{"gracePeriodSeconds":0}`)
+		},
 		"the container crashes":       func(w *world, u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) },
 		"the Deployment is deleted":   func(w *world, u model.UnitStatus) { w.deleteByHand("a", "deployments", u.ID+"-odgm") },
 		"the ClassRuntime is deleted": func(w *world, u model.UnitStatus) { w.must(w.sims["a"].DeleteObject("classruntimes", u.ID)) },
@@ -262,6 +265,38 @@ func TestDeletedClaimKeepsItsDataGrid(t *testing.T) {
 	if ids, err := w.sims["a"].Gateway().List(cartClass); len(ids) != volumeObjects {
 		t.Errorf("got %d objects, %v, want all", len(ids), err)
 	}
+}
+
+func TestNoEmptyClaimReplacesALostOne(t *testing.T) {
+	t.Parallel()
+	w, _ := onVolume(t, cart("a"))
+	unit := w.unitIn("a")
+	w.must(w.sims["a"].DeleteObject("persistentvolumeclaims", unit.Volume.Claim))
+	w.must(w.sims["a"].DeleteObject("classruntimes", unit.ID))
+	w.unitSays("deploy: Kubernetes: claim " + unit.Volume.Claim)
+}
+
+func TestAppliedAgainItFindsTheClusterOfItsClaim(t *testing.T) {
+	t.Parallel()
+	for _, cluster := range []string{"a", "b"} {
+		w, _ := onVolume(t, cart(cluster))
+		w.apply(storage.DeleteDeployment{Key: "cart"})
+		w.gone()
+		w.put(cart())
+		w.hasAllObjects()
+	}
+}
+
+func TestObjectsBehindABrokenFunctionAreAtStake(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, onPlatform(new(*sim.Platform), true), impatient)
+	w.sims["a"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "img:1", Waiting: "CrashLoopBackOff"}}})
+	w.putPackage(persistent("img:1"))
+	w.lead(1)
+	w.put(cart("a"))
+	until(t, "its data grid serves", func() bool { return w.unitIn("a").Served })
+	w.put(cart("b"))
+	contains(t, w.atStake(), "a volume does not move")
 }
 
 func TestLostMachineIsNamed(t *testing.T) {

@@ -50,14 +50,14 @@ func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 // CheckVolume finds out whether a unit can get its volume, and changes nothing. since is when
 // its claim was made, if that is bound already. Errors: ErrNoVolume, ErrForbidden.
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (since time.Time, err error) {
+	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
+	if err == nil && c.bound() && !c.Metadata.deleting() {
+		return c.Metadata.CreationTimestamp, nil
+	}
 	if err := n.checkRelease(ctx); err != nil {
 		return since, err
 	}
-	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
-	switch {
-	case err == nil && c.bound() && !c.Metadata.deleting():
-		return c.Metadata.CreationTimestamp, nil
-	case !errors.Is(err, ErrNotFound):
+	if !errors.Is(err, ErrNotFound) {
 		return since, err
 	}
 	// A dry run shows the default storage class, without a right outside the namespace.
@@ -189,4 +189,10 @@ func (n *Namespace) liveClaim(ctx context.Context, name string) (claim, error) {
 		return c, invalid("claim %s is being deleted, and goes when its data grid ends: save the objects with oprc-pm objects copy", name)
 	}
 	return c, err
+}
+
+// RequireClaim refuses a claim that was deleted.
+func (n *Namespace) RequireClaim(ctx context.Context, name string) error {
+	_, err := n.liveClaim(ctx, name)
+	return err
 }

@@ -2,7 +2,9 @@ package kube
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -39,7 +41,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
 	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused.Load() != nil:
-		return noVolume("the data grid cannot be asked whether it writes to disk: %v", err)
+		return invalid("the data grid cannot be asked whether it writes to disk: %v", err)
 	case err != nil:
 		return notYet("its data grid does not answer yet")
 	case !writes:
@@ -52,9 +54,35 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 		return nil // it counts every object, which takes long on a large volume
 	}
 	if want := len(slices.Compact(slices.Sorted(slices.Values(v.Collections)))) * int(v.Partitions); err == nil && len(open) < want {
+		if err := n.replaceIfLocked(ctx, grids, v.Claim); err != nil {
+			return err
+		}
 		return notYet("its data grid has opened %d of %d shards; if that stays, see oprc-pm logs --data-grid, then oprc-pm rollout restart", len(open), want)
 	}
 	return err
+}
+
+// replaceIfLocked ends a pod that found its files locked. After kubectl delete --force the next pod
+// starts while the old process lives, and it never tries again. Only the log tells that from a shard
+// that is slow to open.
+func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim string) error {
+	if len(grids) != 1 {
+		return nil
+	}
+	// Without the log the unit's message tells a person what to do.
+	lines, _, _ := n.Log(ctx, LogRequest{LogSource: LogSource{Pod: grids[0].Metadata.Name, Container: gridContainer}, Tail: model.DefaultLogLines})
+	if !slices.ContainsFunc(lines, func(l model.LogLine) bool {
+		return strings.Contains(l.Text, "Failed to sync shard") && strings.Contains(l.Text, "Locked")
+	}) {
+		return nil
+	}
+	if _, err := n.liveClaim(ctx, claim); err != nil {
+		return err
+	}
+	if err := n.end(ctx, grids[0].Metadata); err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	return notYet("its data grid found its files locked by the one before it, and starts again")
 }
 
 func (g *DataGrid) writesToDisk(ctx context.Context) (writes bool, err error) {

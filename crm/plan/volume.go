@@ -82,6 +82,8 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
 	case !c.Manners.Platform:
 		return fmt.Sprintf("the CRM of cluster %s is not the platform's", c.Name), nil
+	case p.Volume().Request != nil:
+		return "", nil // it waits for access
 	default:
 		return fmt.Sprintf("there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s", c.Name), nil
 	}
@@ -100,12 +102,15 @@ func backToVolume(in Input) Input {
 	return in
 }
 
-// volumeOf describes the volume of a deployment. The name of the claim must never change: a
-// deployment that is applied again finds its objects by it.
+// ClaimOf names the claim of a deployment. The name must never change: a deployment that is applied
+// again finds its objects by it.
+func ClaimOf(d *model.Deployment) string {
+	return idBase(d.Key) + "-" + shortHash(sha256.Sum256(fmt.Appendf(nil, "%q %q %q", d.Key, d.PackageName, d.ClassKey)))
+}
+
 func volumeOf(d *model.Deployment, grid *model.UnitODGM) *model.UnitVolume {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", d.Key, d.PackageName, d.ClassKey))
 	v := &model.UnitVolume{
-		Claim: idBase(d.Key) + "-" + shortHash(sum), Path: path.Clean(cmp.Or(grid.Options[pathOption], defaultPath)),
+		Claim: ClaimOf(d), Path: path.Clean(cmp.Or(grid.Options[pathOption], defaultPath)),
 		Collections: grid.Collections, Partitions: 1,
 	}
 	if grid.PartitionCount != nil {

@@ -58,7 +58,7 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 	for _, p := range pods {
 		if call, is := errors.AsType[*crm.CallError](p.err); is && (call.Status == http.StatusUnprocessableEntity || call.Class == crm.ClassNotFound) {
 			// The container has not started, has never restarted, or is gone.
-			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Reason, "Kubernetes: Kubernetes refuses: "))
+			logs.Notes = append(logs.Notes, strings.TrimPrefix(call.Reason, "Kubernetes refuses: "))
 		} else if p.err != nil {
 			failures = append(failures, refusal(p.cluster, p.err))
 			continue

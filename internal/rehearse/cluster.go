@@ -280,6 +280,9 @@ func (c *cluster) VerifyGrid(ctx context.Context, from crm.Origin, id string, vo
 	return c.StandBy(ctx, from, id, volume)
 }
 
+// RequireClaim implements crm.Volumes.
+func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return nil }
+
 // StandBy implements crm.Volumes.
 func (c *cluster) StandBy(ctx context.Context, from crm.Origin, id string, _ *model.UnitVolume) (crm.UnitState, error) {
 	return c.StatusOf(ctx, from, id, model.DeploymentUnit{}, crm.Note{})

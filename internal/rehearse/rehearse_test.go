@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -296,5 +297,29 @@ func TestRunEndsWithItsContext(t *testing.T) {
 	cfg.Tell = func(string, time.Duration) { cancel() }
 	if _, err := Run(ctx, state, cfg, Plan{Lose: []string{"edge-0"}}); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want %v", err, context.Canceled)
+	}
+}
+
+func TestObjectsOnAVolume(t *testing.T) {
+	t.Parallel()
+	before, after := shop("img:1"), shop("img:1")
+	before.Classes[1].StateSpec = &model.StateSpecification{Persistent: true, ConsistencyModel: model.ConsistencyNone}
+	after.Classes[1].StateSpec, after.Classes[1].FunctionBindings[0].Name = before.Classes[1].StateSpec, "plus"
+	state, err := FromDocuments(t.Context(), Documents{
+		Clusters: clusters(3, func(_ int, c *model.Cluster) {
+			c.Protocol, c.Kubernetes = model.ProtocolGRPC, &model.ClusterKubernetes{}
+		}),
+		Packages: []model.Package{before}, Deployments: []model.Deployment{deployment("a", "Cart", movable("edge-0"))},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	report, err := Run(t.Context(), state, DefaultConfig(), Plan{Apply: Documents{Packages: []model.Package{after}}, Lose: []string{"edge-0"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := outcome{Units: [][]string{{"a replaced edge-0"}, {"a lost edge-0"}}, Objects: []string{"a"}, Short: []string{"a"}, Stuck: []string{"a ObjectsAtStake"}, Brake: BrakeOff, Harm: true}
+	if diff := cmp.Diff(want, outcomeOf(report)); diff != "" || !strings.Contains(report.Steps[1].Objects[0].Reason, "return with the cluster") {
+		t.Errorf("outcome: -want +got\n%s\n%+v", diff, report)
 	}
 }

@@ -318,6 +318,9 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 	case pods:
 		result.Body = c.show(k, r.Name)
 		p := c.pods[r.Name]
+		if p.forced = grace == 0 && p.claim != nil; p.forced {
+			grace = 2 * time.Second // the least that a kubelet gives
+		}
 		c.endPod(p, grace)
 		// Its ReplicaSet makes another one at once.
 		c.roll(p.set.owner)

@@ -70,7 +70,7 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 // inUse tells whether a pod with the claim is on a machine.
 func (c *Cluster) inUse(v *claim) bool {
 	for _, p := range c.pods {
-		if p.claim == v && !p.ended {
+		if p.claim == v && !p.ended && !p.forced {
 			return true
 		}
 	}

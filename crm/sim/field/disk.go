@@ -27,7 +27,7 @@ func (c *Cluster) openDisk(s *share) {
 		f := cmp.Or(p.claim.folders[name], &folder{collection: s.Name})
 		if f.locked {
 			delete(s.shards, partition)
-			c.log(p, "ERROR open shard %s: Locked", name)
+			c.log(p, "ERROR Failed to sync shard %s: Locked", name)
 			continue
 		}
 		p.claim.folders[name], s.folders[partition] = f, f

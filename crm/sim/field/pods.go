@@ -33,6 +33,8 @@ type pod struct {
 	// claim is the volume that it was given; old: it is a data grid that knows no disks.
 	claim *claim
 	old   bool
+	// forced: it was deleted without grace, so its volume counts as free while it still runs.
+	forced bool
 	// log is that of its container, lastLog that of the one before.
 	log, lastLog []string
 }
