@@ -781,11 +781,11 @@ paths:
       description: "Needs the role developer. An answer has up to 20 pods, 512 KiB of each, and 8 KiB of a line."
       parameters:
         - $ref: '#/components/parameters/key'
-        - {name: cluster, in: query, schema: {type: string}, description: this cluster only}
-        - {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
-        - {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
-        - {name: tail, in: query, schema: {type: integer, minimum: 1, maximum: 2000, default: 200}, description: lines of each pod}
-        - {name: after, in: query, schema: {type: string}, description: 'next of an earlier answer, for the lines since'}
+        - $ref: '#/components/parameters/logCluster'
+        - $ref: '#/components/parameters/logDataGrid'
+        - $ref: '#/components/parameters/logPrevious'
+        - $ref: '#/components/parameters/logTail'
+        - $ref: '#/components/parameters/logAfter'
       responses:
         '200':
           description: OK
@@ -3062,6 +3062,11 @@ components:
       scheme: bearer
       description: A token (oprc-pm token create). It is wanted where the setting auth.mode is enforce.
   parameters:
+    logCluster: {name: cluster, in: query, schema: {type: string}, description: this cluster only}
+    logDataGrid: {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
+    logPrevious: {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
+    logTail: {name: tail, in: query, schema: {type: integer, minimum: 1, maximum: 2000, default: 200}, description: lines of each pod}
+    logAfter: {name: after, in: query, schema: {type: string}, description: 'next of an earlier answer, for the lines since'}
     profileKind:
       name: kind
       in: path

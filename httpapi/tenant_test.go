@@ -103,7 +103,7 @@ func (w *tenants) do(who, method, path, body string, want int) string {
 
 // about is the path of a route for what belongs to a word.
 func about(r route, word string) string {
-	names := map[access.Resource]string{access.Packages: "-p", access.Deployments: "-d", access.RuntimeStates: "-s"}
+	names := map[access.Resource]string{access.Packages: "-p", access.Deployments: "-d", access.Logs: "-d", access.RuntimeStates: "-s"}
 	name := word + names[r.resource]
 	if r.resource == access.Clusters {
 		name = "east"
@@ -133,7 +133,7 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 			if strings.Contains(string(own.Response.Body()), foreignWord) || strings.Contains(told, foreignWord) {
 				t.Errorf("%s tells a %s of another project:\n%s\n%s", r.name, role, own.Response.Body(), told)
 			}
-			if !tenantRoutes[r.name] || r.resource == access.Access && role != "admin" {
+			if !tenantRoutes[r.name] || r.resource == access.Access && role != "admin" || r.resource == access.Logs && role == "viewer" {
 				if got := own.Response.StatusCode(); got != 403 && got != 404 {
 					t.Errorf("%s is for all projects, and a %s of one gets status %d", r.name, role, got)
 				}

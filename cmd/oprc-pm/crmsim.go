@@ -58,7 +58,8 @@ With --as field it behaves as the platform does in the field. The CRM speaks gRP
 only, units hold objects in memory and lose them, and --listen is the API server of
 the cluster's Kubernetes, with /sim/objects and /sim/losses beside it. With --count
 the clusters are one platform, each with a gRPC port of its own: that of
---grpc-listen and the ones after it.`,
+--grpc-listen and the ones after it. It has volumes; the fault "volumes" is one of
+old-release, old-data-grid, old-role, no-default-class, never-binds, lost-machine.`,
 		Example: `  oprc-pm crm-sim --name oaas-1 --listen 127.0.0.1:8081
   oprc-pm crm-sim --name oaas-2 --listen 127.0.0.1:8082 --grpc-listen 127.0.0.1:8083
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2

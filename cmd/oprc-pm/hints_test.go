@@ -17,7 +17,6 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		"aply -f good.yml":       "did you mean apply?",
 		"rollout undoo D --wait": "did you mean undo?",
 		"rollback D":             "oprc-pm rollout undo NAME",
-		"logs D -f":              "oprc-pm describe deployment NAME",
 		"explain package":        "dev --print-example",
 		"apply good.yml":         "did you mean -f good.yml?",
 		"apply -f a b c":         "did you mean -f b -f c?",

@@ -22,6 +22,7 @@ var routes = []struct{ name, route, text string }{
 	{"placement", "#/deployments/cart/placement", "Reasons"},
 	{"history", "#/deployments/cart/events", "not found"},
 	{"revisions", "#/deployments/cart/history", "never ran everywhere"},
+	{"logs", "#/deployments/cart/logs", "line 0"},
 	{"yaml", "#/deployments/cart/yaml", "package_name: shop"},
 	{"missing", "#/deployments/none", "does not exist"},
 	{"packages", "#/packages", "billing"},

@@ -49,7 +49,7 @@ func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issue
 	}
 	server := httpapi.New(cfg, httpapi.Deps{
 		Store: p.store, Clusters: knownClusters{p}, Admin: threeServers{platform: p}, Snapshots: dailyBackups{platform: p}, PlanInput: p.planInput,
-		NewMachine: func() storage.Machine { return fsm.NewMachine() }, Version: "1.2.3", NodeName: "node-1", Issuers: believed,
+		NewMachine: func() storage.Machine { return fsm.NewMachine() }, Version: "1.2.3", NodeName: "node-1", Issuers: believed, Kubernetes: talkingPods{},
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const persistentShop = `name: shop
+classes: [{key: C, state_spec: {persistent: true}, function_bindings: [{name: f, function_key: f}]}]
+functions: [{key: f, provision_config: {container_image: "img:1"}}]
+deployments: [{key: D, class_key: C, target_envs: [edge]}]`
+
+// TestPersistentClass follows a user from the first apply to the deletion, and back.
+func TestPersistentClass(t *testing.T) {
+	t.Parallel()
+	// The platform's clock is behind, so that its claim is older than the second deployment.
+	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Now: func() time.Time { return time.Now().Add(-10 * time.Second) }})
+	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: platform})
+	secrets := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
+		t.Fatal(err)
+	}
+	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
+	server := "http://" + node.advertised
+	run := func(code int, stdin, line string) string {
+		t.Helper()
+		r := cli(t, server, stdin, strings.Fields(line)...).want(t, code)
+		return r.out + r.err
+	}
+	run(exitOK, "", "create cluster edge --url "+edge.GRPCURL()) // its Kubernetes is yet to be found
+	run(exitOK, persistentShop, "apply -f - --wait=1m")
+	contains(t, run(exitOK, "", "get deployment D"), "volume")
+	contains(t, run(exitOK, "", "describe deployment D"), "Objects:       on claim d-")
+	contains(t, run(exitOK, persistentShop, "plan -f -"), "objects: on claim d-")
+	waitFor(t, "an object is stored", func() error { return edge.Gateway().Put("shop.C", "o", nil) })
+
+	contains(t, run(exitOK, "", "logs D"), "edge/c-", "img:1 starts")
+	contains(t, run(exitOK, "", "logs D --data-grid --previous"), "note: previous terminated container")
+	if err := edge.CrashGrid(edge.Units()[0].Unit.ID); err != nil {
+		t.Fatal(err)
+	}
+	contains(t, run(exitOK, "", "logs D --data-grid --previous --cluster edge"), "OOMKilled")
+	contains(t, run(exitNotFound, "", "logs D --cluster other"), "no unit in cluster")
+	followLogs(t, server, edge)
+
+	contains(t, run(exitOK, "", "rollout restart D"), "deployment/D restarted")
+	contains(t, run(exitOK, "", "delete deployment D --wait=1m"), "objects stay on claim d-", "kubectl delete pvc d-")
+	contains(t, run(exitOK, persistentShop, "apply -f - --wait=1m"), "goes on with the objects that an earlier deployment D of shop.C left")
+	if _, err := edge.Gateway().Get("shop.C", "o"); err != nil {
+		t.Error(err)
+	}
+
+	edge.SetFaults(sim.Faults{Volumes: "old-role"})
+	const grant = "oprc-pm clusters access edge --namespace edge | kubectl apply -f -"
+	contains(t, run(exitConflict, "", "logs D"), grant)
+	second := strings.NewReplacer("shop", "other", "key: D", "key: E").Replace(persistentShop)
+	contains(t, run(exitFailure, second, "plan -f -"), "objects: in memory", grant)
+	contains(t, run(exitOK, second, "apply -f -"), "warning: deployment/E: objects are in memory", grant)
+	if got := run(exitOK, second, "apply -f - --wait=1m"); strings.Count(got, grant) != 1 {
+		t.Errorf("want the warning once, got:\n%s", got)
+	}
+	contains(t, run(exitOK, "", "describe deployment E"), "oprc-pm objects copy E SECOND")
+	contains(t, run(exitConflict, "", "rollout restart E"), "would lose them")
+}
+
+// followLogs checks that a follower gets each line once.
+func followLogs(t *testing.T, server string, edge *sim.Server) {
+	t.Helper()
+	c, err := client.New(client.Config{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var q model.LogQuery
+	for _, want := range []string{"starts", `invoked "f"`, `invoked "f"`} {
+		logs, err := c.Deployments.Logs(t.Context(), "D", q)
+		if err != nil || len(logs.Lines) != 1 || !strings.Contains(logs.Lines[0].Text, want) {
+			t.Fatalf("got %+v, %v, want one line with %s", logs, err, want)
+		}
+		q.After = logs.Next
+		waitFor(t, "a function answers", func() error {
+			_, err := edge.Gateway().Invoke("shop.C", "o", "f")
+			return err
+		})
+	}
+}

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// talkingPods write one more line for each request.
+type talkingPods struct{ httpapi.Kubernetes }
+
+func (talkingPods) Logs(_ context.Context, _ []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
+	text := fmt.Sprintf("<b>line %d</b>, data grid: %t", len(q.After), q.DataGrid)
+	return model.Logs{Lines: []model.LogLine{{Time: time.Now(), Cluster: "edge", Pod: "cart-1", Text: text}}, Next: q.After + "x"}, nil
+}
+
+func TestLogsFollow(t *testing.T) {
+	t.Parallel()
+	b := newTab(t)
+	p := newPlatform(t, nil)
+	p.addClusters(3)
+	p.addPackages()
+	p.deploy(0, "cart", model.StateRunning)
+	b.open(p.url)
+	b.goTo("#/deployments/cart")
+	b.click("Logs")
+	b.see("edge/cart-1 <b>line 0</b>, data grid: false", "<b>line 1</b>")
+	eval[bool](b, `(document.querySelector(".tools input").click(), true)`)
+	b.see("<b>line 0</b>, data grid: true")
+	b.wait("the former lines are gone", `!document.body.innerText.includes("data grid: false")`)
+}
