@@ -72,7 +72,7 @@ func (n *Node) mark() commitMark {
 	if term == 0 {
 		return commitMark{}
 	}
-	index := n.committed()
+	index := n.raft.CommitIndex()
 	if n.established() != term {
 		return commitMark{}
 	}

@@ -23,8 +23,6 @@ type transport struct {
 	raft     func() raftView // nil until there is one
 	news     *commitNews
 	progress *progress
-	// settled is up to where this node's own log is on the disk, see committed.go.
-	settled func() uint64
 
 	network  <-chan raft.RPC
 	consume  chan raft.RPC
@@ -44,9 +42,9 @@ var (
 	_ raft.WithClose   = (*transport)(nil)
 )
 
-func newTransport(inner *raft.NetworkTransport, view func() raftView, settled func() uint64) *transport {
+func newTransport(inner *raft.NetworkTransport, view func() raftView) *transport {
 	return &transport{
-		NetworkTransport: inner, raft: view, settled: settled, news: newCommitNews(), progress: newProgress(),
+		NetworkTransport: inner, raft: view, news: newCommitNews(), progress: newProgress(),
 		network: inner.Consumer(), consume: make(chan raft.RPC), injected: make(chan raft.RPC), beats: make(chan raft.RPC, 1),
 		done: make(chan struct{}),
 	}
@@ -140,10 +138,7 @@ const pooled = 3
 // connections to it that are kept are all broken, and the library would make its
 // next attempt only after CommitTimeout. A message may be sent any number of
 // times.
-//
-// The commit index that it tells of is the library's, as far as it is certain.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.settled())
 	end := t.progress.begin(id, args)
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	for range pooled {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"math"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -67,7 +66,7 @@ func newLonelyNode(t *testing.T, store raftStore, between func(*transport) raft.
 			return r
 		}
 		return nil
-	}, func() uint64 { return math.MaxUint64 })
+	})
 	f.transport.network = f.network
 	cfg := DefaultConfig().raftConfig("follower")
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.Logger = time.Hour, time.Hour, liblog.New(slog.New(slog.DiscardHandler), "raft")

@@ -80,7 +80,7 @@ func newNodeMetrics(set *metrics.Set) *nodeMetrics {
 func (m *nodeMetrics) gauges(n *Node) {
 	gauge := func(name string, f func() float64) { m.set.GetOrCreateGauge(name, f) }
 	gauge("oprc_cluster_applied_index", func() float64 { return float64(n.fsm.AppliedIndex()) })
-	gauge("oprc_cluster_commit_index", func() float64 { return float64(n.committed()) })
+	gauge("oprc_cluster_commit_index", func() float64 { return float64(n.raft.CommitIndex()) })
 	gauge("oprc_cluster_term", func() float64 { return float64(n.raft.CurrentTerm()) })
 	gauge("oprc_cluster_is_leader", func() float64 {
 		if n.established() != 0 {

@@ -392,7 +392,7 @@ func (n *Node) openRaft() error {
 		// Entries are packed and sent in batches, so little is lost.
 		MaxRPCsInFlight: 1,
 	})
-	n.transport = newTransport(inner, n.raftView, n.stores.Settled)
+	n.transport = newTransport(inner, n.raftView)
 	n.transport.progress = n.progress
 	n.lateWG.Go(n.transport.run)
 	rc := n.cfg.raftConfig(raft.ServerID(n.id.serverID))
@@ -423,7 +423,6 @@ func (n *Node) openRaft() error {
 	n.raft = r
 	n.stores.OnFailure(n.onFault)
 	n.raftRef.Store(r)
-	n.stores.LeadsWith(func() bool { return r.State() == raft.Leader })
 	r.RegisterObserver(raft.NewObserver(n.observed, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok

@@ -146,7 +146,7 @@ func (r *readIndexes) fast() (uint64, bool) {
 	if !r.single.Load() {
 		return 0, false
 	}
-	index := r.node.committed()
+	index := r.node.raft.CommitIndex()
 	// Still the leader after the index was taken: nobody else can have been
 	// elected before, without this node's vote.
 	if r.node.established() == 0 || !r.single.Load() {
@@ -157,7 +157,7 @@ func (r *readIndexes) fast() (uint64, bool) {
 
 // leased returns the commit index when the last round is recent enough.
 func (r *readIndexes) leased() (uint64, bool) {
-	index := r.node.committed()
+	index := r.node.raft.CommitIndex()
 	term := r.node.established()
 	if term == 0 {
 		return 0, false
@@ -203,7 +203,7 @@ func (r *readIndexes) leaderRound(ctx context.Context) (uint64, error) {
 	if term == 0 {
 		return 0, errNotEstablished
 	}
-	index := n.committed()
+	index := n.raft.CommitIndex()
 	start := time.Now()
 	lease := r.leaseWanted()
 	from, err := n.confirmTerm(ctx, term, start, lease)

@@ -64,7 +64,7 @@ func (n *Node) Status() storage.Status {
 		AppliedIndex: applied,
 		// After a restart the library learns the commit index from the leader;
 		// what is applied was committed.
-		CommitIndex: max(n.committed(), applied),
+		CommitIndex: max(n.raft.CommitIndex(), applied),
 		LastContact: n.lastContact(),
 	}
 	if st.LeaderID == n.id.serverID {

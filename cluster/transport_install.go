@@ -80,7 +80,6 @@ type nodeFSM struct {
 
 // ApplyBatch implements raft.BatchingFSM.
 func (f nodeFSM) ApplyBatch(entries []*raft.Log) []any {
-	f.node.awaitOwnLog(entries[len(entries)-1].Index)
 	f.node.applying.Begin()
 	defer f.node.applying.Done()
 	if f.node.tracer != nil {

@@ -233,8 +233,6 @@ type sealedStable struct {
 	disk  *diskWatch
 	// again is the term that the library sets first, as it found it; nil once it has.
 	again atomic.Pointer[uint64]
-	// settle returns when the log has all entries on the disk; nil where it always has.
-	settle func() error
 }
 
 var _ raft.StableStore = (*sealedStable)(nil)
@@ -301,12 +299,6 @@ func (s *sealedStable) SetUint64(key []byte, value uint64) error {
 	isTerm := string(key) == currentTerm
 	if isTerm && s.isThere(value) {
 		return nil
-	}
-	if isTerm && s.settle != nil {
-		// A leader's own entries pend in its term only, see pendingLog.
-		if err := s.settle(); err != nil {
-			runtime.Goexit() // the node ends; the library would panic
-		}
 	}
 	number := binary.BigEndian.AppendUint64(nil, value)
 	err := s.set(key, append(number, stableSum(key, number)...))

@@ -21,8 +21,6 @@ type Stores struct {
 	Snaps  raft.SnapshotStore
 	// sealed is the log without a cache in front of it.
 	sealed *sealedLog
-	// pending is the log of a leader that does not wait for it, nil over boltdb.
-	pending *pendingLog
 	// checked is what checkEntries read.
 	checked checkedEntries
 	closers []io.Closer
@@ -241,17 +239,12 @@ func (s *Stores) openWAL(d *Dir, logger *slog.Logger) error {
 	}
 	s.room = store.files.room
 	s.sealed = &sealedLog{inner: store, file: dir, disk: s.disk, held: held, room: s.room}
-	s.pending = newPendingLog(s.sealed)
-	s.Stable.settle = s.pending.settle
-	s.Log = newRecentLog(s.pending, recentBytes)
+	s.Log = newRecentLog(s.sealed, recentBytes)
 	return nil
 }
 
-// Close writes what pends, records where the log ends, and closes the files.
+// Close records where the log ends, and closes the files.
 func (s *Stores) Close() error {
-	if s.pending != nil {
-		s.pending.writer.Wait()
-	}
 	errs := []error{s.keepHeld()}
 	for i := len(s.closers) - 1; i >= 0; i-- {
 		errs = append(errs, s.closers[i].Close())

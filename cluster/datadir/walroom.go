@@ -45,18 +45,9 @@ type segmentRoom struct {
 	whole atomic.Uint64
 	// short: there is no room for the next segment.
 	short atomic.Bool
-	// left is what the newest segment has of its room, spare what the spare one has.
-	left, spare atomic.Int64
 	// failed is why the newest segment could not be made; the library only logs it, and
 	// goes on to refuse writes to the one before.
 	failed atomic.Pointer[error]
-}
-
-// sure reports whether entries of size bytes will find their room, whatever the disk has by
-// then: in the newest segment together with its index, which is a sixteenth at most, or
-// there and in a whole spare one.
-func (r *segmentRoom) sure(size int64) bool {
-	return size <= r.size/4 && (r.left.Load() >= size+r.size/16 || r.spare.Load() >= r.size)
 }
 
 // explain says why no entry is taken where the library knows only that.
@@ -76,7 +67,6 @@ func (r *segmentRoom) take() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	path := filepath.Join(r.dir, spareName)
-	defer func() { r.spare.Store(fileSize(path)) }()
 	if fileSize(path) >= r.size {
 		r.short.Store(false)
 		return nil
@@ -96,7 +86,6 @@ func (r *segmentRoom) lend(size int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	path := filepath.Join(r.dir, spareName)
-	defer func() { r.spare.Store(fileSize(path)) }()
 	has := fileSize(path)
 	r.short.Store(true)
 	return has > size && os.Truncate(path, has-size) == nil
@@ -143,8 +132,6 @@ func (r *segmentRoom) Create(dir, name string, size uint64) (types.WritableFile,
 		return nil, errors.Join(err, file.Close(), os.Remove(path))
 	}
 	f.noteLength()
-	r.left.Store(f.allocated)
-	r.spare.Store(fileSize(spare))
 	return f, nil
 }
 
@@ -203,7 +190,6 @@ func (f *segmentFile) WriteAt(b []byte, at int64) (int, error) {
 	if err := f.room.fault.Before("write", f.path); err != nil {
 		return 0, err
 	}
-	f.room.left.Store(f.allocated - at - int64(len(b)))
 	return f.File.WriteAt(b, at)
 }
 

@@ -30,10 +30,6 @@ var planted = []Planted{
 		walSegments, "writer.go", "if err := w.wf.Sync(); err != nil {", "if err := error(nil); err != nil {",
 	},
 	{
-		"own-log-forgotten", "a leader answers before its own log is on the disk",
-		"github.com/oprc/oprc-pm/cluster/datadir", "pendinglog.go", "for l.failed == nil && len(l.entries) > 0 && l.entries[0].Index <= index {", "for false {",
-	},
-	{
 		"vote-forgotten", "a server votes for everybody who asks in one term",
 		raftLibrary, "raft.go", "if lastVoteTerm == req.Term && lastVoteCandBytes != nil {", "if lastVoteTerm > req.Term && lastVoteCandBytes != nil {",
 	},
