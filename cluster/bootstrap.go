@@ -245,5 +245,5 @@ func (n *Node) found(request datadir.Promise, addrs map[string]string) error {
 	if err := n.id.adopt(request.ClusterID); err != nil {
 		return err
 	}
-	return n.electAtOnce(n.raft)
+	return n.electAtOnce()
 }

@@ -28,9 +28,7 @@ func waitEverywhere(t *testing.T, c *testcluster.Cluster, index uint64) {
 	}
 }
 
-// A follower applies what it forwarded, and what it must for a linearizable read,
-// as soon as it has the leader's answer; and the others are told when the leader
-// has nothing else to send.
+// The leader tells its followers of a commit when it has nothing else to send.
 func TestFollowersLearnOfACommitAtOnce(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {

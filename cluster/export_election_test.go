@@ -7,17 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SlowTimers makes this node wait for d before it takes a silent leader for gone,
-// so that nothing but what a test provokes makes it stand for election. As no timer mends it
-// then when two stand at once, each has time enough to see the other.
-func (n *Node) SlowTimers(d time.Duration) error {
-	n.suspectSlack.Store(20)
-	return n.raft.ReloadConfig(raft.ReloadableConfig{
-		TrailingLogs: n.cfg.TrailingLogs, SnapshotInterval: n.cfg.SnapshotInterval, SnapshotThreshold: n.cfg.SnapshotThreshold,
-		HeartbeatTimeout: d, ElectionTimeout: d,
-	})
-}
-
 // HangRaft makes the main loop of this node's Raft hang until release.
 func (n *Node) HangRaft() (release func()) {
 	hung, over := make(chan struct{}), make(chan struct{})
@@ -43,15 +32,9 @@ func (n *Node) Elections() uint64  { return n.metrics.elections.Get() }
 // CommitNews counts the messages that told followers of a commit.
 func (n *Node) CommitNews() uint64 { return n.metrics.commitNews.Get() }
 
-// Backs is for how long this node backs a lease of its leader.
-func (n *Node) Backs() time.Duration {
-	n.reads.mu.Lock()
-	defer n.reads.mu.Unlock()
-	return max(time.Until(n.reads.backs), 0)
+// SlowTimers makes this node wait for d before it takes a silent leader for gone.
+func (n *Node) SlowTimers(d time.Duration) error {
+	c := n.raft.ReloadableConfig()
+	c.HeartbeatTimeout, c.ElectionTimeout = d, d
+	return n.raft.ReloadConfig(c)
 }
-
-// Hears reports whether connections of a peer's Raft end here.
-func (n *Node) Hears(id string) bool { return n.stream.heard.hears(id) }
-
-// HeartbeatTimeout is the library's on this node now.
-func (n *Node) HeartbeatTimeout() time.Duration { return n.raft.ReloadableConfig().HeartbeatTimeout }

@@ -51,7 +51,6 @@ func (n *Node) transferHere(ctx context.Context, id string) error {
 		return unavailable(err, "the leader's work did not stop in time")
 	}
 	term := n.raft.CurrentTerm()
-	n.reads.forbidLease(term)
 	successor, err := n.successor(ctx, id, term)
 	if err == nil {
 		err = n.handOver(ctx, successor, term, edge)

@@ -79,7 +79,7 @@ func (n *Node) serveEntry(ctx context.Context, _ string, payload []byte) ([]byte
 		return nil, remoteErrorf(remoteInvalid, "entry takes an index")
 	}
 	term := n.established()
-	_, _, err := n.readIndexOnce(ctx, nil, false)
+	_, _, err := n.readIndexOnce(ctx, nil)
 	if err != nil || term == 0 || n.established() != term {
 		return nil, &remoteError{code: remoteNotLeader, leader: n.leaderID(), message: "this node is not the leader"}
 	}

@@ -21,7 +21,6 @@ import (
 type transport struct {
 	*raft.NetworkTransport
 	raft     func() raftView // nil until there is one
-	news     *commitNews
 	progress *progress
 
 	network  <-chan raft.RPC
@@ -44,7 +43,7 @@ var (
 
 func newTransport(inner *raft.NetworkTransport, view func() raftView) *transport {
 	return &transport{
-		NetworkTransport: inner, raft: view, news: newCommitNews(), progress: newProgress(),
+		NetworkTransport: inner, raft: view, progress: newProgress(),
 		network: inner.Consumer(), consume: make(chan raft.RPC), injected: make(chan raft.RPC), beats: make(chan raft.RPC, 1),
 		done: make(chan struct{}),
 	}
@@ -66,23 +65,14 @@ func (t *transport) run() {
 		select {
 		case rpc = <-t.network:
 			byID(rpc.Command)
-			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-				t.news.pass(a)
-			}
 			t.progress.listen(rpc.Command)
 		case rpc = <-t.injected:
 		case rpc = <-t.beats:
-		case <-t.news.kick:
 		case <-t.done:
 			return
 		}
 		if rpc.Command != nil && !t.hand(rpc) {
 			return
-		}
-		if view := t.raft(); view != nil {
-			if a := t.news.due(view); a != nil && !t.hand(raft.RPC{Command: a, RespChan: make(chan raft.RPCResponse, 1)}) {
-				return
-			}
 		}
 	}
 }
@@ -161,4 +151,12 @@ func brokenConn(err error) bool {
 		err = caused.Cause()
 	}
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// raftView is what the transport asks of the library.
+type raftView interface {
+	State() raft.RaftState
+	CurrentTerm() uint64
+	LastIndex() uint64
+	LeaderWithID() (raft.ServerAddress, raft.ServerID)
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -108,109 +107,6 @@ func entries(term, from, to uint64) (out []*raft.Log) {
 		out = append(out, &raft.Log{Index: i, Term: term, Type: raft.LogCommand})
 	}
 	return out
-}
-
-// wantCommit checks the commit index once all that is known has been dealt with:
-// each message that passes makes the transport look at its news, and Raft takes one
-// message after the other.
-func (f *lonelyFollower) wantCommit(want uint64) {
-	f.Helper()
-	for range 3 {
-		if _, err := f.inject(context.Background(), &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}); err != nil {
-			f.Fatal(err)
-		}
-	}
-	if got := f.raft.CommitIndex(); got != want {
-		f.Errorf("commit index = %d, want %d", got, want)
-	}
-}
-
-func TestMarkCommitsWhatTheLogHolds(t *testing.T) {
-	t.Parallel()
-	f := newLonelyFollower(t, raft.NewInmemStore())
-	if !f.send(&raft.AppendEntriesRequest{Term: 2, Entries: entries(2, 1, 3)}) {
-		t.Fatal("the leader's entries were refused")
-	}
-	f.wantCommit(0)
-	f.news.learn(testLeader, commitMark{2, 2})
-	f.wantCommit(2)
-	f.news.learn(testLeader, commitMark{2, 5}) // two of these have not come yet
-	f.wantCommit(3)
-	if !f.send(&raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 3, PrevLogTerm: 2, Entries: entries(2, 4, 4), LeaderCommitIndex: 1}) {
-		t.Fatal("the leader's next entry was refused")
-	}
-	f.wantCommit(4)
-	if !f.send(&raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 4, PrevLogTerm: 2, Entries: entries(2, 5, 7)}) {
-		t.Fatal("the leader's last entries were refused")
-	}
-	f.wantCommit(5)
-}
-
-// A mark is of no use to a follower that is in another term, follows somebody else,
-// or holds other entries; and Raft itself refuses the message that it would become.
-func TestMarkThatDoesNotFitCommitsNothing(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		name   string
-		leader string
-		mark   commitMark
-		forced bool // what Raft says to the message
-	}{
-		{name: "of an earlier term", leader: testLeader, mark: commitMark{1, 3}},
-		{name: "of a later term", leader: testLeader, mark: commitMark{4, 3}},
-		{name: "of another entry", leader: testLeader, mark: commitMark{3, 2}},
-		{name: "not in the log", leader: testLeader, mark: commitMark{3, 9}},
-		{name: "of somebody else", leader: clusterA, mark: commitMark{3, 3}, forced: true},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			f := newLonelyFollower(t, raft.NewInmemStore())
-			// The leader of term 3 sends what its predecessor left, and one of its own.
-			if !f.send(&raft.AppendEntriesRequest{Term: 3, Entries: append(entries(2, 1, 2), entries(3, 3, 3)...)}) {
-				t.Fatal("the leader's entries were refused")
-			}
-			if tt.mark.index <= 3 { // else it says that all is committed
-				f.news.learn(tt.leader, tt.mark)
-				f.wantCommit(0)
-			}
-			term := f.raft.CurrentTerm()
-			if term != 3 {
-				t.Errorf("term = %d, want 3", term)
-			}
-			got, err := f.inject(context.Background(), commitMessage(tt.mark.term, tt.mark.index, testLeader, testLeaderAddr))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if taken := got.(*raft.AppendEntriesResponse).Success; taken != tt.forced {
-				t.Errorf("Raft took the message: %v, want %v", taken, tt.forced)
-			}
-		})
-	}
-}
-
-// A follower that was started again has received nothing yet: what a mark says of
-// the log that it kept holds all the same.
-func TestMarkAfterRestart(t *testing.T) {
-	t.Parallel()
-	store := raft.NewInmemStore()
-	f := newLonelyFollower(t, store)
-	f.send(&raft.AppendEntriesRequest{Term: 2, Entries: entries(2, 1, 3)})
-	f.stop()
-	f = newLonelyFollower(t, store)
-	f.send(&raft.AppendEntriesRequest{Term: 2}) // it hears who leads, and no more
-	f.news.learn(testLeader, commitMark{2, 3})
-	f.wantCommit(3)
-}
-
-func TestNewsKeepsTheNewestMark(t *testing.T) {
-	t.Parallel()
-	c := newCommitNews()
-	for _, m := range []commitMark{{2, 5}, {2, 4}, {3, 1}, {2, 9}, {3, 2}, {3, 1}} {
-		c.learn(testLeader, m)
-	}
-	if got, _ := c.newest(); got != (commitMark{3, 2}) {
-		t.Errorf("newest mark = %v, want of term 3 at 2", got)
-	}
 }
 
 // codecError is an error as the library's codec makes it.

@@ -181,9 +181,7 @@ func (n *Node) runEdges(ctx context.Context) {
 	for {
 		select {
 		case leading := <-n.leader.notify:
-			n.pace(leading)
 			n.leader.edgeSeen(leading)
-			n.reads.revoke()
 			n.changed.broadcast()
 		case <-n.observed:
 			n.changed.broadcast()

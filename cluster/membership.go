@@ -225,3 +225,14 @@ func (n *Node) refreshVoters() {
 	}
 	n.reads.single.Store(voters == 1 && self)
 }
+
+// voters are the ids of the voters.
+func (n *Node) voters() []string {
+	var ids []string
+	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			ids = append(ids, string(s.ID))
+		}
+	}
+	return ids
+}

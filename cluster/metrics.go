@@ -24,7 +24,6 @@ type nodeMetrics struct {
 	readRounds       *metrics.Counter
 	readWaiters      *metrics.Counter
 	readFast         *metrics.Counter
-	readLease        *metrics.Counter
 	readVouched      *metrics.Counter
 	connsAccepted    *metrics.Counter
 	connsRefused     *metrics.Counter
@@ -43,6 +42,7 @@ type nodeMetrics struct {
 }
 
 func newNodeMetrics(set *metrics.Set) *nodeMetrics {
+	set.GetOrCreateCounter("oprc_cluster_reads_lease_total") // 0, for the dashboards that name it
 	return &nodeMetrics{
 		set:              set,
 		leaderChanges:    set.GetOrCreateCounter("oprc_cluster_leader_changes_total"),
@@ -57,7 +57,6 @@ func newNodeMetrics(set *metrics.Set) *nodeMetrics {
 		readRounds:       set.GetOrCreateCounter("oprc_cluster_read_rounds_total"),
 		readWaiters:      set.GetOrCreateCounter("oprc_cluster_read_waiters_total"),
 		readFast:         set.GetOrCreateCounter("oprc_cluster_reads_single_voter_total"),
-		readLease:        set.GetOrCreateCounter("oprc_cluster_reads_lease_total"),
 		readVouched:      set.GetOrCreateCounter("oprc_cluster_reads_vouched_total"),
 		connsAccepted:    set.GetOrCreateCounter("oprc_cluster_connections_accepted_total"),
 		connsRefused:     set.GetOrCreateCounter("oprc_cluster_connections_refused_total"),

@@ -69,7 +69,6 @@ type muxConn struct {
 	protocol protocol
 	// from and start are who made an incoming one; guarded by mux.mu.
 	from, start string
-	speaks      int // of a dialer: what it understands
 	once        sync.Once
 	err         error
 }
@@ -245,7 +244,6 @@ func (m *mux) accept(c *muxConn) {
 	c.SetDeadline(time.Time{})
 	m.metrics.connsAccepted.Inc()
 	m.book.learn(p.serverID, p.addr)
-	c.speaks = p.speaks
 	m.serve[p.protocol](c, p.serverID)
 }
 
@@ -312,7 +310,7 @@ func (m *mux) check(p preamble) error {
 func (m *mux) hello(proto protocol, id string) preamble {
 	return preamble{
 		protocol: proto, clusterID: m.id.clusterID(), serverID: m.id.serverID, wantID: id, addr: m.id.advertise,
-		speaks: speaksMarks, start: m.id.start.id, name: m.id.name,
+		start: m.id.start.id, name: m.id.name,
 	}
 }
 

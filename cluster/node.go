@@ -55,8 +55,6 @@ type Node struct {
 	// stalled: a write to the log does not return. silenced: this node led then,
 	// and gave that up.
 	stalled, silenced atomic.Bool
-	// suspectSlack is for tests, see suspectTime.
-	suspectSlack atomic.Int64
 	// diskFault is for tests.
 	diskFault bolt.Fault
 	diskLook  func(path string) (DiskSpace, error)
@@ -343,7 +341,6 @@ func (n *Node) openNetwork() (err error) {
 	n.id.advertise = advertiseAddr(n.cfg.AdvertiseHost, n.cfg.ClusterAddr, n.mux.listener.Addr())
 	limit := n.cfg.MaxEntryBytes + frameSlack
 	n.client = newRPCClient(n.mux, n.peerAddr, limit, n.cfg.IOTimeout)
-	n.client.marked = func(peer string, m commitMark) { n.transport.news.learn(peer, m) }
 	n.stream = newRaftStream(n.mux)
 	n.stream.stuck = n.cfg.IOTimeout
 	n.stream.heard.silence = max(leastSilence, 2*n.cfg.HeartbeatTimeout)
@@ -352,7 +349,7 @@ func (n *Node) openNetwork() (err error) {
 	}
 	n.server = &rpcServer{
 		limit: limit, timeout: n.cfg.IOTimeout, metrics: n.metrics, logger: n.logger,
-		ctx: n.mux.ctx, slow: make(chan struct{}, slowCalls), wg: &n.lateWG, mark: n.markFor,
+		ctx: n.mux.ctx, slow: make(chan struct{}, slowCalls), wg: &n.lateWG,
 	}
 	n.server.handlers = map[frameType]handler{
 		framePropose:   n.servePropose,
@@ -364,7 +361,6 @@ func (n *Node) openNetwork() (err error) {
 		frameHealth:    n.server.blocking(n.serveHealth),
 		frameDepart:    n.server.blocking(n.serveDepart),
 		frameLeave:     n.server.blocking(n.serveLeave),
-		frameSuspect:   n.server.blocking(n.serveSuspect),
 		frameEntry:     n.server.blocking(n.serveEntry),
 		frameTransfer: n.server.blocking(func(ctx context.Context, _ string, target []byte) ([]byte, error) {
 			if n.raft.State() != raft.Leader {
@@ -430,7 +426,7 @@ func (n *Node) openRaft() error {
 	if err := n.resume(); err != nil {
 		return fmt.Errorf("resume bootstrap: %w", err)
 	}
-	if err := n.electAtOnce(r); err != nil {
+	if err := n.electAtOnce(); err != nil {
 		return err
 	}
 	n.proposer = newProposer(r, n.cfg, n.metrics, n.logger, n.done)
@@ -446,7 +442,7 @@ func (n *Node) startLoops() {
 	}
 	for _, loop := range []func(context.Context){
 		n.book.run, n.names.run, n.levels.run, n.runTerms, n.runLeaderLog, n.runReady, n.runBootstrap,
-		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHistory, n.runSuspicion, n.disk.run, n.runWatchdog, n.runAble, n.runScrub, n.runCatchUps, n.runDueSnapshot, n.runMemory,
+		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHistory, n.runHurry, n.disk.run, n.runWatchdog, n.runAble, n.runScrub, n.runCatchUps, n.runDueSnapshot, n.runMemory,
 		func(ctx context.Context) { n.gossip.run(ctx, n.wantedMembers) },
 	} {
 		n.wg.Go(func() { loop(n.ctx) })

@@ -79,16 +79,10 @@ type preamble struct {
 	wantID string
 	// addr is where the dialer can be dialled.
 	addr string
-	// speaks is what the dialer understands in answers.
-	speaks int
 	// start tells this start of the server from all others, see starts; name is the
 	// node's. Both are empty of releases that did not tell.
 	start, name string
 }
-
-// What a dialer understands in answers, each including those before. Who says
-// nothing understands none of it.
-const speaksMarks = 1
 
 // answer is what the accepting node says of itself.
 type answer struct {
@@ -119,7 +113,8 @@ func appendHeader(kind uint8, fields ...string) []byte {
 }
 
 func (p preamble) encode() []byte {
-	return appendHeader(uint8(p.protocol), p.clusterID, p.serverID, p.wantID, p.addr, strconv.Itoa(p.speaks), p.start, p.name)
+	// With another number than 0, a leader of release 0.6 would put commit marks into its answers.
+	return appendHeader(uint8(p.protocol), p.clusterID, p.serverID, p.wantID, p.addr, "0", p.start, p.name)
 }
 
 func (a answer) encode() []byte {
@@ -175,11 +170,6 @@ func readPreamble(r io.Reader) (preamble, error) {
 		return preamble{}, err
 	}
 	p := preamble{protocol: protocol(kind), clusterID: f[0], serverID: f[1], wantID: f[2], addr: f[3]}
-	if len(f) > 4 {
-		if p.speaks, err = strconv.Atoi(f[4]); err != nil {
-			return preamble{}, errNotOurs
-		}
-	}
 	if len(f) > 6 {
 		p.start, p.name = f[5], f[6]
 	}

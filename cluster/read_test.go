@@ -61,29 +61,6 @@ func TestSingleNodeReadsAlone(t *testing.T) {
 	}
 }
 
-// Lease reads at the leader need no round while one is recent.
-func TestLeaseReads(t *testing.T) {
-	c := testcluster.New(t, 3)
-	mustPut(t, c.Node(0), "p", "1")
-	testcluster.Wait(t, "some leases in one term", func() error {
-		leader := c.Node(c.Leader(t))
-		term := leader.Status().Term
-		before, _ := leader.ReadRounds()
-		reads := uint64(0)
-		for end := time.Now().Add(5 * testcluster.FastConfig().LeaderLeaseTimeout); time.Now().Before(end); reads++ {
-			wantValue(t, leader, storage.ReadOptions{Consistency: storage.Lease}, "p", "1")
-		}
-		after, _ := leader.ReadRounds()
-		if now := c.Node(c.Leader(t)).Status().Term; now != term {
-			return fmt.Errorf("term %d became %d", term, now) // and who follows has to ask
-		}
-		if rounds := after - before; rounds == 0 || rounds > reads/2 {
-			t.Errorf("%d rounds for %d lease reads, want few but some", rounds, reads)
-		}
-		return nil
-	})
-}
-
 func TestMinIndexWaits(t *testing.T) {
 	c := testcluster.New(t, 1)
 	res := mustPut(t, c.Node(0), "p", "1")

@@ -21,14 +21,13 @@ type frameType uint8
 const (
 	// framePropose: an encoded proposal -> an encoded storage.Result.
 	framePropose frameType = 1
-	// frameReadIndex: one byte, 1 when a lease is enough -> index(8).
+	// frameReadIndex: one unused byte, and perhaps the follower's term(8) -> index(8).
 	frameReadIndex frameType = 2
 	// frameStatus: nothing -> JSON of peerStatus.
 	frameStatus frameType = 3
 	// framePromise: JSON of datadir.Promise -> JSON of promiseAnswer.
 	framePromise frameType = 4
-	// frameConfirm: term(8), its highest bit set when no lease is wanted ->
-	// term(8), nanoseconds since contact with the leader of that term (8).
+	// frameConfirm: term(8) with the bit noLease -> term(8), noContact(8).
 	frameConfirm frameType = 5
 	// frameTransfer: the server id to transfer to, or nothing -> nothing.
 	frameTransfer frameType = 6
@@ -40,17 +39,14 @@ const (
 	frameLeave frameType = 9
 	// frameRestore: an encoded proposal of a CommitRestore -> an encoded storage.Result.
 	frameRestore frameType = 10
-	// frameSuspect: JSON of suspectRequest -> JSON of suspectAnswer.
-	frameSuspect frameType = 11
+	// 11 was used by release 0.6.
+
 	// frameEntry: index(8) -> term(8) and checksum(4) of the leader's log entry there, all
 	// zero when it has none yet; nothing when it has none any more.
 	frameEntry frameType = 12
 
 	frameOK    frameType = 0x80
 	frameError frameType = 0x81
-	// frameMarked is frameOK with a commitMark before the payload, to callers that
-	// understand it.
-	frameMarked frameType = 0x82
 )
 
 const (

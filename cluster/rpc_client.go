@@ -38,8 +38,6 @@ type rpcClient struct {
 	limit   int
 	timeout time.Duration
 	wg      sync.WaitGroup
-	// marked, if any, gets the marks in answers, before who asked gets the answer.
-	marked func(peer string, m commitMark)
 
 	mu     sync.Mutex // guards links, closed
 	links  map[linkKey]*link
@@ -361,16 +359,6 @@ func (lc *linkConn) read() error {
 		switch f.kind {
 		case frameOK:
 			c.finish(f.payload, nil)
-		case frameMarked:
-			m, payload, err := cutMark(f.payload)
-			if err != nil {
-				c.fail(err)
-				return err
-			}
-			if marked := lc.link.client.marked; marked != nil {
-				marked(lc.link.peer, m)
-			}
-			c.finish(payload, nil)
 		case frameError:
 			c.finish(nil, decodeRemoteError(f.payload))
 		default:

@@ -40,14 +40,6 @@ type rpcServer struct {
 	ctx      context.Context
 	slow     chan struct{}
 	wg       *sync.WaitGroup
-	// mark, if any, is what goes with the answers that marked names.
-	mark func(peer string) commitMark
-}
-
-// marked says which answers tell how far the log is committed: callers then wait
-// until they have applied it.
-func marked(kind frameType) bool {
-	return kind == framePropose || kind == frameReadIndex || kind == frameRestore
 }
 
 // blocking makes a handler of a function that may block, within the bound of
@@ -77,8 +69,6 @@ type serverConn struct {
 	slots   chan struct{}
 	answers chan frame
 	done    chan struct{}
-	// marks: the caller understands frameMarked.
-	marks bool
 }
 
 // serve runs until the connection ends.
@@ -88,9 +78,6 @@ func (s *rpcServer) serve(c net.Conn, peer string) {
 		slots:   make(chan struct{}, serverInFlight),
 		answers: make(chan frame, serverInFlight),
 		done:    make(chan struct{}),
-	}
-	if mc, ok := c.(*muxConn); ok && s.mark != nil {
-		sc.marks = mc.speaks >= speaksMarks
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
 	writerDone := make(chan struct{})
@@ -136,10 +123,6 @@ func (s *rpcServer) dispatch(ctx context.Context, sc *serverConn, peer string, f
 		out := frame{id: f.id, kind: frameOK, payload: payload}
 		if err != nil {
 			out.kind, out.payload = frameError, toRemote(err).encode()
-		} else if sc.marks && marked(f.kind) {
-			if m := s.mark(peer); m.term != 0 {
-				out.kind, out.payload = frameMarked, m.before(payload)
-			}
 		}
 		sc.answers <- out // never blocks: this request holds a slot
 	}

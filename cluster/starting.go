@@ -1,11 +1,6 @@
 package cluster
 
-import (
-	"fmt"
-	"time"
-
-	"github.com/hashicorp/raft"
-)
+import "slices"
 
 // Starting says why this node cannot take part in the cluster's work yet: it has
 // not been ready since it was opened. Once it has, the answer is "" for good:
@@ -30,32 +25,10 @@ func (n *Node) Starting() string {
 	return reason
 }
 
-// electAtOnce makes a node stand for election now if it is the only voter. The
-// library begins with a wait for a leader to be heard of, and there is nobody else
-// who could lead. It looks at its timer at once when that is made shorter, which
-// is what happens here, from a little longer than it is set.
-func (n *Node) electAtOnce(r *raft.Raft) error {
-	servers := r.GetConfiguration().Configuration().Servers
-	voters := 0
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		if voters++; string(s.ID) != n.id.serverID {
-			return nil
-		}
-	}
-	if voters != 1 {
+// electAtOnce has the only voter stand for election without waiting for another leader.
+func (n *Node) electAtOnce() error {
+	if !slices.Equal(n.voters(), []string{n.id.serverID}) {
 		return nil
 	}
-	wanted := r.ReloadableConfig()
-	longer := wanted
-	longer.HeartbeatTimeout += time.Millisecond
-	longer.ElectionTimeout += time.Millisecond
-	for _, c := range []raft.ReloadableConfig{longer, wanted} {
-		if err := r.ReloadConfig(c); err != nil {
-			return fmt.Errorf("reload timers: %w", err)
-		}
-	}
-	return nil
+	return checkTimer(n.raft)
 }

@@ -32,26 +32,6 @@ func openSingle(t *testing.T) *Node {
 	}
 }
 
-// After an attempt to hand leadership over there is no lease in that term, even
-// when the attempt failed: the chosen successor may still be elected at once.
-func TestNoLeaseAfterFailedTransfer(t *testing.T) {
-	t.Parallel()
-	n := openSingle(t)
-	defer n.Close()
-	later := time.Now().Add(time.Hour) // no lease ends by itself here
-	n.reads.grant(n.established(), later)
-	if _, ok := n.reads.leased(); !ok {
-		t.Fatal("no lease after a round")
-	}
-	if err := n.TransferLeadership(context.Background(), ""); err == nil {
-		t.Fatal("the only voter handed leadership over")
-	}
-	n.reads.grant(n.established(), later)
-	if _, ok := n.reads.leased(); ok {
-		t.Error("there is a lease in the term of a transfer")
-	}
-}
-
 // A transfer that comes too late is refused: the library takes it and never
 // answers.
 func TestTransferAfterCloseReturns(t *testing.T) {

@@ -18,9 +18,8 @@ type raftStream struct {
 	incoming chan net.Conn
 	done     chan struct{}
 	once     sync.Once
-	// notBefore is when the first peer is heard. A voter that just started does
-	// not know that it may have promised its ear to a leader a moment ago, and
-	// would elect another one within the first one's lease.
+	// notBefore is when the first peer is heard. The process before this one may have run
+	// release 0.6 and backed a read lease, within which no other leader may be elected.
 	notBefore time.Time
 	// muted counts the reasons for which nothing leaves this node, see fallSilent.
 	muted atomic.Int32

@@ -28,7 +28,7 @@ func (n *Node) View(ctx context.Context, opts storage.ReadOptions, fn func(stora
 			index = max(index, readIndex)
 			break
 		}
-		readIndex, err := n.readIndex(ctx, opts.Consistency == storage.Lease)
+		readIndex, err := n.readIndex(ctx)
 		if err != nil {
 			return storage.ReadInfo{}, err
 		}
@@ -46,7 +46,7 @@ func (n *Node) View(ctx context.Context, opts storage.ReadOptions, fn func(stora
 // readIndex gets a read index, trying again while there is time and no leader.
 // Thousands of readers wait here at once: they derive no contexts, and set a
 // timer only when the caller has no deadline.
-func (n *Node) readIndex(ctx context.Context, lease bool) (uint64, error) {
+func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	var expired <-chan time.Time
 	if _, ok := ctx.Deadline(); !ok {
 		timer := time.NewTimer(n.cfg.DefaultTimeout)
@@ -56,7 +56,7 @@ func (n *Node) readIndex(ctx context.Context, lease bool) (uint64, error) {
 	pause := retryMin
 	for {
 		changed := n.changed.wait()
-		index, over, err := n.readIndexOnce(ctx, expired, lease)
+		index, over, err := n.readIndexOnce(ctx, expired)
 		if err == nil {
 			return index, nil
 		}
@@ -83,17 +83,11 @@ func (n *Node) readIndex(ctx context.Context, lease bool) (uint64, error) {
 
 // readIndexOnce makes one attempt. over says that there is no time for another:
 // ctx ended, the node closed or expired fired.
-func (n *Node) readIndexOnce(ctx context.Context, expired <-chan time.Time, lease bool) (index uint64, over bool, err error) {
+func (n *Node) readIndexOnce(ctx context.Context, expired <-chan time.Time) (index uint64, over bool, err error) {
 	w := indexWaits.Get().(*indexWait)
-	switch {
-	case n.raft.State() == raft.Leader:
-		n.reads.onLeader(lease, w.tell)
-	case lease:
-		// Not shared: with a valid lease it is one exchange, without a round.
-		indexWaits.Put(w)
-		index, err = n.reads.askLeader(ctx, true)
-		return index, false, err
-	default:
+	if n.raft.State() == raft.Leader {
+		n.reads.onLeader(w.tell)
+	} else {
 		n.reads.follow.join(w.tell)
 	}
 	// Rounds end by themselves, and when the node closes. Who has time for the one that

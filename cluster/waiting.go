@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -153,4 +154,45 @@ func (c *peerConn) Write(b []byte) (written int, err error) {
 		written, b = written+n, b[n:]
 	}
 	return written, err
+}
+
+// listeners counts the connections on which this node hears its peers' Raft.
+type listeners struct {
+	mu    sync.Mutex // guards conns
+	conns map[string]*heardPeer
+	// silence is how long a peer may not be heard while it sends a message.
+	silence time.Duration
+	// ended gets the peers whose last connection has ended.
+	ended chan string
+}
+
+func newListeners() *listeners {
+	return &listeners{conns: make(map[string]*heardPeer), silence: leastSilence, ended: make(chan string, 16)}
+}
+
+// listen counts c, which is a connection from peer, until it is closed: the library
+// does so when it ends. A message on it may be stuck for so long.
+func (l *listeners) listen(c net.Conn, peer string, stuck time.Duration) net.Conn {
+	l.mu.Lock()
+	heard := l.conns[peer]
+	if heard == nil {
+		heard = &heardPeer{}
+		l.conns[peer] = heard
+	}
+	heard.conns++
+	l.mu.Unlock()
+	return &heardConn{Conn: c, peer: heard, silence: l.silence, stuck: stuck, ended: sync.OnceFunc(func() { l.remove(peer) })}
+}
+
+func (l *listeners) remove(peer string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conns[peer].conns--; l.conns[peer].conns > 0 {
+		return
+	}
+	delete(l.conns, peer)
+	select {
+	case l.ended <- peer:
+	default: // the timers are still there
+	}
 }

@@ -96,7 +96,6 @@ func (n *Node) fallSilent(ctx context.Context) {
 	if err := n.leader.suspend(ctx); err != nil {
 		n.logger.Warn("the leader's work did not stop in time", "err", err)
 	}
-	n.reads.forbidLease(n.raft.CurrentTerm())
 	n.stream.mute()
 	n.transport.CloseStreams()
 	n.changed.broadcast()
