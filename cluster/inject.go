@@ -6,12 +6,9 @@ import (
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
 // transport is the library's, with a second way to this node's Raft: messages that
@@ -29,10 +26,6 @@ type transport struct {
 	beats    chan raft.RPC
 	done     chan struct{}
 	once     sync.Once
-
-	// offered: a message waits for Raft to take it, which is receiving a snapshot.
-	offered   bolt.Underway
-	receiving atomic.Bool
 }
 
 var (
@@ -79,25 +72,11 @@ func (t *transport) run() {
 
 // hand returns when Raft has taken rpc, and so is done with all before it.
 func (t *transport) hand(rpc raft.RPC) bool {
-	t.offered.Begin()
-	defer t.offered.Done()
 	select {
 	case t.consume <- rpc:
-		_, snapshot := rpc.Command.(*raft.InstallSnapshotRequest)
-		t.receiving.Store(snapshot)
 		return true
 	case <-t.done:
 		return false
-	}
-}
-
-// nudge offers Raft a message that changes nothing, as it is of no term, unless one waits
-// already: whether the main loop takes it shows that it runs.
-func (t *transport) nudge() {
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
-	select {
-	case t.beats <- raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}:
-	default:
 	}
 }
 

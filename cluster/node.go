@@ -61,8 +61,6 @@ type Node struct {
 	warn      func() []string
 	inspected func(ctx context.Context, question []byte) ([]byte, error)
 	tracer    *tracing.Tracer
-	// applying: the state machine is at work for Raft.
-	applying bolt.Underway
 
 	dir *datadir.Dir
 	id  *identity
@@ -442,7 +440,7 @@ func (n *Node) startLoops() {
 	}
 	for _, loop := range []func(context.Context){
 		n.book.run, n.names.run, n.levels.run, n.runTerms, n.runLeaderLog, n.runReady, n.runBootstrap,
-		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHistory, n.runHurry, n.disk.run, n.runWatchdog, n.runAble, n.runScrub, n.runCatchUps, n.runDueSnapshot, n.runMemory,
+		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHistory, n.runHurry, n.disk.run, n.runWatchdog, n.runScrub, n.runCatchUps, n.runDueSnapshot, n.runMemory,
 		func(ctx context.Context) { n.gossip.run(ctx, n.wantedMembers) },
 	} {
 		n.wg.Go(func() { loop(n.ctx) })

@@ -16,7 +16,6 @@ import (
 	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
-	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
 // entriesInFlight is how many log entries the proposer has under way at most.
@@ -59,8 +58,6 @@ type proposer struct {
 	flight  chan flight
 	stopped chan struct{}
 	pending atomic.Int64
-	// deciding is the oldest entry under way, since nothing else was decided.
-	deciding bolt.Underway
 	// company is how long an entry waits for more proposals; underway counts the entries
 	// that it waits for, and room says that it may have waited enough.
 	company  time.Duration
@@ -381,9 +378,7 @@ func (p *proposer) drain(next *proposal) {
 // runCollect distributes results by position.
 func (p *proposer) runCollect() {
 	for f := range p.flight {
-		p.deciding.Begin()
 		results, err := p.await(f)
-		p.deciding.Done()
 		endCommits(f.spans, results, err)
 		// gofail: var proposeBeforeAnswers struct{}
 		p.flying.Done()

@@ -80,8 +80,6 @@ type nodeFSM struct {
 
 // ApplyBatch implements raft.BatchingFSM.
 func (f nodeFSM) ApplyBatch(entries []*raft.Log) []any {
-	f.node.applying.Begin()
-	defer f.node.applying.Done()
 	if f.node.tracer != nil {
 		defer f.node.traceApplied(entries, time.Now())
 	}
@@ -90,8 +88,6 @@ func (f nodeFSM) ApplyBatch(entries []*raft.Log) []any {
 
 // Restore implements raft.FSM, and measures how long it takes.
 func (f nodeFSM) Restore(source io.ReadCloser) error {
-	f.node.applying.Begin()
-	defer f.node.applying.Done()
 	begun := time.Now()
 	err := f.FSM.Restore(source)
 	if err == nil {
