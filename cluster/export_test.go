@@ -85,9 +85,6 @@ func (n *Node) SnapshotsSent() uint64 { return n.metrics.snapshotsSent.Get() }
 // CatchingUp counts the servers that the log is kept for.
 func (n *Node) CatchingUp() int { return n.catchUps.count() }
 
-// WriteLimit is the emergency limit of writes; 0: none.
-func (n *Node) WriteLimit() int64 { return n.proposer.pace.limit() }
-
 // TakeSnapshot makes a snapshot and returns when it is written.
 func (n *Node) TakeSnapshot() error { return n.raft.Snapshot().Error() }
 

@@ -96,6 +96,6 @@ func (m *nodeMetrics) gauges(n *Node) {
 	gauge("oprc_cluster_last_install_seconds", n.lastInstall.get)
 	gauge("oprc_cluster_catching_up_servers", func() float64 { return float64(n.catchUps.count()) })
 	gauge("oprc_cluster_kept_log_bytes", func() float64 { return float64(n.catchUps.kept()) })
-	gauge("oprc_cluster_write_limit_bytes", func() float64 { return float64(n.proposer.pace.limit()) })
+	gauge("oprc_cluster_write_limit_bytes", func() float64 { return 0 }) // for the dashboards that name it
 	gauge("oprc_cluster_write_queue_commands", func() float64 { return float64(n.proposer.waiting()) })
 }

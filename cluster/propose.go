@@ -63,9 +63,7 @@ type proposer struct {
 	company  time.Duration
 	underway atomic.Int64
 	room     chan struct{}
-	// pace slows writes down in an emergency, see catchUps.
-	pace pace
-	wg   sync.WaitGroup
+	wg       sync.WaitGroup
 
 	// gate is held for reading while something is put into queue: once stop has
 	// had it for writing, the queue only shrinks.
@@ -239,10 +237,6 @@ func (p *proposer) runPack() {
 			return
 		default:
 		}
-		if !p.pace.wait(p.stopped) {
-			p.drain(next)
-			return
-		}
 		if next.key != "" {
 			p.awaitCompany()
 		}
@@ -293,7 +287,6 @@ func (p *proposer) pack(first *proposal) (pack []*proposal, next *proposal) {
 	}
 	size := len(first.data)
 	var keys map[string]struct{}
-	maxBytes := p.pace.entryBytes(p.maxBytes)
 	for len(pack) < p.maxCommands {
 		select {
 		case next = <-p.queue:
@@ -304,7 +297,7 @@ func (p *proposer) pack(first *proposal) (pack []*proposal, next *proposal) {
 			keys = map[string]struct{}{first.key: {}}
 		}
 		_, taken := keys[next.key]
-		if next.key == "" || taken || size+len(next.data) > maxBytes {
+		if next.key == "" || taken || size+len(next.data) > p.maxBytes {
 			return pack, next
 		}
 		keys[next.key] = struct{}{}
@@ -322,7 +315,6 @@ func (p *proposer) hand(pack []*proposal) {
 	data := fsm.PackEntry(encoded)
 	p.metrics.entryCommands.Update(float64(len(pack)))
 	p.metrics.entryBytes.Update(float64(len(data)))
-	p.pace.spend(len(data))
 	p.held.RLock()
 	defer p.held.RUnlock()
 	p.flying.Add(1)

@@ -5,7 +5,6 @@ import (
 	"os"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -31,14 +30,6 @@ func TestReconfigure(t *testing.T) {
 	if got := n.grantedLog(); got != 1<<30 || disk.full() {
 		t.Errorf("at first: %d bytes of log, the disk is full: %t", got, disk.full())
 	}
-	if err := catchUps.log.StoreLogs(entriesOf(101, 200, 10, time.Now())); err != nil {
-		t.Fatal(err)
-	}
-	held := catchUps.log.since(101)
-	catchUps.look(time.Now(), time.Second, held-1, 0)
-	if catchUps.count() != 1 {
-		t.Fatal("the server was given up although writes may be slowed down")
-	}
 	settings.Raft.CatchUp = config.CatchUp{LogBytes: 1 << 20}
 	settings.Disk.AlarmPercent, settings.Disk.AlarmBytes = 60, 90<<30
 	settings.Disk.RefusePercent, settings.Disk.RefuseBytes = 60, 90<<30
@@ -50,9 +41,5 @@ func TestReconfigure(t *testing.T) {
 	n.Reconfigure(settings.Disk, settings.Raft.CatchUp)
 	if got := n.grantedLog(); got != 1<<20 || disk.full() {
 		t.Errorf("later: %d bytes of log, the disk is full: %t", got, disk.full())
-	}
-	catchUps.look(time.Now(), time.Second, held-1, 0)
-	if catchUps.count() != 0 {
-		t.Error("the server was not given up although writes may not be slowed down")
 	}
 }

@@ -17,8 +17,8 @@ import (
 // A server that is too far behind gets a snapshot, and then the entries after it. If
 // the leader compacts these meanwhile, because the snapshot takes long to travel and
 // to be put in place, the server needs another snapshot, and so on for ever. So the
-// leader keeps them until the server has caught up. That takes room: from half of what
-// is granted on, writes are slowed down to what lets the server catch up within it.
+// leader keeps them until the server has caught up. If they outgrow their room, or the
+// server makes no progress, it is given up and needs another snapshot.
 
 // CatchUpConfig bounds what a leader does for servers that it sends a snapshot.
 type CatchUpConfig struct {
@@ -57,13 +57,9 @@ type catchUp struct {
 	// size and sent are of the snapshot.
 	size int64
 	sent atomic.Int64
-	// installed: it holds the snapshot.
-	installed bool
-	// done is how much it had received at the last look, moved when that was less, and
-	// speed how much it receives in a second; 0: not known yet.
-	done  int64
+	// done is how far it was at the last look, and moved is when that last grew.
+	done  uint64
 	moved time.Time
-	speed float64
 }
 
 func newCatchUps(cfg CatchUpConfig, trailing uint64, log *trailingLog, logger *slog.Logger) *catchUps {
@@ -122,7 +118,7 @@ func (c *catchUps) installed(id raft.ServerID, snapshot uint64, ok bool) {
 		c.keep()
 		return
 	}
-	server.installed, server.moved = true, time.Now()
+	server.moved = time.Now()
 	c.logger.Info("snapshot was installed", "server", id, "index", snapshot, "bytes", server.size,
 		"dur", time.Since(server.begun).Round(time.Millisecond), "kept_log_bytes", c.log.since(server.first))
 }
@@ -136,7 +132,7 @@ func (c *catchUps) matched(id raft.ServerID, index, last uint64) {
 	if server == nil || index < server.next {
 		return
 	}
-	server.installed, server.next = true, index+1
+	server.next = index + 1
 	if last-min(last, index) <= c.trailing/2 {
 		delete(c.servers, id)
 		c.logger.Info("server has caught up after a snapshot", "server", id, "index", index,
@@ -191,84 +187,21 @@ func (c *catchUps) kept() int64 {
 	return c.log.since(needed)
 }
 
-// look measures how the servers advance, gives up those that cannot be helped, and
-// returns how fast writes may be, in bytes per second, so that the others catch up
-// within granted bytes of log; 0: as fast as they like. before is what it returned last.
-func (c *catchUps) look(now time.Time, elapsed time.Duration, granted int64, before int64) (limit int64) {
+// look gives up the servers that make no progress, or need more than granted bytes of log.
+func (c *catchUps) look(now time.Time, granted int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, server := range c.servers {
-		server.measure(now, elapsed, c.log)
-		held := c.log.since(server.next)
-		if why := c.hopeless(server, now, held, granted); why != "" {
+		if done := uint64(server.sent.Load()) + server.next; done > server.done {
+			server.done, server.moved = done, now
+		}
+		if held, idle := c.log.since(server.next), now.Sub(server.moved); held > granted || idle > c.cfg.Load().Patience {
 			c.logger.Warn("the log is not kept any more for a server that catches up; it will need another snapshot",
-				"server", id, "why", why, "kept_log_bytes", held, "granted_bytes", granted, "installed", server.installed)
+				"server", id, "kept_log_bytes", held, "granted_bytes", granted, "without_progress", idle.Round(time.Second))
 			delete(c.servers, id)
-			continue
-		}
-		if !c.cfg.Load().LimitWrites {
-			continue
-		}
-		if own := server.limit(held, granted, before != 0); own != 0 && (limit == 0 || own < limit) {
-			limit = own
 		}
 	}
 	c.keep()
-	return limit
-}
-
-// hopeless says why nothing is kept for a server any more, or "".
-func (c *catchUps) hopeless(server *catchUp, now time.Time, held, granted int64) string {
-	switch {
-	case now.Sub(server.moved) > c.cfg.Load().Patience:
-		return "it makes no progress"
-	case held > 2*granted, held > granted && !c.cfg.Load().LimitWrites:
-		return "there is no room for more"
-	}
-	return ""
-}
-
-// measure compares what the server has received with the last look.
-func (s *catchUp) measure(now time.Time, elapsed time.Duration, log *trailingLog) {
-	sent := s.sent.Load()
-	done := sent + log.between(s.first, s.next)
-	if done > s.done {
-		s.moved = now
-	}
-	// While it puts the snapshot in place nothing is received, and that says nothing of
-	// its speed.
-	restoring := !s.installed && sent >= s.size && done == s.done
-	if elapsed > 0 && !restoring {
-		speed := float64(done-s.done) / elapsed.Seconds()
-		if s.speed == 0 {
-			s.speed = speed
-		}
-		s.speed += (speed - s.speed) * speedWeight
-	}
-	s.done = done
-}
-
-const (
-	// speedWeight is the weight of the newest measurement of a speed.
-	speedWeight = 0.2
-	// slowestWrites is what is left to writers at the least, in bytes per second.
-	slowestWrites = 32 << 10
-)
-
-// limit is how fast writes may be for this server to catch up within granted bytes of
-// log, of which held are used; 0: there is room enough. Never more than half of what it
-// receives in the same time, lest it never catch up.
-func (s *catchUp) limit(held, granted int64, limited bool) int64 {
-	from := granted / 2
-	if limited {
-		from = granted / 4 // not on and off
-	}
-	if held < from {
-		return 0
-	}
-	left := float64(max(0, s.size-s.sent.Load()) + held)
-	room := float64(max(0, granted-held))
-	return max(slowestWrites, int64(min(s.speed/2, room*s.speed/max(left, 1))))
 }
 
 // catchUpStep is how often servers that catch up are looked at.
@@ -293,8 +226,6 @@ func (n *Node) runCatchUps(ctx context.Context) {
 func (n *Node) watchCatchUps(ctx context.Context) {
 	tick := time.NewTicker(catchUpStep)
 	defer tick.Stop()
-	defer n.limitWrites(0)
-	last := time.Now()
 	for n.catchUps.some.Load() {
 		select {
 		case <-tick.C:
@@ -305,13 +236,7 @@ func (n *Node) watchCatchUps(ctx context.Context) {
 			n.catchUps.clear()
 			return
 		}
-		now := time.Now()
-		limit := n.catchUps.look(now, now.Sub(last), n.grantedLog(), n.proposer.pace.limit())
-		if n.raft.State() != raft.Leader {
-			limit = 0 // but what is kept stays: this node may lead again at once
-		}
-		n.limitWrites(limit)
-		last = now
+		n.catchUps.look(time.Now(), n.grantedLog())
 	}
 }
 
@@ -326,16 +251,4 @@ func (n *Node) grantedLog() int64 {
 		granted = min(granted, uint64(n.catchUps.kept())+room/2) //nolint:gosec // never negative
 	}
 	return int64(min(granted, 1<<62)) //nolint:gosec // bounded
-}
-
-// limitWrites sets the emergency limit, and tells of its begin and end.
-func (n *Node) limitWrites(limit int64) {
-	before := n.proposer.pace.set(limit)
-	switch {
-	case before == 0 && limit != 0:
-		n.logger.Error("writes are slowed down so that a server can catch up", "bytes_per_second", limit,
-			"kept_log_bytes", n.catchUps.kept(), "granted_bytes", n.grantedLog(), "servers", n.catchUps.count())
-	case before != 0 && limit == 0:
-		n.logger.Info("writes are not slowed down any more")
-	}
 }

@@ -271,55 +271,25 @@ func (l *lagging) needsAnother(t *testing.T) {
 	}
 }
 
-// onlyOne checks that one snapshot was enough, and that nobody had to wait for it.
+// onlyOne checks that one snapshot was enough.
 func (l *lagging) onlyOne(t *testing.T) {
 	t.Helper()
 	if sent := l.Node(l.leader).SnapshotsSent(); sent != 1 {
 		t.Errorf("it took %d snapshots, want one", sent)
 	}
-	if limit := l.Node(l.leader).WriteLimit(); limit != 0 {
-		t.Errorf("writes are limited to %d bytes per second, and there is room for much more log", limit)
-	}
 }
 
-// Where the log may not grow as long as a node needs it, writes are slowed down, and the
-// node joins beside them. Without that limit it is given up, and needs another snapshot.
-func TestWritesSlowDownForANodeThatCatchesUp(t *testing.T) {
-	bounded := func(limit bool) func(cfg *cluster.Config) {
-		return func(cfg *cluster.Config) {
-			cfg.CatchUp.LogBytes, cfg.CatchUp.LimitWrites = 1<<20, limit
+// If the log may not grow as long as a node needs it, the node needs another snapshot.
+func TestKeptLogIsBounded(t *testing.T) {
+	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 1 << 20 })
+	l.hold(t, func() {
+		node := l.Node(l.leader)
+		l.overrun(t, 16<<10, func() bool { return node.CatchingUp() == 0 })
+		if !l.overrun(t, 256, l.compactions(3)) {
+			t.Error("the log is kept beyond its bound")
 		}
-	}
-	t.Run("without", func(t *testing.T) {
-		l := newLagging(t, smallInstall, bounded(false))
-		l.hold(t, func() {
-			node := l.Node(l.leader)
-			l.overrun(t, 16<<10, func() bool { return node.CatchingUp() == 0 })
-			if !l.overrun(t, 256, l.compactions(3)) {
-				t.Error("the log is kept beyond its bound")
-			}
-		})
-		l.needsAnother(t)
 	})
-	t.Run("with", func(t *testing.T) {
-		l := newLagging(t, smallInstall, bounded(true))
-		l.link.slow(l.rate)
-		l.hold(t, func() {
-			node := l.Node(l.leader)
-			if l.overrun(t, 16<<10, func() bool { return node.WriteLimit() != 0 }) {
-				t.Error("the log was compacted past what the node needs")
-			}
-			l.write(t, 8, 16<<10)
-		})
-		l.joined(t)
-		l.wait(t, "the limit to go", func() error {
-			if limit := l.Node(l.leader).WriteLimit(); limit != 0 {
-				return fmt.Errorf("it is %d bytes per second", limit)
-			}
-			return nil
-		})
-		l.stop()
-	})
+	l.needsAnother(t)
 }
 
 // A leader closes at once, also while it sends a snapshot.

@@ -201,13 +201,6 @@ func (l *trailingLog) before(index uint64) int64 {
 	return from.bytes + int64(share*float64(to.bytes-from.bytes))
 }
 
-// between is how big the entries from one on, and before another, are.
-func (l *trailingLog) between(from, to uint64) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return max(0, l.before(to)-l.before(from))
-}
-
 // since is how big the entries from one to the end are.
 func (l *trailingLog) since(from uint64) int64 {
 	l.mu.Lock()

@@ -104,7 +104,6 @@ func TestTrailingLogMeasures(t *testing.T) {
 	}
 	check("all", l.since(1), 1000<<10)
 	check("from the middle of a mark", l.since(996), 5<<10)
-	check("between", l.between(101, 205), 104<<10)
 	check("beyond the end", l.since(2000), 0)
 	check("age", int64(l.oldestAge(now)/time.Second), 100)
 	if err := l.DeleteRange(1, 501); err != nil {

@@ -65,9 +65,8 @@ var controlPlane = board{
 				{`sum(rate(oprc_cluster_proposal_retries_total{@}[$__rate_interval]))`, "tried again"},
 				{`sum(rate(oprc_disk_writes_refused_total{@}[$__rate_interval]))`, "refused: disk full"},
 			}},
-			{title: "A server catches up", unit: "bytes", about: "Log that the leader keeps for it, and what it takes of writes meanwhile; 0: no limit.", queries: []query{
+			{title: "A server catches up", unit: "bytes", about: "Log that the leader keeps for it.", queries: []query{
 				{`max(oprc_cluster_kept_log_bytes{@})`, "log that is kept"},
-				{`max(oprc_cluster_write_limit_bytes{@})`, "writes a second at most"},
 			}},
 		}},
 		{"Machines", []panel{

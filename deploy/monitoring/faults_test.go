@@ -35,7 +35,6 @@ oprc_cluster_dead_voters{instance="a"} 0x180
 oprc_cluster_commit_index{instance="b"} 0+5000x180
 oprc_cluster_applied_index{instance="b"} 0+5000x180
 oprc_cluster_digest_mismatch_total{instance="a"} 0x180
-oprc_cluster_write_limit_bytes{instance="a"} 0x180
 oprc_disk_state{instance="b"} 0x180
 oprc_disk_stalls_total{instance="b"} 0x180
 oprc_http_requests_total{instance="a",route="putPackage",code="2xx"} 0+6000x180
@@ -84,7 +83,6 @@ var faults = []struct {
 	{"there is one node", []string{`oprc_cluster_failure_tolerance{instance="a"} 0x180`, `oprc_cluster_peers_alive{instance="a"} 1x180`, `oprc_cluster_peers_alive{instance="b"} _x180`}, nil},
 	{"a node falls behind", []string{`oprc_cluster_applied_index{instance="b"} 0+5000x59 300000+2000x120`}, []string{"OprcNodeBehind"}},
 	{"nodes differ", []string{`oprc_cluster_digest_mismatch_total{instance="a"} 0x59 1x120`}, []string{"OprcNodesDiffer"}},
-	{"writes are slowed down", []string{`oprc_cluster_write_limit_bytes{instance="a"} 0x59 65536x120`}, []string{"OprcWritesLimited"}},
 	{"a disk is short of space", []string{`oprc_disk_state{instance="b"} 0x59 1x120`}, []string{"OprcDiskShort"}},
 	{"a disk is full", []string{`oprc_disk_state{instance="b"} 0x59 2x120`}, []string{"OprcDiskFull"}},
 	{"a disk stalls", []string{`oprc_disk_stalls_total{instance="b"} 0x59 1x120`}, []string{"OprcDiskStalls"}},

@@ -146,9 +146,8 @@ type CatchUp struct {
 	// kept for it until it has caught up, as far as the disk has room. 0: nothing is,
 	// and a server on a slow link may need one snapshot after the other.
 	LogBytes uint64 `yaml:"catch_up_log_bytes" default:"1073741824" unit:"bytes" reread:"true"`
-	// From half of that on writes are slowed down, so that it catches up within it.
-	// Without this it is given up at that size, and needs another snapshot.
-	LimitWrites bool `yaml:"catch_up_limit_writes" default:"true" reread:"true"`
+	// Accepted, without effect: writes are never slowed down for such a server.
+	LimitWrites bool `yaml:"catch_up_limit_writes" default:"true" reread:"true" ignored:"true"`
 }
 
 // Disk is when a node's disk counts as short of space, and as stalled.
