@@ -308,24 +308,6 @@ func TestLivingNamesakeIsKept(t *testing.T) {
 	}
 }
 
-// Who lives beside a node of its name is known after a restart of all, too.
-func TestNamesakeIsKeptAfterARestartOfAll(t *testing.T) {
-	c, _ := withNamesake(t)
-	for k := range 4 {
-		c.Crash(k)
-	}
-	for k := range 3 {
-		c.Start(k)
-	}
-	c.Leader(t)
-	holdsFor(t, 4*time.Second, func() error {
-		if got := len(c.Node(0).ConfiguredAddrs()); got != 4 {
-			return fmt.Errorf("%d servers while one is away, want 4", got)
-		}
-		return nil
-	})
-}
-
 // The leader of a cluster without a majority answers for the health as long as it
 // leads, and whoever asks when nobody leads is told so in time.
 func TestHealthWithoutLeader(t *testing.T) {

@@ -2,10 +2,8 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -16,8 +14,6 @@ import (
 )
 
 const (
-	// claimPatience is for how long a node that starts tries to be let in.
-	claimPatience = 3 * time.Second
 	// claimDial bounds the wait for a peer that may be gone. Nobody's Raft is heard for as
 	// long at the default settings, see raftStream.notBefore.
 	claimDial = 400 * time.Millisecond
@@ -28,26 +24,14 @@ const (
 // already.
 func (n *Node) claim(ctx context.Context) (heard heardAtStart, err error) {
 	n.mux.answer()
-	peers := n.lastPeers()
-	for begun := time.Now(); ; {
-		n.id.start.given.Store(false)
-		heard, taken := n.presentTo(peers)
-		if rival := n.rival.Swap(nil); taken == nil && rival != nil && n.isTaken(rival) {
-			taken = rival
-		}
-		if taken == nil {
-			return heard, ctx.Err()
-		}
-		n.id.start.given.Store(true)
-		if time.Since(begun) >= claimPatience {
-			return heard, &datadir.DamageError{File: n.cfg.DataDir, Err: taken, Remedy: "start this node with an empty directory, or stop the other one"}
-		}
-		select {
-		case <-time.After(50*time.Millisecond + rand.N(250*time.Millisecond)):
-		case <-ctx.Done():
-			return heard, errors.Join(taken, ctx.Err())
-		}
+	heard, taken := n.presentTo(n.lastPeers())
+	if rival := n.rival.Swap(nil); taken == nil && rival != nil && n.isTaken(rival) {
+		taken = rival
 	}
+	if taken != nil {
+		return heard, &datadir.DamageError{File: n.cfg.DataDir, Err: taken, Remedy: "start this node with an empty directory, or stop the other one"}
+	}
+	return heard, ctx.Err()
 }
 
 // lastPeers are the addresses at which other servers were heard of last.
@@ -77,7 +61,6 @@ func (n *Node) presentTo(addrs []string) (heard heardAtStart, taken *takenError)
 			if a.heard.compare(heard.mark) > 0 {
 				heard.mark = a.heard
 			}
-			heard.remembered = later(heard.remembered, a.remembered)
 			if a.leads {
 				heard.leader = a.serverID
 				n.book.learn(a.serverID, addr)
@@ -91,7 +74,7 @@ func (n *Node) presentTo(addrs []string) (heard heardAtStart, taken *takenError)
 // isTaken looks whether somebody else is where a refusal says.
 func (n *Node) isTaken(why *takenError) bool {
 	a, err := n.mux.ask(protocolWho, "", why.at, takenPatience, takenPatience)
-	return err != nil || a.start != n.id.start.id
+	return err != nil || a.start != n.id.start
 }
 
 // onTaken is told that this node is refused as such: while it starts by the one that is
@@ -182,7 +165,7 @@ func (n *Node) nameTaken(p preamble) error {
 	if _, member := n.configured(p.serverID); member {
 		return nil
 	}
-	if p.name == n.cfg.NodeName && (n.hasState() || n.id.start.id < p.start) {
+	if p.name == n.cfg.NodeName && (n.hasState() || n.id.start < p.start) {
 		return namesake(p.name, n.id.advertise, p.addr)
 	}
 	if addr := n.livesAs(p.serverID, p.name); addr != "" {

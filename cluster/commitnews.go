@@ -50,11 +50,6 @@ type progress struct {
 	// heard is what is known from earlier terms, and from others, see heard.go.
 	heard     map[raft.ServerID]progressMark
 	namesakes map[raft.ServerID]bool
-	// remembered is what this node knew when it ran last, moved says that some are further than
-	// they were, and news has that written down. See remembered.go.
-	remembered map[raft.ServerID]progressMark
-	moved      bool
-	news       chan struct{}
 }
 
 // peerProgress is one follower's.
@@ -70,7 +65,6 @@ type peerProgress struct {
 func newProgress() *progress {
 	return &progress{
 		kick: make(chan struct{}, 1), peers: make(map[raft.ServerID]*peerProgress), heard: make(map[raft.ServerID]progressMark), namesakes: make(map[raft.ServerID]bool),
-		remembered: make(map[raft.ServerID]progressMark), news: make(chan struct{}, 1),
 	}
 }
 
@@ -95,9 +89,6 @@ func (p *progress) begin(id raft.ServerID, a *raft.AppendEntriesRequest) func(ta
 		peer.quiet = time.Now()
 		if !taken {
 			return
-		}
-		if last > peer.matched {
-			p.moves(peer.matched == 0)
 		}
 		peer.matched, peer.told = max(peer.matched, last), max(peer.told, commit)
 		if peer.matched > peer.told {

@@ -88,9 +88,6 @@ func (n *Node) CatchingUp() int { return n.catchUps.count() }
 // TakeSnapshot makes a snapshot and returns when it is written.
 func (n *Node) TakeSnapshot() error { return n.raft.Snapshot().Error() }
 
-// StartedAt is the index of the state that the library was started with; 0: none.
-func (n *Node) StartedAt() uint64 { return n.startedAt }
-
 // NewestSnapshot is the index of the newest snapshot that Raft has taken.
 func (n *Node) NewestSnapshot() uint64 {
 	index, err := n.stores.NewestSnapshot()

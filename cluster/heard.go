@@ -16,8 +16,8 @@ import (
 // that it acknowledged to the leader. In both no server ever goes back, unless its disk
 // did. A leader acknowledges to nobody: it has at least what it says is committed.
 //
-// The leader tells what it has heard to all, whenever it asks them for their status. What each
-// still knows when it is started again is in remembered.go.
+// The leader tells what it has heard to all, whenever it asks them for their status. It is in
+// memory only, so a restart of all nodes forgets it.
 
 // progressMark is how far a server has come.
 type progressMark struct{ Term, Index uint64 }
@@ -61,7 +61,6 @@ func (p *progress) hear(id raft.ServerID, m progressMark) {
 	before := p.heard[id]
 	if m.compare(before) > 0 && (len(p.heard) < maxKnown || before != progressMark{}) {
 		p.heard[id] = m
-		p.moves(m.Term > before.Term)
 	}
 }
 
@@ -94,7 +93,6 @@ func (p *progress) tell() []byte {
 	for id := range p.peers {
 		out.Heard[id] = p.mark(id)
 	}
-	p.rest()
 	p.mu.Unlock()
 	b, err := json.Marshal(out)
 	if err != nil {
@@ -113,9 +111,6 @@ func (p *progress) learn(payload []byte) {
 		p.hear(id, m)
 	}
 	p.besides(t.Namesakes...)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.rest()
 }
 
 // besides notes servers that live beside another one of their name: when one of them is
@@ -126,7 +121,6 @@ func (p *progress) besides(ids ...raft.ServerID) {
 	for _, id := range ids {
 		if len(p.namesakes) < 1024 && !p.namesakes[id] {
 			p.namesakes[id] = true
-			p.moves(true)
 		}
 	}
 }

@@ -15,7 +15,7 @@ type identity struct {
 	serverID  string
 	advertise string // HOST:PORT of the cluster port
 	name      string
-	start     claim
+	start     string
 	dir       *datadir.Dir
 	cluster   atomic.Pointer[string]
 	// onAdopt is told once when the cluster id becomes known.
@@ -23,7 +23,7 @@ type identity struct {
 }
 
 func newIdentity(dir *datadir.Dir) *identity {
-	id := &identity{serverID: dir.ServerID(), start: claim{id: newStartID()}, dir: dir}
+	id := &identity{serverID: dir.ServerID(), start: newStartID(), dir: dir}
 	known := dir.ClusterID()
 	id.cluster.Store(&known)
 	return id

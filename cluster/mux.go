@@ -35,7 +35,7 @@ type mux struct {
 	// how far a server is known to have been, and whether this node leads; taken is told when this node is refused
 	// as such. All may be nil.
 	present func(p preamble) error
-	heardOf func(id string) (heard, remembered progressMark, leads bool)
+	heardOf func(id string) (heard progressMark, leads bool)
 	taken   func(why *takenError)
 	// serve takes over accepted connections, by protocol; it must not block
 	// beyond the life of the connection.
@@ -263,7 +263,7 @@ func (m *mux) refuse(c *muxConn, p preamble, err error) {
 
 // reply answers a preamble; refused says why it is refused, or is nil.
 func (m *mux) reply(p preamble, refused error) answer {
-	a := answer{clusterID: m.id.clusterID(), serverID: m.id.serverID, start: m.id.start.told()}
+	a := answer{clusterID: m.id.clusterID(), serverID: m.id.serverID, start: m.id.start}
 	var taken *takenError
 	switch {
 	case errors.As(refused, &taken):
@@ -271,7 +271,7 @@ func (m *mux) reply(p preamble, refused error) answer {
 	case refused != nil:
 		a.status, a.message = statusRefused, refused.Error()
 	case p.protocol == protocolPresent && m.heardOf != nil:
-		a.heard, a.remembered, a.leads = m.heardOf(p.serverID)
+		a.heard, a.leads = m.heardOf(p.serverID)
 	}
 	return a
 }
@@ -310,7 +310,7 @@ func (m *mux) check(p preamble) error {
 func (m *mux) hello(proto protocol, id string) preamble {
 	return preamble{
 		protocol: proto, clusterID: m.id.clusterID(), serverID: m.id.serverID, wantID: id, addr: m.id.advertise,
-		start: m.id.start.id, name: m.id.name,
+		start: m.id.start, name: m.id.name,
 	}
 }
 

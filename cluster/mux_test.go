@@ -203,7 +203,7 @@ func TestEveryStartIsAnswered(t *testing.T) {
 		<-gone
 		c.Close()
 	}()
-	if err := to.meet(id, first.id.start.id, former.Addr().String()); err != nil {
+	if err := to.meet(id, first.id.start, former.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
 	answers := make(chan error, 2)

@@ -80,13 +80,8 @@ type Node struct {
 	progress  *progress // of the followers, the transport's
 	// catchUps are the servers that this leader sent a snapshot; lastInstall and
 	// lastRestore are how long the last one took there, and here.
-	catchUps *catchUps
-	log      *trailingLog
-	// startedAt is the index of the state that the library was started with; 0: it began
-	// with a snapshot, or with nothing.
-	startedAt uint64
-	// applied is the entry that the state had applied last when this node started.
-	applied                  historyMark
+	catchUps                 *catchUps
+	log                      *trailingLog
 	lastInstall, lastRestore seconds
 	stream                   *raftStream
 	observed                 chan raft.Observation
@@ -269,7 +264,6 @@ func (n *Node) openDir(ctx context.Context) (err error) {
 	n.names = openAddrBook(n.dir.File("names.json"), n.logger)
 	n.levels = openAddrBook(n.dir.File("features.json"), n.logger)
 	n.book.files, n.names.files, n.levels.files = n.dir.Files, n.dir.Files, n.dir.Files
-	n.recall()
 	if n.promises, err = n.dir.OpenPromises(); err != nil {
 		return n.dir.Damaged("promise.json", err, n.dir.RejoinRemedy())
 	}
@@ -300,7 +294,6 @@ func (n *Node) openFiles() (err error) {
 	if err := n.dir.Guard(n.dir.LogName(), n.dir.RejoinRemedy(), n.stores.DropCovered); err != nil {
 		return err
 	}
-	n.applied = n.historyAt(n.fsm.AppliedIndex())
 	return nil
 }
 
@@ -359,7 +352,6 @@ func (n *Node) openNetwork() (err error) {
 		frameHealth:    n.server.blocking(n.serveHealth),
 		frameDepart:    n.server.blocking(n.serveDepart),
 		frameLeave:     n.server.blocking(n.serveLeave),
-		frameEntry:     n.server.blocking(n.serveEntry),
 		frameTransfer: n.server.blocking(func(ctx context.Context, _ string, target []byte) ([]byte, error) {
 			if n.raft.State() != raft.Leader {
 				return nil, &remoteError{code: remoteNotLeader, leader: n.leaderID(), message: "this node is not the leader"}
@@ -399,18 +391,8 @@ func (n *Node) openRaft() error {
 	}
 	n.log.keep = n.keepApplied
 	n.catchUps = newCatchUps(n.cfg.CatchUp, n.cfg.TrailingLogs, n.log, n.logger)
-	var snaps *datadir.StartSnapshots
-	if err := n.dir.Guard(n.dir.LogName(), n.dir.RejoinRemedy(), func() error {
-		state, err := n.fsm.Meta()
-		if err == nil {
-			snaps, n.startedAt, err = n.stores.ForStart(state)
-		}
-		return err
-	}); err != nil {
-		return err
-	}
 	votes := &votes{StableStore: n.stores.Stable, id: rc.LocalID, addr: raft.ServerAddress(n.id.advertise)}
-	r, err := raft.NewRaft(rc, nodeFSM{n.fsm, n}, n.log, votes, snaps, &installTransport{n.transport, n})
+	r, err := raft.NewRaft(rc, nodeFSM{n.fsm, n}, n.log, votes, n.stores.Snaps, &installTransport{n.transport, n})
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
@@ -440,7 +422,7 @@ func (n *Node) startLoops() {
 	}
 	for _, loop := range []func(context.Context){
 		n.book.run, n.names.run, n.levels.run, n.runTerms, n.runLeaderLog, n.runReady, n.runBootstrap,
-		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHistory, n.runHurry, n.disk.run, n.runWatchdog, n.runScrub, n.runCatchUps, n.runDueSnapshot, n.runMemory,
+		n.reads.lead.run, n.reads.follow.run, n.runCommitNews, n.runGreetings, n.runHurry, n.disk.run, n.runWatchdog, n.runScrub, n.runCatchUps,
 		func(ctx context.Context) { n.gossip.run(ctx, n.wantedMembers) },
 	} {
 		n.wg.Go(func() { loop(n.ctx) })

@@ -97,8 +97,6 @@ type answer struct {
 	// leads the cluster for certain.
 	heard progressMark
 	leads bool
-	// remembered is heard, with what this node knew before it was started.
-	remembered progressMark
 }
 
 func appendHeader(kind uint8, fields ...string) []byte {
@@ -118,7 +116,7 @@ func (p preamble) encode() []byte {
 }
 
 func (a answer) encode() []byte {
-	return appendHeader(a.status, a.clusterID, a.serverID, a.message, a.start, a.takenAt, a.heard.String(), strconv.FormatBool(a.leads), a.remembered.String())
+	return appendHeader(a.status, a.clusterID, a.serverID, a.message, a.start, a.takenAt, a.heard.String(), strconv.FormatBool(a.leads))
 }
 
 var errNotOurs = errors.New("peer does not speak this protocol")
@@ -185,11 +183,6 @@ func readAnswer(r io.Reader) (answer, error) {
 	if len(f) > 6 {
 		a.start, a.takenAt, a.leads = f[3], f[4], f[6] == "true"
 		if a.heard, err = parseProgressMark(f[5]); err != nil {
-			return answer{}, errNotOurs
-		}
-	}
-	if len(f) > 7 {
-		if a.remembered, err = parseProgressMark(f[7]); err != nil {
 			return answer{}, errNotOurs
 		}
 	}

@@ -39,11 +39,7 @@ const (
 	frameLeave frameType = 9
 	// frameRestore: an encoded proposal of a CommitRestore -> an encoded storage.Result.
 	frameRestore frameType = 10
-	// 11 was used by release 0.6.
-
-	// frameEntry: index(8) -> term(8) and checksum(4) of the leader's log entry there, all
-	// zero when it has none yet; nothing when it has none any more.
-	frameEntry frameType = 12
+	// 11 and 12 were used by release 0.6.
 
 	frameOK    frameType = 0x80
 	frameError frameType = 0x81

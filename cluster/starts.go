@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,8 +17,7 @@ import (
 // self come back to life it is the one that is refused.
 //
 // A node that starts presents itself to the others before it takes part, and takes part
-// when nobody who answers refuses it. Of two that start at once each may be refused by
-// somebody: then both give up their claims, and try again after a while that differs.
+// when nobody who answers refuses it. Of two that start at once, both may be refused.
 
 // takenPatience is how long whoever is asked whether it lives may take to answer. One who
 // presents itself waits for that, and a little longer.
@@ -101,7 +99,7 @@ func copyOf(id, first, second string) *takenError {
 // metItself decides on a caller that says that it is this server. While this node is not
 // part of the cluster yet, it is the second itself.
 func (m *mux) metItself(p preamble) error {
-	own := m.id.start.id
+	own := m.id.start
 	if p.start != "" && p.start != own {
 		if m.serving() && own < p.start {
 			return copyOf(p.serverID, m.id.advertise, p.addr)
@@ -137,18 +135,4 @@ func (m *mux) ask(proto protocol, id, addr string, dialing, answering time.Durat
 		return answer{}, err
 	}
 	return m.greet(m.ctx, c, proto, id)
-}
-
-// claim is this node's own start.
-type claim struct {
-	id string
-	// given up while another start of this server claims to be it.
-	given atomic.Bool
-}
-
-func (c *claim) told() string {
-	if c.given.Load() {
-		return ""
-	}
-	return c.id
 }

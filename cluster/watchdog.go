@@ -117,8 +117,8 @@ func (n *Node) writable() error {
 // scrubPause is how often a node that is not ready yet is asked again.
 const scrubPause = 500 * time.Millisecond
 
-// runScrub reads the whole state once, when the node has come up, and what no start has
-// read of the log: what the disk changed while the node was down shows in no other way
+// runScrub reads the whole state once, when the node has come up:
+// what the disk changed while the node was down shows in no other way
 // before it does harm.
 func (n *Node) runScrub(ctx context.Context) {
 	tick := time.NewTicker(scrubPause)
@@ -133,16 +133,5 @@ func (n *Node) runScrub(ctx context.Context) {
 	begun := time.Now()
 	if err := n.fsm.Scrub(ctx, n.dir.RebuildRemedy()); err == nil {
 		n.logger.Debug("state was verified", "dur", time.Since(begun))
-	}
-	n.scrubLog(ctx)
-}
-
-// scrubLog reads what no start has read of the log.
-func (n *Node) scrubLog(ctx context.Context) {
-	if n.startedAt == 0 {
-		return // the library has read all of it
-	}
-	if err := n.stores.VerifyOlder(ctx, n.dir); err != nil && ctx.Err() == nil {
-		n.onFault(err)
 	}
 }

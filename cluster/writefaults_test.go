@@ -438,35 +438,3 @@ func TestWriteFaultsOfAPromise(t *testing.T) {
 		})
 	}
 }
-
-// What a node heard of the others is written as soon as the disk takes it, also when nothing new
-// is heard by then.
-func TestWhatWasHeardIsWrittenLater(t *testing.T) {
-	disk := &faultyDisk{}
-	c := testcluster.New(t, 3, calm, withFault(disk, 0))
-	disk.arm(errnoOf("rename"), at("rename", "heard.json"))
-	last := mustPut(t, c.Node(0), "p", "1")
-	other := c.Node(others(c, 0)[0]).ID()
-	testcluster.Wait(t, "the node to hear of another one", func() error {
-		if got := c.Node(0).HeardOf(other); got < last.Index {
-			return fmt.Errorf("it knows that it has %d of %d", got, last.Index)
-		}
-		return nil
-	})
-	before := disk.hits.Load()
-	testcluster.Wait(t, "more attempts than there was news", func() error {
-		if got := disk.hits.Load(); got < before+3 {
-			return fmt.Errorf("%d since then", got-before)
-		}
-		return nil
-	})
-	disk.arm(nil, nil)
-	testcluster.Wait(t, "it to be written", func() error {
-		heard, err := os.ReadFile(filepath.Join(c.Config(0).DataDir, "heard.json"))
-		want := fmt.Sprintf("%q: \"%d/%d\"", other, c.Node(0).Status().Term, c.Node(0).HeardOf(other))
-		if err == nil && !strings.Contains(string(heard), want) {
-			err = fmt.Errorf("there is %s, want %s", heard, want)
-		}
-		return err
-	})
-}

@@ -183,15 +183,6 @@ func (f *FSM) View(fn func(storage.Reader) error) (index uint64, err error) {
 	return index, err
 }
 
-// Meta is what the state file says of its content.
-func (f *FSM) Meta() (meta bolt.Meta, err error) {
-	err = f.db.View(func(_ storage.Reader, m bolt.Meta) error {
-		meta = m
-		return nil
-	})
-	return meta, err
-}
-
 // Watch opens a stream of changes.
 func (f *FSM) Watch(opts storage.WatchOptions) (storage.Watcher, error) {
 	return f.history.Watch(opts)

@@ -26,7 +26,7 @@ import (
 //	node.json       who this node is; written once, cluster id added once, and whether it left
 //	promise.json    the bootstrap promise given, while there is one
 //	peers.json      newest known addresses of the other servers
-//	heard.json      how far they are known to have been, and who has a namesake; earlier releases do not look at it
+//	heard.json      left by release 0.6; not read
 //	raft/           stable.db, the log (log.db or wal/), snapshots/; wal/spare is room for
 //	                the next segment, which earlier releases do not look at
 //	fsm/            the applied state

@@ -68,8 +68,6 @@ type sealedLog struct {
 	room *segmentRoom
 	// cut: entries at the end were deleted, and none were stored since.
 	cut atomic.Bool
-	// scan is set while the library starts.
-	scan atomic.Pointer[knownScan]
 }
 
 var _ raft.MonotonicLogStore = (*sealedLog)(nil)
@@ -105,15 +103,6 @@ func (l *sealedLog) read(part func() error) error {
 // GetLog implements raft.LogStore. The library answers damage with a panic that
 // says nothing of the file; here it is a fault of the node.
 func (l *sealedLog) GetLog(index uint64, entry *raft.Log) error {
-	if scan := l.scan.Load(); scan != nil {
-		known, over := scan.answer(index, entry)
-		if over {
-			l.scan.Store(nil)
-		}
-		if known {
-			return nil
-		}
-	}
 	err := survive(func() error { return l.inner.GetLog(index, entry) })
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err

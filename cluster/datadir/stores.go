@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,9 +21,7 @@ type Stores struct {
 	Log    raft.LogStore
 	Snaps  raft.SnapshotStore
 	// sealed is the log without a cache in front of it.
-	sealed *sealedLog
-	// checked is what checkEntries read.
-	checked checkedEntries
+	sealed  *sealedLog
 	closers []io.Closer
 	// running: the library was started with what is here.
 	running bool
@@ -72,7 +71,7 @@ func openStores(d *Dir, retain int, logger *slog.Logger) (_ *Stores, err error) 
 	if d.fault != nil {
 		s.Snaps = &faultySnapshots{s.Snaps, d.fault, d.File(SnapsDir)}
 	}
-	if err := errors.Join(s.checkContinuity(), s.checkEntries()); err != nil {
+	if err := cmp.Or(s.checkContinuity(), s.checkEntries()); err != nil {
 		return nil, d.Damaged(d.LogName(), err, d.RejoinRemedy())
 	}
 	// What the libraries make they sync, but not that it is there.

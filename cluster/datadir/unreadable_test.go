@@ -24,7 +24,7 @@ func filledLog(t *testing.T) (*Dir, *Stores) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() }) // its file was cut off
-	entries := make([]*raft.Log, 3*entriesOfRun)
+	entries := make([]*raft.Log, 3072)
 	for i := range entries {
 		entries[i] = &raft.Log{Index: uint64(i + 1), Term: 1, Type: raft.LogCommand, Data: make([]byte, 64)}
 	}
@@ -43,8 +43,8 @@ func cutOff(t *testing.T, path string) {
 	}
 }
 
-// TestUnreadablePagesOfTheLog: the log is read by several goroutines at a start. A
-// page that the disk cannot give is an error of the log on each of them, and ends
+// TestUnreadablePagesOfTheLog: a
+// page that the disk cannot give is an error of the log, and ends
 // neither the process nor the check of what else there is.
 func TestUnreadablePagesOfTheLog(t *testing.T) {
 	t.Parallel()
