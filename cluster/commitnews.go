@@ -164,7 +164,7 @@ func (n *Node) runCommitNews(ctx context.Context) {
 	defer timer.Stop()
 	for {
 		select {
-		case <-n.transport.progress.kick:
+		case <-n.progress.kick:
 		case <-ctx.Done():
 			return
 		}
@@ -190,7 +190,7 @@ func (n *Node) tellCommit() (again bool) {
 	if m.term == 0 {
 		return false
 	}
-	ids, wait := n.transport.progress.behind(m, time.Now())
+	ids, wait := n.progress.behind(m, time.Now())
 	for _, id := range ids {
 		// Not waited for by the loop: a follower whose disk is slow delays no other.
 		// It is cut off when the port closes.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"path/filepath"
 	"sync"
@@ -41,13 +42,17 @@ func TestForwardLeavesSilentLeader(t *testing.T) {
 	data := encoded(t, storage.Barrier{}, "1")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	next := newEndpoint(t, "", nil)
+	sender := raft.NewNetworkTransport(newRaftStream(next.mux), 1, time.Minute, io.Discard)
+	defer sender.Close()
+	target := raft.ServerAddress(joinPeer(n.id.serverID, n.id.advertise))
 	var another sync.WaitGroup
 	another.Go(func() {
 		<-asked
-		other := []byte(randomID())
-		if _, err := n.transport.inject(ctx, &raft.AppendEntriesRequest{
+		other := []byte(next.id.serverID)
+		if err := sender.AppendEntries("", target, &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: other, Addr: other}, Term: 7,
-		}); err != nil {
+		}, &raft.AppendEntriesResponse{}); err != nil {
 			t.Error(err)
 		}
 	})

@@ -74,7 +74,7 @@ func (n *Node) successor(ctx context.Context, id string, term uint64) (raft.Serv
 	if id == "" {
 		candidates = slices.DeleteFunc(n.voters(), func(id string) bool { return id == n.id.serverID })
 		slices.SortStableFunc(candidates, func(a, b string) int {
-			return cmp.Compare(n.transport.progress.matched(raft.ServerID(b), term), n.transport.progress.matched(raft.ServerID(a), term))
+			return cmp.Compare(n.progress.matched(raft.ServerID(b), term), n.progress.matched(raft.ServerID(a), term))
 		})
 	}
 	errs := []error{errors.New("no other voter answers")}
@@ -150,7 +150,7 @@ func (n *Node) awaitMatch(ctx context.Context, id raft.ServerID, term uint64) er
 		if !n.leadsIn(term) {
 			return ErrLeadershipLost
 		}
-		has := n.transport.progress.matched(id, term)
+		has := n.progress.matched(id, term)
 		if has >= last {
 			return nil
 		}

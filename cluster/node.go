@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/cluster/raftfix"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/liblog"
 	"github.com/oprc/oprc-pm/internal/tracing"
@@ -374,13 +375,13 @@ func (n *Node) openRaft() error {
 		MaxPool: pooled, Timeout: n.cfg.IOTimeout, MsgpackUseNewTimeFormat: true,
 		// No pipelining. In the library, when a follower refuses an entry while
 		// the next one is being handed to the pipeline, both of its ends wait for
-		// ever: the follower gets nothing any more, and Shutdown never returns.
+		// ever: the follower gets nothing any more, and Shutdown never returns (hashicorp/raft#612).
 		// Entries are packed and sent in batches, so little is lost.
 		MaxRPCsInFlight: 1,
 	})
-	n.transport = newTransport(inner, n.raftView)
-	n.transport.progress = n.progress
-	n.lateWG.Go(n.transport.run)
+	n.transport = &transport{raftfix.NewTransport(inner, raftfix.Deps{
+		Log: n.stores.Log, Snapshots: n.stores.Snaps, Seen: n.progress.listen, Fatal: n.onFault,
+	}), n.progress}
 	rc := n.cfg.raftConfig(raft.ServerID(n.id.serverID))
 	rc.Logger = hclogger
 	rc.NotifyCh = n.leader.notify
@@ -391,7 +392,7 @@ func (n *Node) openRaft() error {
 	}
 	n.log.keep = n.keepApplied
 	n.catchUps = newCatchUps(n.cfg.CatchUp, n.cfg.TrailingLogs, n.log, n.logger)
-	votes := &votes{StableStore: n.stores.Stable, id: rc.LocalID, addr: raft.ServerAddress(n.id.advertise)}
+	votes := raftfix.NewVotes(n.stores.Stable, rc.LocalID, raft.ServerAddress(n.id.advertise))
 	r, err := raft.NewRaft(rc, nodeFSM{n.fsm, n}, n.log, votes, n.stores.Snaps, &installTransport{n.transport, n})
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
@@ -399,6 +400,7 @@ func (n *Node) openRaft() error {
 	n.raft = r
 	n.stores.OnFailure(n.onFault)
 	n.raftRef.Store(r)
+	n.lateWG.Go(func() { n.transport.Run(r) })
 	r.RegisterObserver(raft.NewObserver(n.observed, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok

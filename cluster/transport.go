@@ -52,14 +52,6 @@ func (s *raftStream) serve(c net.Conn, peer string) {
 	}
 }
 
-// raftView is Raft, or nil as long as there is none.
-func (n *Node) raftView() raftView {
-	if r := n.raftRef.Load(); r != nil {
-		return r
-	}
-	return nil
-}
-
 func (s *raftStream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.incoming:

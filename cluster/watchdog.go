@@ -11,7 +11,7 @@ import (
 )
 
 // A leader whose disk stalls goes on leading: its heartbeats are sent beside the
-// write that hangs, so nobody else is elected and nothing commits. The library
+// write that hangs, so nobody else is elected and nothing commits (hashicorp/raft#503). The library
 // cannot help itself, because the goroutine that hangs is the one that would hand
 // over or step down. So the watchdog silences it: its leader run ends, nothing of
 // Raft leaves this node any more, and the others elect one of themselves. When the

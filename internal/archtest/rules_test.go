@@ -30,7 +30,8 @@ var rooms = []room{
 	{path: "storage/etcd", about: "the driver over a shared etcd: a copy in memory, writes in order by one head key", mayImport: []string{"internal/telemetry", "internal/tracing", "model", "storage", "storage/memory", "internal/wait"}, testsMayImport: []string{"storage/backup"}},
 	{path: "storage/storagetest", about: "the conformance suite that every driver passes", mayImport: []string{"storage", "storage/backup", "model"}},
 	{path: "fsm", about: "the rules of the commands, their encoding, and the `raft.FSM` around them", mayImport: []string{"model", "storage", "storage/bolt", "storage/backup"}},
-	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "internal/liblog", "internal/pki", "internal/secretfile", "internal/tracing", "internal/wait"}},
+	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "internal/liblog", "internal/pki", "internal/secretfile", "internal/tracing", "internal/wait", "cluster/raftfix"}},
+	{path: "cluster/raftfix", about: "workarounds for faults of hashicorp/raft"},
 	{path: "cluster/datadir", about: "what a node keeps on disk, and what is done with it while the node is stopped", mayImport: []string{"fsm", "storage", "storage/bolt", "internal/liblog", "internal/shell"}, testsMayImport: []string{"cluster"}},
 	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/telemetry", "model", "crm/crmpb", "crm/kube", "internal/secretfile"}, testsMayImport: []string{"crm/sim", "crm/plan"}},
 	{path: "crm/crmpb", about: "the messages and services of the gRPC CRM, generated from `crm/proto`"},
@@ -112,7 +113,7 @@ type library struct {
 }
 
 var libraries = []library{
-	{module: "github.com/hashicorp/raft", rooms: []string{"fsm", "cluster", "cluster/datadir"}},
+	{module: "github.com/hashicorp/raft", rooms: []string{"fsm", "cluster", "cluster/datadir", "cluster/raftfix"}},
 	{module: "github.com/hashicorp/raft-boltdb/v2", rooms: []string{"cluster/datadir"}},
 	{module: "github.com/hashicorp/raft-wal", rooms: []string{"cluster/datadir"}},
 	{module: "github.com/hashicorp/raft-autopilot", rooms: []string{"cluster"}},

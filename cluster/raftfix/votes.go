@@ -1,4 +1,4 @@
-package cluster
+package raftfix
 
 import (
 	"bytes"
@@ -6,6 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// Both faults here are in requestVote and persistVote of hashicorp/raft (raft.go:2130); no issue
+// is known for them.
+//
 // A voter must vote for one server in a term. The library keeps, as the one that it
 // voted for, the address in a candidate's message, and takes whoever sends that address
 // in the same term for the same candidate. But addresses move: two servers that ask from
@@ -17,16 +20,7 @@ import (
 // for nobody any more, which is always safe. The same holds for a release that kept
 // votes by address and finds one that is kept by id.
 
-// byID puts the candidate's id in the place of its address.
-func byID(command any) {
-	switch c := command.(type) {
-	case *raft.RequestVoteRequest:
-		identify(&c.RPCHeader)
-	case *raft.RequestPreVoteRequest:
-		identify(&c.RPCHeader)
-	}
-}
-
+// identify puts the candidate's id in the place of its address.
 func identify(h *raft.RPCHeader) {
 	if len(h.ID) > 0 {
 		h.Addr = h.ID
@@ -36,8 +30,8 @@ func identify(h *raft.RPCHeader) {
 // DecodePeer implements raft.Transport. The library compares the candidate with the
 // leader that it knows by their addresses: a candidate that is that leader gets the
 // leader's, any other one its id, which is nobody's address.
-func (t *transport) DecodePeer(b []byte) raft.ServerAddress {
-	if view := t.raft(); view != nil && !bytes.ContainsRune(b, ':') {
+func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
+	if view := t.raft.Load(); view != nil && !bytes.ContainsRune(b, ':') {
 		if addr, leader := view.LeaderWithID(); leader != "" && string(leader) == string(b) {
 			return addr
 		}
@@ -64,6 +58,11 @@ type votes struct {
 	addr raft.ServerAddress
 	// term is that of the vote whose candidate comes next. Only Raft's main loop votes.
 	term uint64
+}
+
+// NewVotes wraps the stable store of the server id at addr.
+func NewVotes(store raft.StableStore, id raft.ServerID, addr raft.ServerAddress) raft.StableStore {
+	return &votes{StableStore: store, id: id, addr: addr}
 }
 
 // SetUint64 implements raft.StableStore.

@@ -1,4 +1,4 @@
-package cluster
+package raftfix
 
 import "github.com/hashicorp/raft"
 
@@ -16,14 +16,14 @@ import "github.com/hashicorp/raft"
 // for the heartbeats that it has not seen. One that waits is enough.
 
 // SetHeartbeatHandler implements raft.Transport. The library's own handler is left out.
-func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
+func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(t.heartbeat)
 }
 
 // heartbeat takes one from its connection, whose goroutine then waits for the answer.
-func (t *transport) heartbeat(rpc raft.RPC) {
+func (t *Transport) heartbeat(rpc raft.RPC) {
 	a, ok := rpc.Command.(*raft.AppendEntriesRequest)
-	if view := t.raft(); ok && view != nil && followsIn(view, raft.ServerID(a.ID), a.Term) {
+	if view := t.raft.Load(); ok && view != nil && followsIn(view, raft.ServerID(a.ID), a.Term) {
 		rpc.Respond(&raft.AppendEntriesResponse{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: a.ProtocolVersion}, Term: a.Term, LastLog: view.LastIndex(), Success: true,
 		}, nil)
@@ -41,7 +41,7 @@ func (t *transport) heartbeat(rpc raft.RPC) {
 }
 
 // followsIn reports whether a Raft follows leader in term.
-func followsIn(r raftView, leader raft.ServerID, term uint64) bool {
+func followsIn(r *raft.Raft, leader raft.ServerID, term uint64) bool {
 	_, known := r.LeaderWithID()
 	return known == leader && r.State() == raft.Follower && r.CurrentTerm() == term
 }

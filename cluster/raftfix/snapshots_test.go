@@ -1,0 +1,95 @@
+package raftfix
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// gapless is a log store like raft-wal: the library empties it after a snapshot.
+type gapless struct{ *raft.InmemStore }
+
+func (gapless) IsMonotonic() bool { return true }
+
+var logStores = map[string]func() store{
+	"like boltdb": func() store { return raft.NewInmemStore() },
+	"like wal":    func() store { return gapless{raft.NewInmemStore()} },
+}
+
+// install sends, in a term, the snapshot that ends with entry 10 of term 2.
+func (f *follower) install(term uint64) bool {
+	f.Helper()
+	var answer raft.InstallSnapshotResponse
+	must(f.T, f.peer.InstallSnapshot("follower", f.addr, &raft.InstallSnapshotRequest{
+		RPCHeader: header("leader", "leader:1"), SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: 10, LastLogTerm: 2,
+		Configuration: raft.EncodeConfiguration(raft.Configuration{}), Size: 5,
+	}, &answer, strings.NewReader("state")))
+	return answer.Success
+}
+
+func afterSnapshot(term, last uint64) raft.AppendEntriesRequest {
+	return raft.AppendEntriesRequest{Term: term, PrevLogEntry: 10, PrevLogTerm: 2, Entries: entries(term, 11, last)}
+}
+
+func TestLostAnswersAfterASnapshot(t *testing.T) {
+	t.Parallel()
+	for _, newStore := range logStores {
+		onlyTheLibrary(t, func(fixed bool) bool {
+			f := start(t, fixed, newStore(), raft.NewInmemSnapshotStore())
+			f.install(2)
+			for lost := range uint64(101) {
+				if !f.send(afterSnapshot(2, 11+lost)) {
+					return true
+				}
+			}
+			return f.raft.LastIndex() != 111
+		})
+	}
+}
+
+func TestOnlyCheckedEntriesAreCommitted(t *testing.T) {
+	t.Parallel()
+	f := start(t, true, raft.NewInmemStore(), raft.NewInmemSnapshotStore())
+	f.install(2)
+	f.send(afterSnapshot(2, 15))
+	if f.send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 1}) {
+		t.Error("a previous entry of another term was taken")
+	}
+	if !f.send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 2, LeaderCommitIndex: 15}) || f.raft.CommitIndex() != 10 {
+		t.Errorf("got commit index %d, want 10: the later entries are those of the former leader", f.raft.CommitIndex())
+	}
+}
+
+func TestNeedlessSnapshotKeepsTheLog(t *testing.T) {
+	t.Parallel()
+	onlyTheLibrary(t, func(fixed bool) bool {
+		s := gapless{raft.NewInmemStore()}
+		f := start(t, fixed, s, raft.NewInmemSnapshotStore())
+		f.send(raft.AppendEntriesRequest{Term: 2, Entries: entries(2, 1, 15)})
+		if f.install(1) || !f.install(2) {
+			t.Error("want the snapshot refused in term 1, and taken in term 2")
+		}
+		return s.GetLog(15, &raft.Log{}) != nil
+	})
+}
+
+func TestSnapshotOverALongerLog(t *testing.T) {
+	t.Parallel()
+	for _, newStore := range logStores {
+		for _, last := range []uint64{10, 15} {
+			onlyTheLibrary(t, func(fixed bool) bool {
+				s, snapshots := newStore(), raft.NewInmemSnapshotStore()
+				f := start(t, fixed, s, snapshots)
+				f.send(raft.AppendEntriesRequest{Term: 1, Entries: entries(1, 1, last)})
+				f.install(2)
+				if fixed {
+					<-f.fatal
+					f.stop()
+					f = start(t, fixed, s, snapshots)
+				}
+				return !f.send(afterSnapshot(2, 11)) || s.GetLog(9, &raft.Log{}) == nil
+			})
+		}
+	}
+}
