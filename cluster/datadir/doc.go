@@ -9,5 +9,5 @@
 //
 // The only goroutines are those that remove and prepare segments of the log. Stores.Close waits
 // for them. The stores may be used from many goroutines, as the library does. The sequences
-// are in cluster/DESIGN.md.
+// are in DESIGN.md.
 package datadir

@@ -174,22 +174,28 @@ func (s *Stores) checkContinuity() error {
 	return nil
 }
 
-// DropCovered removes a log that ends before the newest snapshot. It is there
-// when the node stopped while it installed that snapshot, and a log store that
-// only takes the next index would refuse every entry from then on. Call it once
-// the state is known to be as new as the snapshot.
+// DropCovered removes a log that the newest snapshot has replaced: it ends before the snapshot, or has
+// another entry at its end. A node leaves such a log when it stops while it installs the snapshot.
+// Call it once the state is known to be as new as the snapshot.
 func (s *Stores) DropCovered() error {
-	if monotonic, ok := s.Log.(raft.MonotonicLogStore); !ok || !monotonic.IsMonotonic() {
-		return nil
-	}
 	first, ferr := s.Log.FirstIndex()
 	last, lerr := s.Log.LastIndex()
-	snapshot, serr := s.NewestSnapshot()
+	snapshots, serr := s.Snaps.List()
 	if err := errors.Join(ferr, lerr, serr); err != nil {
 		return fmt.Errorf("compare log and snapshot: %w", err)
 	}
-	if last == 0 || last >= snapshot {
+	if last == 0 || len(snapshots) == 0 {
 		return nil
+	}
+	if newest := snapshots[0]; last >= newest.Index {
+		var entry raft.Log
+		err := s.Log.GetLog(newest.Index, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) {
+			return nil
+		}
+		if err != nil || entry.Term == newest.Term {
+			return err
+		}
 	}
 	if err := s.Log.DeleteRange(first, last); err != nil {
 		return fmt.Errorf("drop log entries before snapshot: %w", err)

@@ -159,3 +159,25 @@ func TestGapUnderTheSnapshotIsNoDamage(t *testing.T) {
 		t.Errorf("error = %v, want one that names entry 55 and the command", err)
 	}
 }
+
+func TestInterruptedInstallLeavesNoOtherEntries(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{LogStoreBolt, LogStoreWAL} {
+		// The snapshot ends with entry 2 of term 1.
+		for term, want := range map[uint64]uint64{1: 3, 2: 0} {
+			s, err := openTestStores(t, filepath.Join(t.TempDir(), "node"), store)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := s.Log.StoreLogs([]*raft.Log{{Index: 1, Term: 1}, {Index: 2, Term: term}, {Index: 3, Term: term}}); err != nil {
+				t.Fatal(err)
+			}
+			createSnapshot(t, s, 2)
+			dropped := s.DropCovered()
+			last, err := s.Log.LastIndex()
+			if err = errors.Join(dropped, err, s.Close()); err != nil || last != want {
+				t.Errorf("%s, entries of term %d: last index = %d, %v, want %d", store, term, last, err, want)
+			}
+		}
+	}
+}

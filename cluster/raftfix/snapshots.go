@@ -22,31 +22,48 @@ func (t *Transport) inLog(index, term uint64) bool {
 	return index <= t.raft.Load().LastIndex() && t.deps.Log.GetLog(index, &entry) == nil && entry.Term == term
 }
 
-// endsSnapshot tells whether the newest snapshot ends with an entry.
-func (t *Transport) endsSnapshot(index, term uint64) bool {
-	if index > t.raft.Load().LastIndex() {
-		return false
-	}
+// snapshotEnd is the last entry of a snapshot.
+type snapshotEnd struct{ index, term uint64 }
+
+func (t *Transport) newestSnapshot() snapshotEnd {
 	list, err := t.deps.Snapshots.List()
-	return err == nil && len(list) > 0 && list[0].Index == index && list[0].Term == term
+	if err != nil || len(list) == 0 || list[0].Index > t.raft.Load().LastIndex() {
+		return snapshotEnd{}
+	}
+	return snapshotEnd{list[0].Index, list[0].Term}
 }
 
-// followSnapshot checks the previous entry of a message against the snapshot, and then spares the
+// covers tells whether the snapshot holds an entry of the leader. It holds only committed entries,
+// and every later leader has those too.
+func (s snapshotEnd) covers(index, term uint64) bool {
+	return index < s.index && term <= s.term || index == s.index && term == s.term
+}
+
+// followSnapshot checks the beginning of a message against the snapshot, and then spares the
 // library its own check.
 func (t *Transport) followSnapshot(a *raft.AppendEntriesRequest) {
-	if a.PrevLogEntry == 0 || t.inLog(a.PrevLogEntry, a.PrevLogTerm) || !t.endsSnapshot(a.PrevLogEntry, a.PrevLogTerm) {
+	if a.PrevLogEntry == 0 && len(a.Entries) == 0 || a.PrevLogEntry > 0 && t.inLog(a.PrevLogEntry, a.PrevLogTerm) {
+		return
+	}
+	snapshot, index, term, rest := t.newestSnapshot(), a.PrevLogEntry, a.PrevLogTerm, a.Entries
+	for len(rest) > 0 && index < snapshot.index {
+		index, term, rest = rest[0].Index, rest[0].Term, rest[1:]
+	}
+	if !snapshot.covers(index, term) {
 		return
 	}
 	// Entries beyond the message may be those of another leader.
-	a.LeaderCommitIndex = min(a.LeaderCommitIndex, a.PrevLogEntry+uint64(len(a.Entries)))
-	a.PrevLogEntry, a.PrevLogTerm = 0, 0
+	a.LeaderCommitIndex = min(a.LeaderCommitIndex, index+uint64(len(rest)))
+	a.PrevLogEntry, a.PrevLogTerm, a.Entries = 0, 0, rest
 }
 
 // install takes a snapshot from the leader, and reports whether Raft can go on.
 func (t *Transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) bool {
 	r := t.raft.Load()
+	// Raft takes this empty message, and ignores it, once it has written the entries before.
+	t.hand(raft.RPC{RespChan: make(chan raft.RPCResponse, 1)})
 	// The term comes first: from then on no earlier leader changes the log.
-	if term := r.CurrentTerm(); t.inLog(req.LastLogIndex, req.LastLogTerm) || t.endsSnapshot(req.LastLogIndex, req.LastLogTerm) {
+	if term := r.CurrentTerm(); t.inLog(req.LastLogIndex, req.LastLogTerm) || t.newestSnapshot().covers(req.LastLogIndex, req.LastLogTerm) {
 		// The leader reads the answer only after it has sent all. One of a later term tries again,
 		// by when its heartbeat has brought that term.
 		t.draining.Go(func() {
@@ -60,7 +77,7 @@ func (t *Transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) bool
 	t.hand(raft.RPC{Command: req, Reader: rpc.Reader, RespChan: answers})
 	select {
 	case answer := <-answers:
-		rpc.Respond(answer.Response, answer.Error)
+		defer rpc.Respond(answer.Response, answer.Error)
 		if installed, _ := answer.Response.(*raft.InstallSnapshotResponse); installed == nil || !installed.Success ||
 			before < req.LastLogIndex && r.LastIndex() == req.LastLogIndex {
 			return true

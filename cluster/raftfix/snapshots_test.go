@@ -18,11 +18,13 @@ var logStores = map[string]func() store{
 }
 
 // install sends, in a term, the snapshot that ends with entry 10 of term 2.
-func (f *follower) install(term uint64) bool {
+func (f *follower) install(term uint64) bool { return f.installUpTo(term, 10) }
+
+func (f *follower) installUpTo(term, index uint64) bool {
 	f.Helper()
 	var answer raft.InstallSnapshotResponse
 	must(f.T, f.peer.InstallSnapshot("follower", f.addr, &raft.InstallSnapshotRequest{
-		RPCHeader: header("leader", "leader:1"), SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: 10, LastLogTerm: 2,
+		RPCHeader: header("leader", "leader:1"), SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: index, LastLogTerm: 2,
 		Configuration: raft.EncodeConfiguration(raft.Configuration{}), Size: 5,
 	}, &answer, strings.NewReader("state")))
 	return answer.Success
@@ -92,4 +94,22 @@ func TestSnapshotOverALongerLog(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A leader walks back past the follower's snapshot when the follower refuses for another reason.
+func TestOlderSnapshotKeepsTheLog(t *testing.T) {
+	t.Parallel()
+	onlyTheLibrary(t, func(fixed bool) bool {
+		s := gapless{raft.NewInmemStore()}
+		f := start(t, fixed, s, raft.NewInmemSnapshotStore())
+		f.install(2)
+		f.send(afterSnapshot(2, 15))
+		if !f.installUpTo(2, 5) || s.GetLog(15, &raft.Log{}) != nil {
+			return true
+		}
+		if f.send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 5, PrevLogTerm: 2, Entries: entries(3, 6, 7)}) {
+			t.Error("entries of a later term than the snapshot's passed for a part of it")
+		}
+		return !f.send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 5, PrevLogTerm: 2, Entries: entries(2, 6, 20)}) || f.raft.LastIndex() != 20
+	})
 }
