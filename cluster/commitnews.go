@@ -36,7 +36,7 @@ func commitMessage(term, index uint64, leader raft.ServerID, addr raft.ServerAdd
 const (
 	commitQuiet = 2 * time.Millisecond
 	// commitTries bounds how often a commit is looked for that does not come about.
-	commitTries = 8
+	commitTries = 50
 )
 
 // progress is how far the followers are, as the messages show that this node sends
@@ -168,9 +168,8 @@ func (n *Node) runCommitNews(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		pause := commitQuiet
 		for range commitTries {
-			timer.Reset(pause)
+			timer.Reset(commitQuiet)
 			select {
 			case <-timer.C:
 			case <-ctx.Done():
@@ -179,7 +178,6 @@ func (n *Node) runCommitNews(ctx context.Context) {
 			if !n.tellCommit() {
 				break
 			}
-			pause = min(2*pause, 8*commitQuiet)
 		}
 	}
 }

@@ -9,7 +9,7 @@
 // It must never compare addresses to decide who somebody is (only server ids),
 // never bootstrap over existing state, never add or remove a voter because of
 // gossip alone, and never report a write as failed that may have been
-// committed. See DESIGN.md for the invariants and the tricky sequences.
+// committed. See DESIGN.md for the rules and the paths.
 //
 // Goroutines: every loop is started in Open and joined in Close. Locks are
 // small and leaf-like; none is held over I/O, a channel send or a call into

@@ -314,6 +314,7 @@ func (n *Node) establish(ctx context.Context, edge uint64) (uint64, error) {
 	if !current {
 		return 0, ErrLeadershipLost
 	}
+	n.progress.wake() // followers wait to hear that the first entry is committed
 	n.metrics.leaderChanges.Inc()
 	n.changed.broadcast()
 	n.logger.Info("leadership established", "term", term, "index", result.Index)

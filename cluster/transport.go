@@ -21,8 +21,8 @@ type raftStream struct {
 	// notBefore is when the first peer is heard. The process before this one may have run
 	// release 0.6 and backed a read lease, within which no other leader may be elected.
 	notBefore time.Time
-	// muted counts the reasons for which nothing leaves this node, see fallSilent.
-	muted atomic.Int32
+	// muted is set while nothing may leave this node, see fallSilent.
+	muted atomic.Bool
 	heard *listeners
 	// stuck is how long a message may make no progress.
 	stuck time.Duration
@@ -79,7 +79,7 @@ func (s *raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (ne
 	if id == "" || addr == "" {
 		return nil, errors.New("no address is known")
 	}
-	if s.muted.Load() > 0 {
+	if s.muted.Load() {
 		return nil, errMuted
 	}
 	c, err := s.mux.dial(ctx, protocolRaft, id, addr)
@@ -94,11 +94,11 @@ var errMuted = errors.New("this node is silent, so that another one leads")
 // mute ends all that this node is saying to peers, and keeps it from saying more until
 // unmute.
 func (s *raftStream) mute() {
-	s.muted.Add(1)
+	s.muted.Store(true)
 	s.mux.cut(func(c *muxConn) bool { return c.to != "" && c.protocol == protocolRaft })
 }
 
-func (s *raftStream) unmute() { s.muted.Add(-1) }
+func (s *raftStream) unmute() { s.muted.Store(false) }
 
 type streamAddr string
 

@@ -107,7 +107,7 @@ func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
 	c.WaitVoters(t, 3)
 }
 
-// Both copies are started at once: one of them runs.
+// Both copies are started at once: at most one of them runs.
 func TestTwoCopiesStartAtOnce(t *testing.T) {
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
@@ -347,4 +347,5 @@ func TestAppliedEntriesAreNeverDeleted(t *testing.T) {
 		}
 		return nil
 	})
+	c.CrashFaulted(leader)
 }

@@ -143,7 +143,7 @@ func (c *peerConn) Read(b []byte) (int, error) {
 
 func (c *peerConn) Write(b []byte) (written int, err error) {
 	for len(b) > 0 && err == nil {
-		if c.stream.muted.Load() > 0 {
+		if c.stream.muted.Load() {
 			return written, errMuted
 		}
 		if err = c.SetWriteDeadline(time.Now().Add(min(c.patience, c.stream.stuck))); err != nil {

@@ -83,13 +83,14 @@ func (n *Node) stall(ctx context.Context, age time.Duration, dir string) {
 func (n *Node) unstall() {
 	n.stalled.Store(false)
 	if n.silenced.CompareAndSwap(true, false) {
-		n.speak()
+		n.stream.unmute()
+		n.leader.resume()
 	}
 	n.logger.Info("disk writes again")
 }
 
 // fallSilent makes the others elect one of themselves: this node's leader run ends, and
-// nothing of Raft leaves it any more until speak.
+// nothing of Raft leaves it any more until unstall.
 func (n *Node) fallSilent(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -99,11 +100,6 @@ func (n *Node) fallSilent(ctx context.Context) {
 	n.stream.mute()
 	n.transport.CloseStreams()
 	n.changed.broadcast()
-}
-
-func (n *Node) speak() {
-	n.stream.unmute()
-	n.leader.resume()
 }
 
 // writable is the error of a write that this leader must not take, or nil.
