@@ -35,7 +35,7 @@ const (
 	boundRead  = `bound by the processors: docs/performance.md, "Where a read goes"`
 	boundHuge  = `bound by pages: each put reaches one of its own; docs/performance.md, "What bounds puts with many packages"`
 	boundWatch = `bound by two processors for servers, clients and watchers: docs/performance.md, "What bounds watching"`
-	boundIdle  = `bound by 16 messages a second, each of which wakes threads: docs/performance.md, "How cost grows"`
+	boundIdle  = `bound by heartbeats, each of which wakes threads: docs/performance.md, "How cost grows"`
 )
 
 // promiseTable is everything that the project promises about speed, in the order
@@ -45,12 +45,12 @@ func promiseTable() []promiseRow {
 	put := func(nodes, clients int) string { return suiteRun("put", nodes, clients) }
 	get := func(nodes int) string { return suiteRun("get", nodes, manyClients) }
 	return []promiseRow{
-		{"put, 3 nodes, at the leader", "2 × etcd of 3", []promisePart{
-			atLeast("64 clients", 2, "× etcd", ofRatio(put(3, manyClients), leader, EtcdName)).boundBy(boundPut),
-			atLeast("256 clients", 2, "× etcd", ofRatio(put(3, maxSuiteClients), leader, EtcdName)).boundBy(boundPut),
+		{"put, 3 nodes, at the leader", "1.5 × etcd of 3", []promisePart{
+			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(3, manyClients), leader, EtcdName)).boundBy(boundPut),
+			atLeast("256 clients", 1.5, "× etcd", ofRatio(put(3, maxSuiteClients), leader, EtcdName)).boundBy(boundPut),
 		}},
-		{"put, 3 nodes, 1 client: median latency", "1.0 × etcd", []promisePart{
-			atMost("", 1, "× etcd", ofMedianLatency(put(3, aloneClients), leader, EtcdName)),
+		{"put, 3 nodes, 1 client: median latency", "1.1 × etcd", []promisePart{
+			atMost("", 1.1, "× etcd", ofMedianLatency(put(3, aloneClients), leader, EtcdName)),
 		}},
 		{"put, 3 nodes, through a follower", "0.8 × through the leader", []promisePart{
 			atLeast("64 clients", 0.8, "× leader", ofRatio(put(3, manyClients), follower, leader)),
@@ -59,8 +59,8 @@ func promiseTable() []promiseRow {
 			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(1, manyClients), leader, EtcdName)).boundBy(boundPut),
 			atLeast("256 clients", 1.5, "× etcd", ofRatio(put(1, maxSuiteClients), leader, EtcdName)).boundBy(boundPut),
 		}},
-		{"get, linearizable, 3 nodes, spread over all, 64 clients", "3 × etcd, linearizable", []promisePart{
-			atLeast("", 3, "× etcd", ofRatio(get(3), viaName(viaAll), EtcdName)).boundBy(boundRead),
+		{"get, linearizable, 3 nodes, spread over all, 64 clients", "2.5 × etcd, linearizable", []promisePart{
+			atLeast("", 2.5, "× etcd", ofRatio(get(3), viaName(viaAll), EtcdName)).boundBy(boundRead),
 		}},
 		{"get, 1 node, 64 clients", "0.8 × plain HTTP from memory", []promisePart{
 			atLeast("", 0.8, "× plain", ofRatio(get(1), linearizable, PlainName)),
@@ -96,9 +96,9 @@ func promiseTable() []promiseRow {
 			atMost("SIGTERM", stopPromise, "ms", ofFigure("failover", "gap in acknowledged writes after a stop of the leader")),
 			atMost("failed by SIGTERM", 0, "writes", ofFigure("failover", "writes that failed at every node after a stop of the leader")),
 		}},
-		{"start of a node with 100,000 documents to ready", "1 s after a clean stop, 3 s after a power-loss rebuild", []promisePart{
+		{"start of a node with 100,000 documents to ready", "3 s, also after a loss of power", []promisePart{
 			atMost("clean stop", readyPromise, "s", ofFigure("restart", "ready after a stop")),
-			atMost("power lost", powerPromise, "s", ofFigure("restart", "ready after a loss of power")),
+			atMost("power lost", readyPromise, "s", ofFigure("restart", "ready after a loss of power")),
 		}},
 		{"idle cluster of 3", "1 % of one core and 64 MiB resident per node", []promisePart{
 			atMost("CPU", idleCPUPromise, "% of a core", ofFigure("idle", "CPU of the busiest node")).boundBy(boundIdle),

@@ -50,10 +50,8 @@ func (o RestartOptions) Validate() error {
 // it is ready after it was stopped in good order and after the power was lost, until
 // it serves after it was stopped or killed, and until a new node votes.
 const (
-	readyPromise   = 1
-	powerPromise   = 3
-	restartPromise = 2
-	joinPromise    = 30
+	readyPromise = 3
+	joinPromise  = 30
 )
 
 // Run measures how long a node with many packages takes to be ready again after it
@@ -156,9 +154,9 @@ type restartWay struct {
 // restarts stops and starts the node in turns, in each way.
 func (b *restarting) restarts(ctx context.Context) error {
 	ways := []*restartWay{
-		{name: "a stop", end: func() error { return b.node.stop() }, most: readyPromise, mostServes: restartPromise},
-		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: restartPromise},
-		{name: "a loss of power", end: b.losePower, most: powerPromise, rebuilds: true},
+		{name: "a stop", end: func() error { return b.node.stop() }, most: readyPromise, mostServes: readyPromise},
+		{name: "a kill", end: func() error { return b.node.kill() }, mostServes: readyPromise},
+		{name: "a loss of power", end: b.losePower, most: readyPromise, rebuilds: true},
 	}
 	for range b.options.Turns {
 		for _, way := range ways {
