@@ -3274,7 +3274,7 @@ components:
     consistency:
       in: query
       name: consistency
-      description: "linearizable (default), lease or stale"
+      description: "linearizable (default) or stale; lease means linearizable"
       schema:
         type: string
     minIndex:

@@ -11,8 +11,7 @@ type Consistency uint8
 const (
 	// Linearizable reads see every write acknowledged before they began.
 	Linearizable Consistency = iota
-	// Lease reads are linearizable as long as clocks drift less than the
-	// leader's lease margin; no round of messages is needed.
+	// Lease is another name for Linearizable.
 	Lease
 	// Stale reads answer at once from what this node has applied.
 	Stale

@@ -56,7 +56,7 @@ change is one line: the change as the API tells it.`,
 	p.outputFlag(cmd, &o.output)
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "go on with every change")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "show at most so many (0: all, and of events the newest 500)")
-	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default), lease or stale")
+	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
 	addFilterFlags(cmd)
 	fixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
 	return cmd

@@ -245,8 +245,7 @@ raft:
   # and a server on a slow link may need one snapshot after the other.
   # SIGHUP.
   catch_up_log_bytes: 1073741824
-  # From half of that on writes are slowed down, so that it catches up within it.
-  # Without this it is given up at that size, and needs another snapshot.
+  # Accepted, without effect: writes are never slowed down for such a server.
   # SIGHUP.
   catch_up_limit_writes: true
 

@@ -44,8 +44,7 @@ const (
 // [Answer] tells how old that may be.
 func Stale() Option { return query(useFresh, "Stale", "consistency", "stale") }
 
-// Lease is a little cheaper than the newest state, and gives that as long as the clocks of the
-// nodes run alike.
+// Lease asks for the newest state, as the default does. Release 0.6 answers it from a lease.
 func Lease() Option { return query(useFresh, "Lease", "consistency", "lease") }
 
 // AtLeast waits until the node that is asked knows an index, as that of an [Answer]: with Stale

@@ -37,7 +37,7 @@ var table = []Metric{
 	{"oprc_cluster_last_restore_seconds", Gauge, "", "How long this node took to put the last snapshot in place that it received, without the way; 0: none."},
 	{"oprc_cluster_leader_changes_total", Counter, "", "Terms that this node established as leader."},
 	{"oprc_cluster_leader_runs_total", Counter, "", "Leader runs that this node began."},
-	{"oprc_cluster_leader_suspicions_total", Counter, "", "Times that this node's connections from the leader ended and the leader's port refused a new one. Without an early election after it, others did not find the same: look at the network between."},
+	{"oprc_cluster_leader_suspicions_total", Counter, "", "Times that this node's connections from the leader ended and the leader's port refused a new one. If the leader stayed, look at the network between them."},
 	{"oprc_cluster_oldest_log_age_seconds", Gauge, "", "Age of the oldest log entry that this node holds. On the leader, less than a snapshot takes: a server that needs one may need another."},
 	{"oprc_cluster_peers_alive", Gauge, "", "Members that gossip holds alive, this node included."},
 	{"oprc_cluster_proposal_retries_total", Counter, "", "Attempts to propose that were repeated: no leader, or another one."},

@@ -73,14 +73,6 @@ groups:
           summary: Nodes of {{ $labels.job }} hold different data at the same index.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcnodesdiffer
 
-      - alert: OprcWritesLimited
-        expr: max by (namespace, job) (oprc_cluster_write_limit_bytes) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: '{{ $labels.job }} takes {{ $value | humanize1024 }}B of writes a second at most, so that a server can catch up.'
-          runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcwriteslimited
-
       - alert: OprcDiskShort
         expr: oprc_disk_state == 1
         for: 1m
