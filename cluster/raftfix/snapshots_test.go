@@ -86,7 +86,9 @@ func TestSnapshotOverALongerLog(t *testing.T) {
 				f.send(raft.AppendEntriesRequest{Term: 1, Entries: entries(1, 1, last)})
 				f.install(2)
 				if fixed {
-					<-f.fatal
+					if err := <-f.fatal; !strings.Contains(err.Error(), "start this node again") {
+						t.Errorf("got %v, want advice to start again", err)
+					}
 					f.stop()
 					f = start(t, fixed, s, snapshots)
 				}

@@ -333,10 +333,6 @@ var rereadable = map[string]struct {
 		"", "raft: {catch_up_log_bytes: 1MiB}",
 		func(n *configured) any { return n.live.Load().Raft.LogBytes }, uint64(1 << 20),
 	},
-	"raft.catch_up_limit_writes": {
-		"", "raft: {catch_up_limit_writes: false}",
-		func(n *configured) any { return n.live.Load().Raft.LimitWrites }, false,
-	},
 }
 
 // kept are the backups in the folder of the settings.

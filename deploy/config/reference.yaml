@@ -246,7 +246,6 @@ raft:
   # SIGHUP.
   catch_up_log_bytes: 1073741824
   # Accepted, without effect: writes are never slowed down for such a server.
-  # SIGHUP.
   catch_up_limit_writes: true
 
 # The disk of data_dir. Of a share and a size of free space the lesser counts.

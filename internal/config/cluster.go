@@ -147,7 +147,7 @@ type CatchUp struct {
 	// and a server on a slow link may need one snapshot after the other.
 	LogBytes uint64 `yaml:"catch_up_log_bytes" default:"1073741824" unit:"bytes" reread:"true"`
 	// Accepted, without effect: writes are never slowed down for such a server.
-	LimitWrites bool `yaml:"catch_up_limit_writes" default:"true" reread:"true" ignored:"true"`
+	LimitWrites bool `yaml:"catch_up_limit_writes" default:"true" ignored:"true"`
 }
 
 // Disk is when a node's disk counts as short of space, and as stalled.
