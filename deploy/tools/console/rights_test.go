@@ -60,8 +60,11 @@ func TestReader(t *testing.T) {
 	for _, r := range routes {
 		b.goTo(r.route)
 		text := r.text
-		if r.name == "apply" {
+		switch r.name {
+		case "apply":
 			text = "takes the role developer" // in place of what to do there
+		case "logs":
+			text = "Reading logs takes the role developer"
 		}
 		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
 		if open := eval[[]string](b, changing); len(open) > 0 {

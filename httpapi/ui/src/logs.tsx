@@ -1,4 +1,5 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Lack, useLack } from "./actions";
 import { type ApiError, deploymentPath, read, words } from "./api";
 import { Empty, Failure, Loading, clock } from "./parts";
 
@@ -49,7 +50,11 @@ function useLogs(path: string): { logs: Answer | null; error: ApiError | null; r
 }
 
 /** What the pods of a deployment write. */
-export function Logs({ name, clusters }: { name: string; clusters: string[] }) {
+export function Logs(props: { name: string; clusters: string[] }) {
+  return useLack("deployments") ? <Lack kind="deployments" what="Reading logs" /> : <Lines {...props} />;
+}
+
+function Lines({ name, clusters }: { name: string; clusters: string[] }) {
   const [grid, setGrid] = useState(false);
   const [previous, setPrevious] = useState(false);
   const [cluster, setCluster] = useState("");
