@@ -154,6 +154,13 @@ func failures(ctx context.Context, c *pm.ClientWithResponses) error {
 	if none.JSON404 == nil || none.JSON404.Code != "not_found" {
 		return wrong(none.HTTPResponse, none.Body)
 	}
+	logs, err := c.GetLogsWithResponse(ctx, "Greeter", nil)
+	if err != nil {
+		return err
+	}
+	if logs.JSON409 == nil { // this node has no access to any Kubernetes
+		return wrong(logs.HTTPResponse, logs.Body)
+	}
 	bad, err := c.PutPackageWithResponse(ctx, "bad name", nil, pm.Package{Name: "bad name"})
 	if err != nil {
 		return err
@@ -174,7 +181,7 @@ func cleanUp(ctx context.Context, c *pm.ClientWithResponses) error {
 }
 
 // elsewhere are reads that need what this node has not, or do not end.
-var elsewhere = []string{"watch", "beginLogin", "finishLogin"}
+var elsewhere = []string{"watch", "beginLogin", "finishLogin", "getLogs"}
 
 // readAll calls every operation that reads, by its own description, and wants what is described.
 func readAll(ctx context.Context, c *pm.ClientWithResponses) error {
