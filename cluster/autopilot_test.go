@@ -57,6 +57,7 @@ func autopilot(fn func(a *cluster.AutopilotConfig)) testcluster.Option {
 // A new node votes only after it was healthy for the whole stabilization time,
 // also when the leader itself is younger than that.
 func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
+	t.Parallel()
 	const stable = 2 * time.Second
 	c := testcluster.New(t, 3, autopilot(func(a *cluster.AutopilotConfig) { a.ServerStabilizationTime = stable }))
 	c.Stop(c.Leader(t)) // a young leader
@@ -84,6 +85,7 @@ func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
 // A voter that dies is alarmed at once, long before anything is removed, and so
 // is its return. Every node can tell.
 func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
+	t.Parallel()
 	// A voter that is only slow to answer is not to be alarmed, nor is another leader to alarm again.
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
 	leader := c.Leader(t)
@@ -140,6 +142,7 @@ func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
 // A dead server goes after the threshold; one that comes back within it stays
 // what it was, and one that comes back later is added again.
 func TestDeadServerIsRemoved(t *testing.T) {
+	t.Parallel()
 	const threshold = 3 * time.Second
 	// Nobody is removed while others are late: five nodes on a busy machine must have time to answer.
 	c := testcluster.New(t, 5, calm, autopilot(func(a *cluster.AutopilotConfig) {
@@ -180,6 +183,7 @@ func TestDeadServerIsRemoved(t *testing.T) {
 // A server that was added and went before the present leader heard of it does not stay: while
 // it did, no other would go.
 func TestUnknownServerIsRemoved(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	unknown := strings.Repeat("0", 32)
 	// Without an error it was there; the next look of the autopilot may have ended that already.
@@ -194,6 +198,7 @@ func TestUnknownServerIsRemoved(t *testing.T) {
 
 // Below the minimum nothing is removed, however long it is dead.
 func TestCleanupKeepsMinQuorum(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, autopilot(func(a *cluster.AutopilotConfig) {
 		a.DeadServerThreshold, a.MinQuorum = time.Second, 3
 	}))
@@ -210,6 +215,7 @@ func TestCleanupKeepsMinQuorum(t *testing.T) {
 // A node of the same name with an empty disk takes the place of its old self,
 // long before the threshold; at the same address or at another.
 func TestReplacedNodeTakesItsPlace(t *testing.T) {
+	t.Parallel()
 	for _, moved := range []bool{false, true} {
 		t.Run(fmt.Sprintf("moved=%t", moved), func(t *testing.T) {
 			c := testcluster.New(t, 3)
@@ -243,6 +249,7 @@ func TestReplacedNodeTakesItsPlace(t *testing.T) {
 // A node once had a namesake for a moment, which is gone. When it loses its disk, its new self takes
 // its place all the same.
 func TestReplacedNodeThatHadANamesake(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	lost := others(c, c.Leader(t))[0]
 	old := c.Node(lost).ID()
@@ -287,6 +294,7 @@ func withNamesake(t *testing.T) (c *testcluster.Cluster, i int) {
 // Members that have one name, as earlier releases let them, are a mistake, and none of
 // them is removed, also when one is away for a while.
 func TestLivingNamesakeIsKept(t *testing.T) {
+	t.Parallel()
 	c, i := withNamesake(t)
 	c.Stop(i)
 	holdsFor(t, 2*time.Second, func() error {
@@ -311,6 +319,7 @@ func TestLivingNamesakeIsKept(t *testing.T) {
 // The leader of a cluster without a majority answers for the health as long as it
 // leads, and whoever asks when nobody leads is told so in time.
 func TestHealthWithoutLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, i := range others(c, leader) {
@@ -331,6 +340,7 @@ func TestHealthWithoutLeader(t *testing.T) {
 
 // TestPlannedStopIsAlarmedLate: only once the voter stays away for longer than a restart takes.
 func TestPlannedStopIsAlarmedLate(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
 	leader := c.Leader(t)
 	testcluster.Wait(t, "all voters", func() error {

@@ -29,6 +29,7 @@ func holdsFor(t *testing.T, d time.Duration, cond func() error) {
 
 // Five nodes that start in any order, all at once, form one cluster.
 func TestBootstrapRace(t *testing.T) {
+	t.Parallel()
 	for round := range 3 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			c := testcluster.New(t, 5, testcluster.NotStarted())
@@ -47,6 +48,7 @@ func TestBootstrapRace(t *testing.T) {
 
 // Nodes that expect different numbers do not form a cluster (I5).
 func TestBootstrapExpectMismatch(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 2, testcluster.WithExpect(3), testcluster.NotStarted())
 	c.Add(2)
 	for i := range 3 {
@@ -62,6 +64,7 @@ func TestBootstrapExpectMismatch(t *testing.T) {
 
 // Too few nodes wait, and found a cluster when the last one comes.
 func TestBootstrapWaitsForAll(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())
 	c.Start(0)
 	c.Start(1)
@@ -81,6 +84,7 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 
 // A fresh node with the founders' settings that meets a living cluster joins it.
 func TestFreshNodeJoinsLivingCluster(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	res := mustPut(t, c.Node(0), "p", "1")
 	i := c.Add(3)
@@ -97,6 +101,7 @@ func TestFreshNodeJoinsLivingCluster(t *testing.T) {
 // The one voter of a cluster of one must notice at once that it got company: its
 // reads no longer go without asking.
 func TestGrowFromOne(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	mustPut(t, c.Node(0), "p", "0")
 	for n := 2; n <= 3; n++ {
@@ -121,6 +126,7 @@ func TestGrowFromOne(t *testing.T) {
 // Two nodes that lost their disks and one survivor: the fresh ones never found a
 // cluster beside the survivor's, though they are as many as a majority (I5).
 func TestNoSecondClusterBesideASurvivor(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	survivor := 0
@@ -151,6 +157,7 @@ func TestNoSecondClusterBesideASurvivor(t *testing.T) {
 // Two clusters whose nodes gossip with each other stay two: every node keeps its
 // id and its members.
 func TestForeignClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	a := c.Node(0)
 	// A second founder that does not know of the first, then is told.
@@ -187,6 +194,7 @@ func TestForeignClusterIsRefused(t *testing.T) {
 
 // The log store of a data directory cannot be changed by a setting.
 func TestLogStoreIsFixed(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithLogStore(cluster.LogStoreWAL))
 	c.Crash(0)
 	cfg := *c.Config(0)
@@ -202,6 +210,7 @@ func TestLogStoreIsFixed(t *testing.T) {
 
 // Two processes cannot share a data directory.
 func TestDataDirIsLocked(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	cfg := testcluster.FastConfig()
 	cfg.NodeName, cfg.DataDir = "second", c.Config(0).DataDir
@@ -217,6 +226,7 @@ func TestDataDirIsLocked(t *testing.T) {
 // More fresh nodes than expected found one cluster all the same: the lowest ids
 // found it, and the others are added.
 func TestMoreFreshNodesThanExpected(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 5, testcluster.WithExpect(3), testcluster.NotStarted())
 	for i := range 5 {
 		c.Start(i)

@@ -46,6 +46,7 @@ func others(c *testcluster.Cluster, not int) []int {
 }
 
 func TestWriteAnywhereReadEverywhere(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			c := testcluster.New(t, size)
@@ -100,6 +101,7 @@ func checkMembers(t *testing.T, n *cluster.Node, size int) error {
 }
 
 func TestRejectionIsReturnedWithItsResult(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	for i := range 3 {
@@ -116,6 +118,7 @@ func TestRejectionIsReturnedWithItsResult(t *testing.T) {
 }
 
 func TestTooLargeCommand(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.MaxEntryBytes = 4 << 10 }))
 	cmd := testcluster.Put("p", "1")
 	cmd.Document = append(cmd.Document, bytes.Repeat([]byte(" "), 4<<10)...)
@@ -127,6 +130,7 @@ func TestTooLargeCommand(t *testing.T) {
 
 // A command sent again with its request id is applied once, at whichever node.
 func TestSameRequestIDAppliesOnce(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	req := storage.Request{ID: "the-same", Command: testcluster.Put("p", "1")}
 	first, err := c.Node(0).Apply(ctxFor(t, time.Minute), req)
@@ -147,6 +151,7 @@ func TestSameRequestIDAppliesOnce(t *testing.T) {
 // Writers that keep their request ids go on through the crash of the leader:
 // every write is acknowledged, and applied exactly once.
 func TestLeaderCrashWithRetries(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	survivors := others(c, leader)
@@ -211,6 +216,7 @@ func wantOnce(t *testing.T, n *cluster.Node, name string) {
 }
 
 func TestPartitionedLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm) // until it is cut off the leader is to lead
 	old := c.Leader(t)
 	mustPut(t, c.Node(old), "p", "before")
@@ -257,6 +263,7 @@ func TestPartitionedLeader(t *testing.T) {
 // A write that a leader accepted just before it lost its majority is of unknown
 // outcome, and sending it again tells.
 func TestUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	old := c.Leader(t)
 	c.Partition(old)
@@ -278,6 +285,7 @@ func TestUnknownOutcome(t *testing.T) {
 // Leader runs are exclusive: in one term on one node only, and with a transfer
 // the old run has returned before the new one begins.
 func TestLeaderRunsDoNotOverlap(t *testing.T) {
+	t.Parallel()
 	// Nobody is elected for the silence of a leader that is only busy, and has not noticed yet
 	// that its lease is over.
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
@@ -336,6 +344,7 @@ func TestLeaderRunsDoNotOverlap(t *testing.T) {
 
 // A node that has not heard of the present leader does not say that the former one leads.
 func TestTransferIsConfirmedByTheLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	former := c.Leader(t)
 	next, behind := others(c, former)[0], others(c, former)[1]
@@ -357,6 +366,7 @@ func TestTransferIsConfirmedByTheLeader(t *testing.T) {
 // Lead may be called while the node leads, returns when its context ends, and
 // gives a fencing term that the state machine accepts.
 func TestLeadLate(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	c.WaitLeader(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -378,6 +388,7 @@ func TestLeadLate(t *testing.T) {
 }
 
 func TestGracefulStopHandsOver(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	mustPut(t, c.Node(leader), "p", "1")
@@ -391,6 +402,7 @@ func TestGracefulStopHandsOver(t *testing.T) {
 }
 
 func TestNewAddresses(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	res := mustPut(t, c.Node(0), "p", "kept")
 	before := make([]string, 3)
@@ -439,6 +451,7 @@ func TestNewAddresses(t *testing.T) {
 // A node that was away for longer than the log is kept catches up by a
 // snapshot, with either log store.
 func TestCatchUpFromSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) {
 			c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
@@ -477,6 +490,7 @@ func TestCatchUpFromSnapshot(t *testing.T) {
 }
 
 func TestWatchSeesWritesOfOtherNodes(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	w, err := c.Node(2).Watch(context.Background(), storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage}})
 	if err != nil {
@@ -500,6 +514,7 @@ func TestWatchSeesWritesOfOtherNodes(t *testing.T) {
 }
 
 func TestClosedNodeAnswersUnavailable(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	node := c.Node(0)
 	c.Stop(0)
@@ -522,6 +537,7 @@ func TestClosedNodeAnswersUnavailable(t *testing.T) {
 // After a fault nothing is answered from state that cannot be trusted, the
 // program is told, and the others go on.
 func TestFaultStopsTheNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	broken := c.Leader(t)
 	node := c.Node(broken)

@@ -49,6 +49,7 @@ type pair struct {
 // TestDataDirs: every directory is found whole by the check, starts, shows exactly
 // what was recorded, and takes a write.
 func TestDataDirs(t *testing.T) {
+	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(dataDirs, "*.tar.gz"))
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("there are no data directories in %s: %v", dataDirs, err)
@@ -61,6 +62,7 @@ func TestDataDirs(t *testing.T) {
 
 // TestReleasedBackups: every backup restores the content that it says it has.
 func TestReleasedBackups(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(dataDirs, "*.backup"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no backups in %s: %v", dataDirs, err)
@@ -139,6 +141,7 @@ func startsAsRecorded(t *testing.T, archive, record string) {
 // TestMakeDataDir makes a data directory when it is told to, and else sees that
 // what it would make can be read.
 func TestMakeDataDir(t *testing.T) {
+	t.Parallel()
 	names, target := []string{"new"}, t.TempDir()
 	if name := os.Getenv(makeDataDirOf); name != "" {
 		names, target = []string{name}, dataDirs

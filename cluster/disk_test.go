@@ -77,6 +77,7 @@ func waitPut(t *testing.T, n *cluster.Node, want model.Code) error {
 // still answers reads and is ready, gives its reserve up, records an event, and
 // takes writes again by itself.
 func TestDiskFull(t *testing.T) {
+	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
 	c := testcluster.New(t, 1, withDisks(d)...)
 	node, reserve := c.Node(0), filepath.Join(c.Config(0).DataDir, "reserve")
@@ -150,6 +151,7 @@ func waitEvent(t *testing.T, n *cluster.Node, text string) {
 // leader that is hands over to a node that has space. A write sent to a follower
 // gets the same answer.
 func TestDiskFullOfSome(t *testing.T) {
+	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
 	c := testcluster.New(t, 3, withDisks(d)...)
 	leader := c.Leader(t)
@@ -214,6 +216,7 @@ func at(op, suffix string) func(string, string) bool {
 // to the state. The others elect another one within seconds, writes go on, and when the
 // disk goes on the node follows, with the same state.
 func TestStalledLeaderStepsDown(t *testing.T) {
+	t.Parallel()
 	for _, file := range []string{"raft/log.db", "raft/wal", "fsm/state.db"} {
 		t.Run(filepath.Base(file), func(t *testing.T) { testStalledLeader(t, file) })
 	}
@@ -286,6 +289,7 @@ func testStalledLeader(t *testing.T, file string) {
 // TestWaitsEndWithAFaultyNode: where the disk has failed nothing is applied any more, and
 // whoever waits for that, as a writer does that went through a follower, is told at once.
 func TestWaitsEndWithAFaultyNode(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 3, testcluster.WithLogStore(cluster.LogStoreWAL), withFault(disk, 0))
 	index := mustPut(t, c.Node(0), "p", "1").Index
@@ -308,6 +312,7 @@ func TestWaitsEndWithAFaultyNode(t *testing.T) {
 
 // TestDataVanishes: a node acknowledges no writes that its next start would not find.
 func TestDataVanishes(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, withDisks(&disks{free: map[string]uint64{}})...)
 	node, dir := c.Node(0), filepath.Join(c.Config(0).DataDir, "raft")
 	mustPut(t, node, "p", "1")

@@ -42,6 +42,7 @@ func waitSpare(t *testing.T, c *testcluster.Cluster, node int) {
 // are refused while there is still room for what is under way, reads go on, and with room
 // so do writes, without a restart; later starts find nothing wrong.
 func TestFullDiskStopsOnlyWrites(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, smallSegments(), withFault(disk, 0))
 	node := c.Node(0)
@@ -89,6 +90,7 @@ func TestFullDiskStopsOnlyWrites(t *testing.T) {
 // TestFollowerWithoutRoomFollowsLater: the others go on, and a follower whose log has no
 // room at all takes what it missed once it has, without a restart.
 func TestFollowerWithoutRoomFollowsLater(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 3, calm, smallSegments(), withFault(disk, 0)) // the node without room is not to lead
 	testcluster.Wait(t, "another node than the first to lead", func() error {

@@ -12,6 +12,7 @@ import (
 // again when it is healed. Meanwhile the Raft configuration stays what it is:
 // gossip alone makes nobody dead.
 func TestGossipPartitionHeals(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())
 	for i := range 3 {
 		c.Start(i)

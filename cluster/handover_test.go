@@ -14,6 +14,7 @@ import (
 // Leadership is to go to a node that hangs, twice, and then there is no majority for a
 // moment. Writes go on at the old leader after the attempts, and wherever it leads later.
 func TestTransferToANodeThatHangs(t *testing.T) {
+	t.Parallel()
 	for name, behind := range map[string]bool{"behind": true, "up to date": false} {
 		t.Run(name, func(t *testing.T) { transferToANodeThatHangs(t, behind) })
 	}
@@ -67,6 +68,7 @@ func transferToANodeThatHangs(t *testing.T, behind bool) {
 
 // Without a wish the node that hangs is left out.
 func TestTransferFindsANodeThatAnswers(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	c := testcluster.New(t, 3, h.option())
 	leader := c.Leader(t)

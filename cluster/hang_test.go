@@ -106,6 +106,7 @@ func (c *hangConn) Write(b []byte) (int, error) {
 // The leader hangs while it sends a snapshot. The node that waits for the rest is needed
 // to elect another leader, and helps.
 func TestLeaderHangsWhileItSendsASnapshot(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.IOTimeout = time.Minute }, h.option())
 	half := l.link.holdAfter(l.documents * l.size / 2)

@@ -30,6 +30,7 @@ func elections(c *testcluster.Cluster) (n uint64) {
 // The followers of a leader whose process has ended don't wait for the library's next look at its
 // timer. That look comes first now and then, so the test has several tries.
 func TestGoneLeaderHurriesTheElection(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	for range 5 {
 		waitEverywhere(t, c, mustPut(t, c.Node(0), "p", "1").Index)
@@ -70,6 +71,7 @@ func (n *refusingNetwork) Dial(ctx context.Context, addr string) (net.Conn, erro
 // A leader that lives stays: when all connections break, and when one follower
 // alone is refused.
 func TestLivingLeaderIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	networks := make([]*refusingNetwork, 3)
 	c := testcluster.New(t, 3, testcluster.WithConfig(patient), testcluster.WithDeps(func(i int, d *cluster.Deps) {
 		networks[i] = &refusingNetwork{Network: d.Network}

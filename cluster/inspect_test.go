@@ -15,6 +15,7 @@ import (
 // A question reaches the node that it is about, whichever is asked, and so do its answer and
 // its refusal; who does not wait any more ends the answering.
 func TestInspect(t *testing.T) {
+	t.Parallel()
 	asked, ended := make(chan struct{}), make(chan struct{})
 	c := testcluster.New(t, 3, testcluster.WithDeps(func(i int, d *cluster.Deps) {
 		d.Inspect = func(ctx context.Context, question []byte) ([]byte, error) {

@@ -57,6 +57,7 @@ func wantServers(t *testing.T, c *testcluster.Cluster, n int) {
 // Nodes leave one by one, the leader too, down to the last, which stays. What
 // was written is there to the end.
 func TestLeave(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	leave(t, c, c.Leader(t))
@@ -85,6 +86,7 @@ func TestLeave(t *testing.T) {
 
 // A node that left stays away however often it is started, until it is asked back.
 func TestLeaveAndReturn(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	i := others(c, c.Leader(t))[0]
 	leave(t, c, i)
@@ -119,6 +121,7 @@ func TestLeaveAndReturn(t *testing.T) {
 // Nodes that are taken away by stopping them leave at the same time, and belong to the
 // cluster again when they are started.
 func TestScaleDownAndUp(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 5, calm)
 	mustPut(t, c.Node(0), "p", "1")
 	errs := make(chan error)
@@ -148,6 +151,7 @@ func TestScaleDownAndUp(t *testing.T) {
 // A node that gave up its vote and died before it was removed goes also when the leader that
 // knew it is not the leader any more.
 func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 4, calm)
 	leaver, next := others(c, c.Leader(t))[0], others(c, c.Leader(t))[1]
 	testcluster.Wait(t, "the node to give up its vote", func() error {
@@ -168,6 +172,7 @@ func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
 // A node that is gone can be removed by name from any node, also by one that never met it,
 // and again when that has happened.
 func TestRemoveGoneNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	gone := others(c, c.Leader(t))[0]
 	c.Stop(gone)
@@ -184,6 +189,7 @@ func TestRemoveGoneNode(t *testing.T) {
 
 // A vote that is needed is not given up: of three voters one is dead.
 func TestLeaveOfNeededVoteIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	i, dead := others(c, leader)[0], others(c, leader)[1]
@@ -210,6 +216,7 @@ func TestLeaveOfNeededVoteIsRefused(t *testing.T) {
 
 // A living node is removed by name from any node: it leaves, and stops.
 func TestRemoveLivingNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, target := range []int{leader, others(c, leader)[0]} {
@@ -230,6 +237,7 @@ func TestRemoveLivingNode(t *testing.T) {
 // it is back it neither unseats the leader nor is added again by the gossip that
 // never lost it.
 func TestRemovedNodeDoesNotDisturb(t *testing.T) {
+	t.Parallel()
 	// The gossip of tests may lose it in the time that it is cut off.
 	slowly := testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.FastGossip = false })
 	c := testcluster.New(t, 3, calm, slowly)
@@ -257,6 +265,7 @@ func TestRemovedNodeDoesNotDisturb(t *testing.T) {
 // A node that is so busy that it answers only after two seconds is there: others may leave beside
 // it, and who removes it makes it leave, or it would soon be a member again.
 func TestBusyNodeIsNotTakenForGone(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	patient := testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = 10*time.Second, 10*time.Second, 10*time.Second
@@ -282,6 +291,7 @@ func TestBusyNodeIsNotTakenForGone(t *testing.T) {
 
 // Join meets nodes that this one was not told of.
 func TestJoinAtRunTime(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	i := c.Add(1)
 	c.Config(i).Join = []string{"127.0.0.1:1"} // wait to be added
@@ -298,6 +308,7 @@ func TestJoinAtRunTime(t *testing.T) {
 
 // A caller whose time is up is told so, and the node stays.
 func TestLeaveInTime(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, i := range others(c, leader) {

@@ -14,6 +14,7 @@ import (
 // Concurrent reads share rounds: there are far fewer rounds than reads, at the
 // leader and at a follower.
 func TestReadIndexIsShared(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	leader := c.Leader(t)
@@ -39,7 +40,8 @@ func TestReadIndexIsShared(t *testing.T) {
 	}
 }
 
-// A single node reads without rounds, and never allocates for asking.
+// A single node reads without rounds, and never allocates for asking. The test is not
+// parallel: allocations are counted for the whole process.
 func TestSingleNodeReadsAlone(t *testing.T) {
 	c := testcluster.New(t, 1)
 	mustPut(t, c.Node(0), "p", "1")
@@ -62,6 +64,7 @@ func TestSingleNodeReadsAlone(t *testing.T) {
 }
 
 func TestMinIndexWaits(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	res := mustPut(t, c.Node(0), "p", "1")
 	_, err := c.Node(0).View(ctxFor(t, 100*time.Millisecond), storage.ReadOptions{Consistency: storage.Stale, MinIndex: res.Index + 1000},
@@ -84,6 +87,7 @@ func TestMinIndexWaits(t *testing.T) {
 // A write goes at most one hop: a node that is told to forward to another that
 // does not lead is refused, never relayed.
 func TestForwardingHasOneHop(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm) // who leads is to stay
 	leader := c.Leader(t)
 	rest := others(c, leader)
@@ -105,6 +109,7 @@ func TestForwardingHasOneHop(t *testing.T) {
 // Followers take part of the load without falling out of step: writes through
 // all nodes at once, each read back at once where it was written.
 func TestReadYourWritesUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	var wg sync.WaitGroup
 	for w := range 9 {

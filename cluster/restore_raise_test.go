@@ -67,6 +67,7 @@ func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byt
 // it. The others go on without the restore and keep what they have; it does not start
 // again before it rejoined with its data moved aside, and then the restore succeeds.
 func TestRaiseSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	link := newSlowLink(0, 1, 2)
 	c := testcluster.New(t, 3, calm, link.option()) // only the leader that begins the raise can end it
 	node := c.Node(c.Leader(t))

@@ -67,6 +67,7 @@ func wantContent(t *testing.T, c *testcluster.Cluster, index uint64, want string
 // TestBackupDuringLoad backs up from a follower while others write, and restores on
 // the running cluster and on a fresh one.
 func TestBackupDuringLoad(t *testing.T) {
+	t.Parallel()
 	var file []byte
 	var h backup.Header
 	t.Run("running", func(t *testing.T) {
@@ -165,6 +166,7 @@ func keysOf(t *testing.T, file []byte) map[string]bool {
 // TestRestoreSurvivesTheLeader takes the leader away in the middle of the staging, and
 // right after the commit.
 func TestRestoreSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	var file []byte
 	var h backup.Header
 	t.Run("save", func(t *testing.T) {
@@ -224,6 +226,7 @@ func incompressible(seed, size int) string {
 // TestRaiseNeedsEveryVoter refuses a backup of a later index while a voter is away, and
 // changes nothing.
 func TestRaiseNeedsEveryVoter(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	var file bytes.Buffer
 	_, err := c.Node(0).View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
@@ -263,6 +266,7 @@ func TestRaiseNeedsEveryVoter(t *testing.T) {
 
 // TestRaiseMark keeps a leader that died while it raised the index from going on.
 func TestRaiseMark(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	dir := c.Config(0).DataDir
 	c.Crash(0)

@@ -14,6 +14,7 @@ import (
 // A node that closes while it writes a snapshot does not write it to its end, which
 // for a large state takes longer than a node may take to close.
 func TestCloseEndsSnapshot(t *testing.T) {
+	t.Parallel()
 	var writes atomic.Int64
 	begun, release := make(chan struct{}), make(chan struct{})
 	c := testcluster.New(t, 1,

@@ -13,6 +13,7 @@ import (
 // A disk that takes nothing of a snapshot holds up no write: what is applied meanwhile
 // is not in the way of the view that the snapshot is written from, nor the other way.
 func TestSnapshotHoldsUpNoWrite(t *testing.T) {
+	t.Parallel()
 	const writes = 200
 	begun, release := make(chan struct{}), make(chan struct{})
 	var once sync.Once

@@ -13,6 +13,7 @@ import (
 // Entries as large as they may be get to a node behind a slow link: not more of them at
 // a time than pass before the exchange times out.
 func TestLargeEntriesOverASlowLink(t *testing.T) {
+	t.Parallel()
 	const size, entries = 60 << 10, 40
 	link := newSlowLink(2)
 	c := testcluster.New(t, 3, link.option(), testcluster.WithConfig(func(_ int, cfg *cluster.Config) {

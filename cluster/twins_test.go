@@ -75,6 +75,7 @@ func wantRefused(t *testing.T, err error, addr string) {
 
 // A machine is cloned, and both run: the second is refused, and nothing of it is changed.
 func TestCopyOfARunningNodeIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	first := (c.Leader(t) + 1) % 3
@@ -94,6 +95,7 @@ func TestCopyOfARunningNodeIsRefused(t *testing.T) {
 // The original is down while its copy runs: then the copy is the node, and the original
 // is refused when it comes back.
 func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	original := (c.Leader(t) + 1) % 3
@@ -109,6 +111,7 @@ func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
 
 // Both copies are started at once: at most one of them runs.
 func TestTwoCopiesStartAtOnce(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	down := (c.Leader(t) + 1) % 3
@@ -159,6 +162,7 @@ func yesterdayOfAFollower(t *testing.T, c *testcluster.Cluster) (node int, dir, 
 // does not vote with that, and comes back as a new one, also when somebody else leads by
 // now.
 func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	node, dir, yesterday := yesterdayOfAFollower(t, c)
 	id := c.Node(node).ID()
@@ -192,6 +196,7 @@ func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
 // A second machine has the name of a node that runs: it is refused with both addresses,
 // and the first stays a member.
 func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	first := (c.Leader(t) + 1) % 3
 	second := c.Add(3)
@@ -218,6 +223,7 @@ func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
 // let in: it gives way when the first is back, and is told why. One that is gone by then
 // does not stay a member either.
 func TestNamesakeOfANodeThatStartsAgainGivesWay(t *testing.T) {
+	t.Parallel()
 	for _, gone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("gone=%t", gone), func(t *testing.T) {
 			c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
@@ -281,6 +287,7 @@ func snapshotOf(t *testing.T, dir string) string {
 // A leader acknowledges to nobody, and still is one of the majority that has an entry. So it may
 // vote no more than a follower when it gets back a volume from before.
 func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	mustPut(t, c.Node(0), "p", "1")
 	leader := c.Leader(t)
@@ -310,6 +317,7 @@ func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 // Two of three volumes are put back, and their majority decides anew. The third node has applied
 // other entries there: it ends and keeps them.
 func TestAppliedEntriesAreNeverDeleted(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	c.WaitApplied(t, mustPut(t, c.Node(0), "p", "yesterday").Index)
 	leader := c.Leader(t)

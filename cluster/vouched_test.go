@@ -12,6 +12,7 @@ import (
 // Of three voters the leader and the follower that asks are a majority, so the leader asks nobody.
 // Of five they are not; and a leader of an earlier release is asked as it understands.
 func TestFollowersVouchForTheLeader(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name            string
 		nodes, features int
@@ -54,6 +55,7 @@ func TestFollowersVouchForTheLeader(t *testing.T) {
 
 // A follower of another term, and one that does not vote, say nothing for the leader.
 func TestOnlyVotersOfTheTermVouch(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	testcluster.MustPut(t, c.Node(0), "p", "1")
 	testcluster.Wait(t, "the leader takes the word of voters of its term, and of nobody else", func() error {

@@ -56,6 +56,7 @@ func withFault(disk *faultyDisk, node int) testcluster.Option {
 // TestWriteFaults: whatever cannot be written, the node stops and says why, or goes
 // on without harm; started again on a mended disk it has all that was acknowledged.
 func TestWriteFaults(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		survives bool
@@ -94,6 +95,7 @@ func TestWriteFaults(t *testing.T) {
 		}
 		for _, errno := range errnos {
 			t.Run(fmt.Sprintf("%s %s %v", site.op, filepath.Base(site.path), errno), func(t *testing.T) {
+				t.Parallel()
 				// The state waits in memory for room.
 				survives := site.survives || site.provoke == nil && site.path == "fsm/state.db" && errors.Is(errno, syscall.ENOSPC)
 				testWriteFault(t, site.op, site.path, errno, survives, provoke)
@@ -221,6 +223,7 @@ func newPeer(t *testing.T, c *testcluster.Cluster, arm func()) {
 // TestWriteFaultsAtTheStart: a node whose disk refuses what a start writes does not
 // start, and says what it is; it left nothing that the next start minds.
 func TestWriteFaultsAtTheStart(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
 	whole := testcluster.StoppedNode(t, c)
@@ -291,6 +294,7 @@ func wantNoRest(t *testing.T, dir string) {
 // TestWriteFaultsAtTheClose: what cannot be written when a node closes is told, and
 // the next start trusts no more than what is on the disk.
 func TestWriteFaultsAtTheClose(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
 	dir := testcluster.StoppedNode(t, c)
@@ -339,6 +343,7 @@ func TestWriteFaultsAtTheClose(t *testing.T) {
 // TestWriteFaultsWhileFounding: a cluster whose founder cannot write is founded once
 // it can, whatever was written before the disk refused.
 func TestWriteFaultsWhileFounding(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		// from is the first time that it fails.
@@ -398,6 +403,7 @@ func since(n int64, match func(string, string) bool) func(string, string) bool {
 // TestWriteFaultsOfAPromise: a founder that cannot keep its promise gives none, and a
 // node that cannot keep its cluster's id joins none, until they can.
 func TestWriteFaultsOfAPromise(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		from     int64

@@ -1,0 +1,18 @@
+package cluster_test
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"github.com/oprc/oprc-pm/internal/testleak"
+)
+
+func TestMain(m *testing.M) {
+	// These tests mostly wait for timers, so more of them run at once than there are CPUs. The
+	// command line is parsed later, and wins.
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		panic(err)
+	}
+	os.Exit(testleak.Run(m))
+}
