@@ -2,6 +2,7 @@ package raftfix
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -114,4 +115,36 @@ func TestOlderSnapshotKeepsTheLog(t *testing.T) {
 		}
 		return !f.send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 5, PrevLogTerm: 2, Entries: entries(2, 6, 20)}) || f.raft.LastIndex() != 20
 	})
+}
+
+// slowStore holds its only write back until release is closed.
+type slowStore struct {
+	gapless
+	writing, release chan struct{}
+}
+
+func (s slowStore) StoreLogs(entries []*raft.Log) error {
+	close(s.writing)
+	<-s.release
+	return s.gapless.StoreLogs(entries)
+}
+
+// A snapshot is compared with the log only after the entries before it are written.
+func TestSnapshotWaitsForEarlierEntries(t *testing.T) {
+	t.Parallel()
+	s := slowStore{gapless{raft.NewInmemStore()}, make(chan struct{}), make(chan struct{})}
+	f := start(t, true, s, raft.NewInmemSnapshotStore())
+	var others sync.WaitGroup
+	others.Go(func() { f.send(raft.AppendEntriesRequest{Term: 2, Entries: entries(2, 1, 15)}) })
+	<-s.writing
+	<-f.seen
+	others.Go(func() {
+		<-f.seen
+		close(s.release)
+	})
+	f.install(2)
+	others.Wait()
+	if err := s.GetLog(15, &raft.Log{}); err != nil {
+		t.Errorf("acknowledged entry 15: %v", err)
+	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Both faults here are in requestVote and persistVote of hashicorp/raft (raft.go:2130); no issue
-// is known for them.
+// Both faults here are in requestVote and persistVote of the library. The vote that is written in
+// two steps is hashicorp/raft#661; no issue is known for the vote by address.
 //
 // A voter must vote for one server in a term. The library keeps, as the one that it
 // voted for, the address in a candidate's message, and takes whoever sends that address
