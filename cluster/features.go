@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -11,72 +10,55 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An entry of the log is applied by every server, and one that cannot decode it
-// stops: leaving it out would make it differ from the others. So a leader takes a
-// command only when every server of the configuration is known to decode it,
-// voter or not, alive or not: who is down now will read the log later.
+// Every server applies every log entry, and stops at one that it cannot decode. So the leader
+// accepts a command only if all servers can decode it. That includes non-voters and servers that
+// are down, since they read the log later.
 //
-// Each node tells which features it has, as a number, because a release has all
-// that earlier ones have: by gossip, and in its answers about its status. The
-// newest that was heard of each server is kept on disk, for the time when it is
-// silent.
+// Each node reports the feature level of its release, by gossip and in its status. The other nodes
+// keep that level on disk, for the time when the node is down.
 
-// feature is what a release added to the log.
-type feature struct {
-	// level is what nodes tell that have it and all before it.
+// release describes what a release can decode. It includes all earlier releases.
+type release struct {
+	name string
+	// level is the number that its nodes report.
 	level int
-	name  string
-	// release is the first that has it.
-	release string
-	// kinds of commands that others cannot decode.
-	kinds []byte
+	// maxKind is its newest kind of command.
+	maxKind byte
 }
 
-// untoldFeatures is what nodes have that tell of none: those of releases before
-// features were told.
-const untoldFeatures = 1
+const (
+	// untoldFeatures is the level of nodes that report none.
+	untoldFeatures = 1
+	// vouchingFeatures is the first level whose leaders accept a follower's term with its request
+	// for a read index.
+	vouchingFeatures = 14
+)
 
-// features are append-only. A new kind of command belongs to a new feature, or to
-// one that no release has yet.
-var features = []feature{
-	{level: untoldFeatures, name: "documents", release: "0.1", kinds: []byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}},
-	{level: 2, name: "restore", release: "0.2", kinds: []byte{15, 16, 17}},
-	{level: 3, name: "platform", release: "0.6", kinds: []byte{18, 19}},
-	{level: 4, name: "ownership", release: "0.6", kinds: []byte{20, 21}},
-	{level: 5, name: "identity", release: "0.6", kinds: []byte{22, 23, 24}},
-	{level: 6, name: "audit", release: "0.6", kinds: []byte{25}},
-	{level: 7, name: "requests", release: "0.6", kinds: []byte{26}},
-	{level: 8, name: "senders", release: "0.6", kinds: []byte{27}},
-	{level: 9, name: "projects", release: "0.6", kinds: []byte{28, 29, 30}},
-	{level: 10, name: "webhooks", release: "0.6", kinds: []byte{31}},
-	{level: 11, name: "runtime states of units, and env_overrides", release: "0.6", kinds: []byte{32}},
-	{level: 12, name: "scripts", release: "0.6", kinds: []byte{33}},
-	{level: vouchingFeatures, name: "questions for a read index with a term", release: "0.6"},
-	{level: 14, name: "records of one deployment among those of its name", release: "0.6", kinds: []byte{34}},
+// newFields is the release that added the document fields with the tag since:"0.7".
+var newFields = release{name: "0.7", level: 15, maxKind: 34}
+
+// releases is append-only. A new kind of command belongs to the last row, while that is unreleased.
+var releases = []release{
+	{name: "0.1", level: untoldFeatures, maxKind: 14},
+	{name: "0.2", level: 2, maxKind: 17},
+	{name: "0.6", level: vouchingFeatures, maxKind: 34},
 	newFields,
 }
 
-// newFields are those of documents that are tagged since:"0.7".
-var newFields = feature{level: 15, name: "new fields of documents", release: "0.7"}
+// ownFeatures is the level of this program.
+var ownFeatures = releases[len(releases)-1].level
 
-// KnowNewFields says which server would plan a document without its newFields.
+// KnowNewFields returns an error if some server would plan a document without its newFields.
 func (n *Node) KnowNewFields() error { return n.allHave(newFields) }
 
-// vouchingFeatures is what a leader has that takes a follower's term with its question for a
-// read index.
-const vouchingFeatures = 13
-
-// ownFeatures is what this program has.
-var ownFeatures = features[len(features)-1].level
-
-// featureOf finds what a node must have to decode commands of a kind.
-func featureOf(kind byte) (feature, bool) {
-	for _, f := range features {
-		if slices.Contains(f.kinds, kind) {
-			return f, true
+// firstWith finds the first release that decodes a kind of command.
+func firstWith(kind byte) (release, bool) {
+	for _, r := range releases {
+		if kind <= r.maxKind {
+			return r, true
 		}
 	}
-	return feature{}, false
+	return release{}, false
 }
 
 // features is what this node tells.
@@ -111,7 +93,7 @@ func (n *Node) understood(data []byte) error {
 	if kind == 0 {
 		return nil // malformed, which is found out where it is decoded
 	}
-	f, ok := featureOf(kind)
+	f, ok := firstWith(kind)
 	if !ok {
 		return model.Errorf(model.CodeFailedPrecondition,
 			"%s, which leads, runs release %s, and that does not know this change (kind %d): every node needs the release that it comes from",
@@ -120,8 +102,8 @@ func (n *Node) understood(data []byte) error {
 	return n.allHave(f)
 }
 
-// allHave refuses a feature that some server lacks.
-func (n *Node) allHave(f feature) error {
+// allHave returns an error if some server is older than a release.
+func (n *Node) allHave(f release) error {
 	if f.level <= untoldFeatures {
 		return nil // every release has it
 	}
@@ -139,8 +121,8 @@ func (n *Node) allHave(f feature) error {
 		return nil
 	}
 	return model.Errorf(model.CodeFailedPrecondition,
-		"%q needs release %s or a later one on every node: %s must be upgraded, or removed from the cluster; nothing was changed",
-		f.name, f.release, strings.Join(behind, ", "))
+		"this change needs release %s or a later one on every node: %s must be upgraded, or removed from the cluster; nothing was changed",
+		f.name, strings.Join(behind, ", "))
 }
 
 // forAll returns a command in an earlier form where some server could not decode it and

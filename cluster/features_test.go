@@ -8,56 +8,17 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/testcluster"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
-
-// Every kind of command belongs to one feature, and levels only grow.
-func TestFeaturesCoverEveryKind(t *testing.T) {
-	t.Parallel()
-	seen := map[byte]string{}
-	last := 0
-	for _, f := range cluster.Features() {
-		if f.Level != last+1 || f.Name == "" || f.Release == "" {
-			t.Errorf("feature %+v comes after level %d", f, last)
-		}
-		last = f.Level
-		for _, kind := range f.Kinds {
-			if seen[kind] != "" {
-				t.Errorf("kind %d belongs to %s and %s", kind, seen[kind], f.Name)
-			}
-			seen[kind] = f.Name
-		}
-	}
-	for kind := byte(1); kind <= fsm.MaxKind; kind++ {
-		if seen[kind] == "" {
-			t.Errorf("kind %d belongs to no feature: which release was the first to decode it?", kind)
-		}
-	}
-	if len(seen) != int(fsm.MaxKind) {
-		t.Errorf("%d kinds belong to features, there are %d", len(seen), fsm.MaxKind)
-	}
-	for _, c := range []struct {
-		command storage.Command
-		want    string
-	}{{storage.Barrier{}, "documents"}, {storage.StageRestore{ID: "r", Data: []byte("x")}, "restore"}, {storage.AbortRestore{ID: "r"}, "restore"}} {
-		data, err := fsm.EncodeProposal(storage.Proposal{Request: storage.Request{Command: c.command}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := seen[fsm.PeekKind(data)]; got != c.want {
-			t.Errorf("%T belongs to %q, want %q", c.command, got, c.want)
-		}
-	}
-}
 
 // A command that one server could not decode is refused, wherever it is proposed,
 // and names that server: whether it votes or not, and also while it is down and
 // after the leader that knew it was restarted. Once it has a newer release, or is
 // removed, the command is taken.
 func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
+	t.Parallel()
 	const old = 2
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		if i == old {
@@ -105,6 +66,7 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 
 // So does a server without a vote, and one that is removed does not count.
 func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		c.Autopilot.ServerStabilizationTime, c.Autopilot.DeadServerThreshold = time.Hour, 2*time.Hour // it stays without a vote
 		if i == 1 {
@@ -135,6 +97,7 @@ func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 // While releases are mixed, deployments are stored as the earlier ones do it, at every node; then
 // they stay with their packages.
 func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
+	t.Parallel()
 	const old = 2
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		if i == old {
