@@ -4,6 +4,10 @@ BIN     := bin/oprc-pm
 VERSION ?= $(shell deploy/version)
 LDFLAGS := -s -w -X main.buildVersion=$(VERSION)
 
+# The compiler is faster when it writes nothing for debuggers; the linker would drop that anyway.
+# Tests that build the program inherit the flag, and so find it compiled.
+export GOFLAGS := $(shell go env GOFLAGS) -gcflags=all=-dwarf=false
+
 # Compiler and linker take a quarter less time when they collect their garbage less often.
 # Tests run without the variable, since some of them measure memory.
 GO      := GOGC=400 go
