@@ -50,11 +50,11 @@ func TestApplying(t *testing.T) {
 	}
 
 	b.click("Rehearse")
-	b.see("Does no harm", "Apply is done after", "oaas-2 ends")
+	b.see("Safe", "Apply is done after", "oaas-2 ends")
 	b.choose("oaas-1")
 	b.see("oprc-pm rehearse -f FILE --lose oaas-1")
 	b.click("Rehearse")
-	b.see("Does harm", "Lose oaas-1 is done after", "In fewer places than wanted")
+	b.see("Unsafe", "Lose oaas-1 is done after", "In fewer places than wanted")
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}
@@ -67,7 +67,7 @@ func TestApplying(t *testing.T) {
 	b.see("somebody changed it since", "oaas-1 new, oaas-2 removed")
 	b.click("Apply 2 changes")
 	b.see("Applied 2 changes")
-	b.wait("both run", `[...document.querySelectorAll(".changes li")].filter(e => e.innerText.includes("Runs")).length === 2`)
+	b.wait("both run", `[...document.querySelectorAll(".changes li")].filter(e => e.innerText.includes("Running")).length === 2`)
 	b.picture("applied", "few", "light")
 	b.click("second")
 	b.see("Conditions", "oaas-1")
@@ -80,7 +80,7 @@ func TestApplying(t *testing.T) {
 	b.choose("oaas-1")
 	b.see("oprc-pm rehearse --lose oaas-1")
 	b.click("Rehearse")
-	b.see("Lose oaas-1 is done after", "Does harm")
+	b.see("Lose oaas-1 is done after", "Unsafe")
 }
 
 // choose chooses something from the only list on the page.
@@ -99,7 +99,7 @@ func TestMistakesInTheText(t *testing.T) {
 	b.see(markup, "is not a known field", "Line 5", "1 change to make", "1 probable mistake")
 	b.click(editor)
 	b.paste("name: shop\n" + strings.Repeat("# a comment\n", 60) + "disabled: \"" + markup + "\"\n")
-	b.see("This can't be read as it is", "must be true or false", markup, "Line 62")
+	b.see("This YAML is not valid", "must be true or false", markup, "Line 62")
 	b.picture("mistake", "few", "dark")
 	b.click("Line 62")
 	chosen := eval[string](b, `(e => e.value.slice(e.selectionStart, e.selectionEnd))(document.activeElement)`)
@@ -118,6 +118,6 @@ func TestReadersDoNotApply(t *testing.T) {
 	p := newPlatform(t, func(c *httpapi.Config) { c.Auth = config.AuthEnforce })
 	b.open(p.url + "/#/apply")
 	b.signIn(p.token(model.RoleViewer))
-	b.see("Changing this takes the role developer.")
+	b.see("You need the developer role to change this.")
 	b.wait("a field that takes nothing", `document.querySelector("textarea").disabled`)
 }

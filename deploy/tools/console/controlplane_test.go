@@ -63,7 +63,7 @@ func TestControlPlane(t *testing.T) {
 	b.asked("which server, and which backup?", 1)
 
 	b.click("Back up now")
-	b.see("Made and read back", "oprc-pm cluster snapshot run", "oprc-")
+	b.see("Written and verified", "oprc-pm cluster snapshot run", "oprc-")
 	if files, err := filepath.Glob(filepath.Join(backups, "*.backup")); err != nil || len(files) != 1 {
 		t.Errorf("backups: %v, %v", files, err)
 	}
@@ -123,9 +123,9 @@ func TestControlPlaneInTrouble(t *testing.T) {
 		Message: "https://s3.example.com/backups/oprc-pm: the bucket does not exist",
 	}}}, nil)
 	b.open(p.url)
-	b.see("2 things need you", "node-3", "does not answer for 4m12s", "the bucket does not exist", "2 of 3 healthy, none may fail")
+	b.see("2 items need attention", "node-3", "does not answer for 4m12s", "the bucket does not exist", "2 of 3 healthy, no redundancy")
 	b.goTo("#/control-plane")
-	b.see("2 of 3 healthy, none may fail", "does not answer for 4m12s", "Backups fail since", "Latest warnings")
+	b.see("2 of 3 healthy, no redundancy", "does not answer for 4m12s", "Backups have failed since", "Latest warnings")
 	p.running.Store(&model.RunningBackup{Since: ago(0), Destination: "https://s3.example.com/backups/oprc-pm", Step: model.BackupWrites, Done: 13_000_000, Size: 50_000_000})
 	b.see("Writing: 13 MB of 50 MB")
 	b.loadAxe()

@@ -36,7 +36,7 @@ func TestEventLog(t *testing.T) {
 	b.picture("events", "many", "light")
 
 	b.click("Alarm")
-	b.see("No event that is kept fits")
+	b.see("No stored event fits")
 	b.click("Warning")
 	b.see("connection refused", "registry.example.com", "No older ones that fit are kept.")
 	p.happen(2, model.EventNormal, "cart", "calm %d")

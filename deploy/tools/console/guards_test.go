@@ -52,8 +52,8 @@ func (p *platform) accessIndex() (seen uint64) {
 	return seen
 }
 
-// TestLogin: who has no right sees nothing but the question for a token, and then the page
-// that he asked for.
+// TestLogin: a user without permission sees only the sign-in form, and then the page
+// that was requested.
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)
@@ -75,7 +75,7 @@ func TestLogin(t *testing.T) {
 	b.wait("a refusal", `document.querySelector("form [role=alert]")`)
 	eval[string](b, `document.querySelector("#token").select() ?? ""`)
 	b.press(p.token(model.RoleViewer) + "\r")
-	b.see("checkout", "Runs", "Conditions", "Live", "Changing this takes the role developer.")
+	b.see("checkout", "Running", "Conditions", "Live", "You need the developer role to change this.")
 	if open := eval[int](b, `document.querySelectorAll(".actions button:not(:disabled, [aria-expanded])").length`); open != 0 {
 		t.Errorf("%d buttons offer changes to somebody who may only read", open)
 	}
@@ -121,7 +121,7 @@ func TestPathPrefix(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)
 	b.open(newTeam(t).below(""))
-	b.see("4 things need you", "Live")
+	b.see("4 items need attention", "Live")
 	b.click("cart")
 	b.see("Conditions")
 	b.goTo("#/packages")
@@ -134,7 +134,7 @@ func TestPathPrefix(t *testing.T) {
 	viewer := p.token(model.RoleViewer)
 	b.open(p.below("") + "#/deployments/checkout")
 	b.signIn(viewer)
-	b.see("checkout", "Runs", "Conditions", "Live", "Sign out")
+	b.see("checkout", "Running", "Conditions", "Live", "Sign out")
 	b.goTo("#/deployments")
 	b.equalsAPI(viewer)
 	b.open(p.below(viewer))

@@ -30,12 +30,12 @@ func TestJobs(t *testing.T) {
 	b := newTab(t)
 	p := newProgram(t)
 	b.open(p.url)
-	b.see("All is well", "1 run", "2 healthy", "1 of 1 healthy, none may fail")
+	b.see("All is well", "1 running", "2 healthy", "1 of 1 healthy, no redundancy")
 	b.asked("is all well?", 0)
 
 	p.misbehave(`{"units":[{"deployment":"cart","condition":"Down","message":"` + missingImage + `"}]}`)
 	p.deploy("cart", "oaas-2")
-	b.see("1 thing needs you", "cart", missingImage)
+	b.see("1 item needs attention", "cart", missingImage)
 	b.asked("what is wrong?", 0)
 
 	b.click("cart")
@@ -43,7 +43,7 @@ func TestJobs(t *testing.T) {
 	b.asked("why does this not run?", 1)
 
 	b.goTo("#/")
-	b.see("1 thing needs you")
+	b.see("1 item needs attention")
 	b.click("cart")
 	b.click("Placement")
 	b.see("oaas-1", "not a target", "named in target_envs")
@@ -53,7 +53,7 @@ func TestJobs(t *testing.T) {
 	b.click("Now")
 	p.misbehave(`{}`)
 	p.deploy("cart", "oaas-1")
-	b.wait("cart runs", `document.querySelector(".title").innerText.includes("Runs")`)
+	b.wait("cart runs", `document.querySelector(".title").innerText.includes("Running")`)
 }
 
 // TestTakingBack: a change that cannot run is found, taken back and explained.
@@ -64,21 +64,21 @@ func TestTakingBack(t *testing.T) {
 	p.misbehave(`{"units":[{"image":"broken:1","condition":"Down","message":"image broken:1 not found"}]}`)
 	p.deploy("cart", "oaas-2")
 	b.open(p.url)
-	b.see("2 run")
+	b.see("2 running")
 	p.send("POST", p.url+"/api/v1/deployments", "application/json", `{"key":"cart","package_name":"example","class_key":"Record","target_envs":["oaas-2"],
 		"functions":[{"function_key":"Record.echo","provision_config":{"container_image":"broken:1"}}]}`)
-	b.see("1 thing needs you", "image broken:1 not found")
+	b.see("1 item needs attention", "image broken:1 not found")
 
 	b.click("cart")
-	b.click("Go back…")
-	b.see("Return cart to revision 1", "oaas-2", "− ", "container_image: broken:1", "oprc-pm rollout undo cart --to-revision=1")
+	b.click("Roll back…")
+	b.see("Roll back cart to revision 1", "oaas-2", "− ", "container_image: broken:1", "oprc-pm rollout undo cart --to-revision=1")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}
 	b.picture("return", "few", "light")
-	b.click("Return to revision 1")
-	b.wait("cart runs again", `document.querySelector(".title").innerText.includes("Runs") && !document.querySelector("dialog")`)
+	b.click("Roll back to revision 1")
+	b.wait("cart runs again", `document.querySelector(".title").innerText.includes("Running") && !document.querySelector("dialog")`)
 	b.asked("take it back", 3)
 
 	b.goTo("#/")
@@ -118,7 +118,7 @@ func TestDraining(t *testing.T) {
 	p := newProgram(t)
 	p.send("POST", p.url+"/api/v1/deployments", "application/json", `{"key":"cart","package_name":"example","class_key":"Record"}`)
 	b.open(p.url)
-	b.see("2 run")
+	b.see("2 running")
 	home := eval[string](b, `fetch("/api/v1/deployments/cart?view=summary").then(r => r.json()).then(d => d.clusters[0])`)
 	other := map[string]string{"oaas-1": "oaas-2", "oaas-2": "oaas-1"}[home]
 
@@ -136,14 +136,14 @@ func TestDraining(t *testing.T) {
 	b.see("being drained", "1 unit left", "Stop draining")
 	b.asked("move everything off a cluster", 4)
 	b.goTo("#/deployments/cart")
-	b.see(other, "Runs")
+	b.see(other, "Running")
 	b.goTo("#/")
 	b.see("being drained, but 1 deployment can't leave")
 
 	b.goTo("#/clusters/" + home)
 	b.click("Stop draining")
 	b.click("Cordon")
-	b.see("takes nothing new", "Uncordon")
+	b.see("accepts no new units", "Uncordon")
 }
 
 // TestJobsByKeyboard does the same without a mouse, on a phone's screen.
@@ -151,7 +151,7 @@ func TestJobsByKeyboard(t *testing.T) {
 	t.Parallel()
 	b := newTab(t).size(360, 740)
 	b.open(brokenCart(t).url)
-	b.see("1 thing needs you", "cart", missingImage)
+	b.see("1 item needs attention", "cart", missingImage)
 	b.tabTo("cart")
 	b.press("\r")
 	b.see("Conditions", missingImage)
@@ -159,7 +159,7 @@ func TestJobsByKeyboard(t *testing.T) {
 		t.Errorf("the page is %d pixels wide, more than the screen", wide)
 	}
 	b.goTo("#/deployments")
-	b.see("Runs 1")
+	b.see("Running 1")
 	b.shortcut("/", 0)
 	if got := b.focused(); got != "Filter deployments" {
 		t.Errorf("the slash leads to %q", got)
@@ -174,12 +174,12 @@ func TestFinding(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)
 	b.open(newTeam(t).url)
-	b.see("things need you")
+	b.see("items need attention")
 	const control = 2
 	b.shortcut("k", control)
 	b.wait("the field", `document.activeElement.getAttribute("role") === "combobox"`)
 	b.press("n")
-	b.see("newsletter", "north-01", "Runs")
+	b.see("newsletter", "north-01", "Running")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)

@@ -32,7 +32,7 @@ func TestManyPackages(t *testing.T) {
 		t.Errorf("the table has %s rows with its head, want 101", got)
 	}
 	b.click("Next 100")
-	b.see("tool-00095", "From the first")
+	b.see("tool-00095", "First page")
 	b.click("Next 100")
 	b.wait("the rest", rows+` === "56"`)
 	eval[string](b, "history.back() ?? ''")
@@ -41,7 +41,7 @@ func TestManyPackages(t *testing.T) {
 	b.press("00200")
 	b.wait("one package", rows+` === "2"`)
 	b.click("tool-00200")
-	b.see("Nothing of it is deployed.", "Needed by")
+	b.see("This package has no deployments.", "Needed by")
 	// What others change is seen.
 	pkg := model.Package{Name: "newcomer", Dependencies: []string{"tool-00200"}}
 	pkg.SetDefaults()
@@ -58,7 +58,7 @@ func TestDeleting(t *testing.T) {
 	p := newProgram(t)
 	p.deploy("cart", "oaas-2")
 	b.open(p.url)
-	b.see("2 run")
+	b.see("2 running")
 	b.click("cart")
 	b.click("More")
 	b.click("Delete…")
@@ -85,7 +85,7 @@ func TestDeleting(t *testing.T) {
 	b.see("Nothing is placed here.")
 	b.click("More")
 	b.click("Delete…")
-	b.see("Nothing runs that would end.")
+	b.see("No running units are affected.")
 	b.click("Cancel")
 	b.see("oaas-1")
 }

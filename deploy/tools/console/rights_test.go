@@ -54,7 +54,7 @@ func TestReader(t *testing.T) {
 	p := newTeamWith(t, func(c *httpapi.Config) { c.Auth = config.AuthEnforce })
 	b.open(p.url)
 	b.signIn(p.token(model.RoleViewer))
-	b.see("things need you", "Live")
+	b.see("items need attention", "Live")
 	eval[string](b, complaints)
 	eval[string](b, `performance.clearResourceTimings() ?? ""`)
 	for _, r := range routes {
@@ -62,9 +62,9 @@ func TestReader(t *testing.T) {
 		text := r.text
 		switch r.name {
 		case "apply":
-			text = "takes the role developer" // in place of what to do there
+			text = "You need the developer role" // in place of what to do there
 		case "logs":
-			text = "Reading logs takes the role developer"
+			text = "You need the developer role to read logs"
 		}
 		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
 		if open := eval[[]string](b, changing); len(open) > 0 {
@@ -75,13 +75,13 @@ func TestReader(t *testing.T) {
 		t.Errorf("the pages asked for what a reader does not get, or failed: %q", got)
 	}
 	for route, role := range map[string]string{
-		"#/control-plane": "Making one takes the role operator.", "#/deployments/cart": "takes the role developer.", "#/clusters/north-02": "takes the role operator.",
+		"#/control-plane": "You need the operator role to make a backup.", "#/deployments/cart": "You need the developer role", "#/clusters/north-02": "You need the operator role",
 	} {
 		b.goTo(route)
 		b.see(role)
 	}
 	b.goTo("#/control-plane")
-	b.see("Seeing each backup takes the role operator.", "Downloading takes the role admin.")
+	b.see("You need the operator role to list backups.", "You need the admin role to download a backup.")
 
 	b.goTo("#/packages/shop")
 	b.click("More")

@@ -60,7 +60,7 @@ func TestSignOn(t *testing.T) {
 	b.see("Sign in with corp", "Token")
 	b.picture("signon", "few", "light")
 	b.click("Sign in with corp")
-	b.see("checkout", "Runs", "Conditions", "Live", "corp:"+testissuer.Person, "Sign out")
+	b.see("checkout", "Running", "Conditions", "Live", "corp:"+testissuer.Person, "Sign out")
 	if cookies := eval[string](b, "document.cookie"); strings.Contains(cookies, "oprc") {
 		t.Errorf("scripts can read %q", cookies)
 	}

@@ -16,7 +16,7 @@ func (b *tab) equalsAPI(token ...string) {
 		headers = `{"Authorization": ` + quoted("Bearer "+token[0]) + `}`
 	}
 	b.wait("the page equals the API", `fetch("api/v1/deployments?view=summary", {headers: `+headers+`}).then(r => r.json()).then(all => {
-		const words = {running: "Runs", moving: "Moving", degraded: "Degraded", down: "Down", unconfirmed: "Unconfirmed"};
+		const words = {running: "Running", moving: "Moving", degraded: "Degraded", down: "Down", unconfirmed: "Unconfirmed"};
 		const told = all.map(d => [words[d.state], d.key, String(d.revision ?? "")].join());
 		const shown = [...document.querySelectorAll("tbody tr")].map(r => [0, 1, 4].map(i => r.cells[i].querySelector("a")?.innerText ?? r.cells[i].innerText.trim()).join());
 		return document.querySelector(".connected").innerText.includes("Live") && !document.querySelector(".bar") && told.sort().join("\n") === shown.sort().join("\n");
@@ -68,7 +68,7 @@ func TestRollingUpgrade(t *testing.T) {
 	p.upgrade(p.nodes[0], path)
 	b.goTo("#/deployments")
 	b.do(chromedp.Reload())
-	b.see("Record", "Runs", "Live")
+	b.see("Record", "Running", "Live")
 	b.click("Record")
 	b.see("oaas-1", "oaas-2", "Conditions")
 	b.click("Pause")
@@ -90,10 +90,10 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	b.goTo("#/deployments/Record")
 	b.see("Pause")
-	b.wait("no way back from the first revision", `!document.body.innerText.includes("Go back")`)
+	b.wait("no way back from the first revision", `!document.body.innerText.includes("Roll back")`)
 	p.send("POST", p.url+"/api/v1/deployments", "application/json",
 		`{"key":"Record","package_name":"example","class_key":"Record","target_envs":["oaas-1"],"telemetry":{"traces":true}}`)
-	look("Go back…")
+	look("Roll back…")
 	if cluster := p.send("GET", p.url+"/api/v1/clusters/oaas-1", "", ""); strings.Contains(cluster, `"draining":true`) {
 		t.Errorf("a look at a drain began it: %s", cluster)
 	}
@@ -127,7 +127,7 @@ func TestManyTabs(t *testing.T) {
 	p.deploy("second", "oaas-1")
 	for i, b := range tabs {
 		b.see("second")
-		b.wait("it runs", `[...document.querySelectorAll("tbody tr")].every(r => r.innerText.includes("Runs"))`)
+		b.wait("it runs", `[...document.querySelectorAll("tbody tr")].every(r => r.innerText.includes("Running"))`)
 		if i == 7 {
 			b.equalsAPI()
 		}

@@ -5,39 +5,39 @@ import { session } from "./live";
 import { Failure } from "./parts";
 import { useStore } from "./store";
 
-/** What a change is about, as the session tells rights. */
+/** The kinds of resources for which the session reports permissions. */
 export type Kind = "packages" | "deployments" | "clusters" | "nodes" | "backups" | "state";
 
-/** The role that the reader lacks for a change; "": he may make it. */
+/** The role that the user lacks for a change, or "" if the change is allowed. */
 export function useLack(kind: Kind): string {
   return useStore(session)?.needs[kind] ?? "";
 }
 
-/** A button that changes something. It is there for everybody; who may not use it sees what he lacks. */
+/** A button that changes something. Users without permission see it disabled, with the missing role. */
 export function Act({ kind, onClick, busy, about, children }: {
   kind: Kind;
   onClick: () => void;
   busy?: boolean;
-  /** Tells apart buttons of one name, for who hears them. */
+  /** Distinguishes buttons of the same name for screen readers. */
   about?: string;
   children: ComponentChildren;
 }) {
   const lack = useLack(kind);
   const known = useStore(session) !== null;
   return (
-    <button type="button" disabled={!known || lack !== "" || busy} title={lack && `This takes the role ${lack}.`} onClick={onClick}>
+    <button type="button" disabled={!known || lack !== "" || busy} title={lack && `You need the ${lack} role.`} onClick={onClick}>
       {children}
       {about && <span class="unseen"> {about}</span>}
     </button>
   );
 }
 
-/** Says once why the buttons beside it do nothing. */
-export function Lack({ kind, what = "Changing this" }: { kind: Kind; what?: string }) {
+/** Explains why the buttons next to it are disabled. */
+export function Lack({ kind, what = "change this" }: { kind: Kind; what?: string }) {
   const lack = useLack(kind);
   return lack ? (
     <span class="soft">
-      {what} takes the role {lack}.
+      You need the {lack} role to {what}.
     </span>
   ) : null;
 }
@@ -71,7 +71,7 @@ export async function preview<T>(method: string, path: string, body?: unknown): 
   } catch (error) {
     const failure = words(error);
     if (!failure.message.includes(noVersion)) throw failure;
-    throw new ApiError("The node that answered is of an earlier release and cannot tell. Nothing was changed.", 412, failure.requestId);
+    throw new ApiError("The node that answered runs an older release and cannot preview this. Nothing was changed.", 412, failure.requestId);
   }
 }
 
@@ -88,13 +88,13 @@ export async function asShown(document: string, shown: { resource_version: numbe
     } catch (error) {
       if (words(error).status !== 412 || attempt === 5) throw error;
       const now = (await read<{ resource_version: number; generation: number }>(document)).body;
-      if (now.generation !== shown.generation) throw new ApiError("Somebody changed this meanwhile, and nothing was done. This is how it is now.", 412);
+      if (now.generation !== shown.generation) throw new ApiError("Somebody changed this in the meantime, so your change was not made. The page shows the current state.", 412);
       version = now.resource_version;
     }
   }
 }
 
-/** Does something, and keeps what went wrong. */
+/** Runs an action and keeps its error. */
 export function useDoing(): { busy: boolean; error: ApiError | null; run: (what: () => Promise<void>) => Promise<boolean> } {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError | null>(null);
@@ -114,7 +114,7 @@ export function useDoing(): { busy: boolean; error: ApiError | null; run: (what:
   return { busy, error, run };
 }
 
-/** A question before a change that is not taken back with one click. */
+/** Asks for confirmation of a change that is hard to undo. */
 export function Dialog({ title, command, close, act, ready, held, children }: {
   title: string;
   /** The same on the command line. */

@@ -1,7 +1,7 @@
 import { Store } from "./store";
 import type { Problem } from "./types";
 
-/** An answer that is none: what the server says about it, and how to find it in its log. */
+/** A failed request: the server's message, and the request id for its log. */
 export class ApiError extends Error {
   constructor(
     message: string,
@@ -47,7 +47,7 @@ export function keepToken(text: string): void {
   if (text) loginWanted.set("");
 }
 
-/** Sends a request; what is no success is thrown as an ApiError. */
+/** Sends a request; a failure throws an ApiError. */
 export async function send(path: string, init: RequestInit = {}, shown = token()): Promise<Response> {
   const headers = new Headers(init.headers);
   if (shown) headers.set("Authorization", "Bearer " + shown);
@@ -70,7 +70,7 @@ export async function send(path: string, init: RequestInit = {}, shown = token()
     // Something in between answered; its status is all there is to tell.
   }
   // What the server says to somebody without a token is for programs.
-  if (response.status === 401 && shown === token()) loginWanted.set(shown ? message : "This control plane shows itself to those who have a token.");
+  if (response.status === 401 && shown === token()) loginWanted.set(shown ? message : "Sign in with a token to use this console.");
   throw new ApiError(message, response.status, requestId, problems);
 }
 

@@ -5,13 +5,13 @@ import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
 import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
 
-/** Problems of a text. The line leads there. */
+/** The problems of a YAML text, each with a link to its line. */
 export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line: number) => void }) {
   if (problems.length === 0) return null;
   return (
     <ul class="problems">
       {problems.slice(0, mostShown).map((p, i) => {
-        // Some lines are told by the message only.
+        // Some line numbers appear only in the message.
         const line = p.line ?? Number(/\bline (\d+)/.exec(p.message)?.[1] ?? 0);
         return (
           <li key={i}>
@@ -32,7 +32,7 @@ export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line:
   );
 }
 
-/** What can be stored and is hardly meant so. It stands out from other problems. */
+/** Valid input that is probably a mistake. It stands out from other problems. */
 export function Mistakes({ problems, goTo }: { problems: Problem[]; goTo: (line: number) => void }) {
   if (problems.length === 0) return null;
   return (
@@ -44,7 +44,7 @@ export function Mistakes({ problems, goTo }: { problems: Problem[]; goTo: (line:
 }
 
 const mostShown = 100;
-/** So many changes show their difference at once. */
+/** Up to this many changes show their diff without a click. */
 const fewChanges = 4;
 
 /** How much changes. */
@@ -53,12 +53,12 @@ export function Outcome({ applied }: { applied: Applied }) {
   const words = applied.stored ? `Applied ${counted(changed, "change")}` : `${counted(changed, "change")} to make`;
   return (
     <div role="status">
-      <h2>{changed === 0 ? "Nothing changes: all is as the text says" : words}</h2>
+      <h2>{changed === 0 ? "Nothing changes: everything is up to date" : words}</h2>
     </div>
   );
 }
 
-/** What becomes, or became, of each thing. */
+/** The planned or actual result for each resource. */
 export function Changes({ applied, goTo }: { applied: Applied; goTo: (line: number) => void }) {
   const changed = applied.things.filter((t) => t.outcome !== "unchanged");
   const same = applied.things.filter((t) => t.outcome === "unchanged");
@@ -82,7 +82,7 @@ export function Changes({ applied, goTo }: { applied: Applied; goTo: (line: numb
             <Consequence thing={t} />
             {t.diff && (
               <details open={changed.length <= fewChanges && !applied.stored && t.outcome === "updated"}>
-                <summary>{t.outcome === "created" ? "All of it" : "What differs"}</summary>
+                <summary>{t.outcome === "created" ? "Whole document" : "Changes"}</summary>
                 <Difference text={t.diff} name={t.name} />
               </details>
             )}
@@ -115,7 +115,7 @@ function Name({ thing, linked }: { thing: AppliedThing; linked: boolean }) {
   return address ? <a href={address}>{thing.name}</a> : <strong>{thing.name}</strong>;
 }
 
-/** How something is that was just stored, as it goes on. */
+/** The live state of a resource that was just applied. */
 function Live({ thing }: { thing: AppliedThing }) {
   const { byKey } = useStore(deployments);
   const known = useStore(clusters);
@@ -127,7 +127,7 @@ function Live({ thing }: { thing: AppliedThing }) {
   return cluster ? <Mark look={lookOf(cluster.health.status)} /> : null;
 }
 
-/** What becomes of the units. */
+/** The planned changes to units. */
 function Consequence({ thing }: { thing: AppliedThing }) {
   const others = thing.others ?? [];
   const named = others.slice(0, 5).map((o) => o.id);
@@ -137,7 +137,7 @@ function Consequence({ thing }: { thing: AppliedThing }) {
       {thing.kind === "package" && (thing.rolls ?? 0) > 0 && (
         <p>
           Rolls {counted(thing.rolls!, "deployment")}
-          {named.length > 0 && `, besides the text: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
+          {named.length > 0 && `, including others than those in the YAML: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
         </p>
       )}
       {(thing.omitted ?? 0) > 0 && <p class="note">{counted(thing.omitted!, "more deployment")} were not looked at.</p>}
@@ -172,7 +172,7 @@ function Difference({ text, name }: { text: string; name: string }) {
   // Without the names of both sides, and without a gap before the first line.
   const lines = text.split("\n").slice(2, -1).filter((line) => !/^@@ -[01],\d+ \+[01],/.test(line));
   return (
-    <pre class="diff" tabIndex={0} aria-label={"What differs in " + name}>
+    <pre class="diff" tabIndex={0} aria-label={"Changes to " + name}>
       {lines.slice(0, mostLines).map((line, i) => (
         <div key={i} class={/^[+-]/.test(line) ? undefined : "soft"}>
           {line.startsWith("@@") ? "⋯" : line.replace(/^-/, "−").replace(/^(.)/, "$1 ")}

@@ -7,21 +7,21 @@ import { Rehearse } from "./rehearse";
 import { Store, useStore } from "./store";
 import type { Applied } from "./types";
 
-/** What is being written; it stays while one looks at other pages. */
+/** The draft, which survives visits to other pages. */
 const draft = new Store("");
 
-/** What storing a text would lead to. */
+/** The result of a dry run. */
 interface Preview {
   text: string;
   applied: Applied | null;
-  /** Stands for what was shown: it is not stored when somebody changed that. */
+  /** Identifies the previewed state. Applying fails if that state has changed. */
   tag: string;
   error: ApiError | null;
   /** Which question it answers. */
   attempt: number;
 }
 
-/** For so long nobody types, in ms. */
+/** The pause in typing that starts a dry run, in ms. */
 const pause = 300;
 
 const post = (query: string, text: string, init: RequestInit = {}): Promise<Response> =>
@@ -66,7 +66,7 @@ export function ApplyPage() {
         const response = await post("", text, { headers: { "If-Match": preview!.tag } });
         setDone({ text, applied: (await response.json()) as Applied });
       } catch (failure) {
-        again(); // whatever it was, this is how it is now
+        again(); // after any result, show the current state
         throw failure;
       }
     });
@@ -80,7 +80,7 @@ export function ApplyPage() {
           {error && <Failure error={error} />}
           {!text.trim() && !lack && (
             <>
-              <Empty>What the text would change is shown here, before anything is stored.</Empty>
+              <Empty>The changes appear here, before anything is stored.</Empty>
               <Rehearse text="" ready />
             </>
           )}
@@ -113,7 +113,7 @@ function Refusal({ error, retry, goTo }: { error: ApiError; retry: () => void; g
   if (error.problems.length === 0) return <Failure error={error} retry={retry} />;
   return (
     <div role="alert">
-      <h2>{error.status === 400 ? "This can't be read as it is" : "This can't be stored as it is"}</h2>
+      <h2>{error.status === 400 ? "This YAML is not valid" : "This can't be applied"}</h2>
       <Problems problems={error.problems} goTo={goTo} />
     </div>
   );
@@ -124,7 +124,7 @@ function Editor({ field, text, disabled }: { field: { current: HTMLTextAreaEleme
   const numbers = useRef<HTMLPreElement>(null);
   const lines = text.split("\n").length;
   useLayoutEffect(() => {
-    if (!text) field.current?.focus(); // who comes here has something to paste
+    if (!text) field.current?.focus(); // users come here to paste
   }, []);
   const take = async (files: FileList | null | undefined): Promise<void> => {
     if (!files?.length || disabled) return;

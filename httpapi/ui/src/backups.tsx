@@ -55,7 +55,7 @@ function Known({ told }: { told: Told }) {
           <span>
             {told.failing_since && (
               <>
-                Backups fail since <Moment at={told.failing_since} />:{" "}
+                Backups have failed since <Moment at={told.failing_since} />:{" "}
               </>
             )}
             <Said text={told.last_error} />
@@ -64,16 +64,16 @@ function Known({ told }: { told: Told }) {
       )}
       {places.length === 0 && (
         <p class="note">
-          The nodes have no place to put backups. Name one in their settings: <code>backup.directory</code> or <code>backup.s3</code>.
+          No backup destination is configured. Set <code>backup.directory</code> or <code>backup.s3</code>.
         </p>
       )}
       <Buttons told={told} possible={places.length > 0} done={setMade} />
       {made.map((m) => (
         <p role="status" key={m.destination}>
-          Made and read back: {bytes(m.size)} in {m.destination}.
+          Written and verified: {bytes(m.size)} in {m.destination}.
         </p>
       ))}
-      {places.length > 0 && (lack ? <Lack kind="backups" what="Seeing each backup" /> : reader && <Kept own={told.cluster_id ?? ""} places={places.length} version={`${told.newest_at} ${made[0]?.name}`} />)}
+      {places.length > 0 && (lack ? <Lack kind="backups" what="list backups" /> : reader && <Kept own={told.cluster_id ?? ""} places={places.length} version={`${told.newest_at} ${made[0]?.name}`} />)}
     </>
   );
 }
@@ -106,8 +106,8 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
         <Act kind="state" busy={saving.busy} onClick={() => void saving.run(save)}>
           Download
         </Act>
-        {possible && <Lack kind="backups" what="Making one" />}
-        <Lack kind="state" what="Downloading" />
+        {possible && <Lack kind="backups" what="make a backup" />}
+        <Lack kind="state" what="download a backup" />
       </div>
       <p class="soft hint">
         {possible && (
@@ -127,7 +127,7 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
 const steps: Record<RunningBackup["step"], string> = {
   reads: "Reading the state",
   writes: "Writing",
-  checks: "Reading it back",
+  checks: "Verifying",
 };
 
 /** How far a backup is, as far as the node that answers knows: another one may be making it. */

@@ -1,6 +1,6 @@
 import { Said } from "./parts";
 
-/** A name that leads on; on narrow screens the reason stands below it. */
+/** A linked name; on narrow screens the reason stands below it. */
 export function Named({ name, href, why }: { name: string; href: string; why: string | undefined }) {
   return (
     <>
@@ -29,7 +29,7 @@ export function Waits({ plan }: { plan: { waits?: string; ways?: string[] } }) {
   if (!plan.waits) return null;
   return (
     <>
-      <p class="note">Waits: {plan.waits}</p>
+      <p class="note">Waiting: {plan.waits}</p>
       <Ways of={plan.ways} />
     </>
   );

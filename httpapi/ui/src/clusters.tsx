@@ -55,7 +55,7 @@ export function Clusters() {
               No clusters yet. Connect one: <code>oprc-pm create cluster NAME --url URL</code>
             </>
           ) : (
-            "No cluster fits this filter."
+            "No cluster matches this filter."
           )}
         </Empty>
       ) : label ? (
@@ -67,14 +67,14 @@ export function Clusters() {
   );
 }
 
-/** What is worst comes first. */
+/** Sorts the worst health first. */
 const rank = (c: Cluster): number => (isWell(c) ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
 const isWell = (c: Cluster): boolean => c.health.status === "Healthy" && !c.draining;
 const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map((l) => l.join("="));
 
-/** What is wrong with a cluster, and what somebody wants of it. */
+/** Says whether a cluster is cordoned or draining, and why it is unhealthy. */
 export function clusterWhy(c: Cluster): string {
-  const wish = c.draining ? "being drained" : c.cordoned ? "takes nothing new" : "";
+  const wish = c.draining ? "being drained" : c.cordoned ? "accepts no new units" : "";
   const told = c.health.status === "Healthy" ? "" : c.health.message || c.health.reason || "";
   return [wish, told].filter(Boolean).join("; ");
 }
@@ -155,7 +155,7 @@ export function ClusterPage({ name }: { name: string }) {
   );
 }
 
-/** Taking a cluster out of service: what takes nothing away is done at once. */
+/** Takes a cluster out of service. Only actions that move or delete units ask for confirmation. */
 function ClusterActions({ cluster }: { cluster: Cluster }) {
   const { busy, error, run } = useDoing();
   const [draining, setDraining] = useState(false);
@@ -179,7 +179,7 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
   );
 }
 
-/** Changes a wish that says nothing of the rest of the document, so that stays as it is. */
+/** Cordons, uncordons or drains. It needs no version, since it changes no other field. */
 async function act(path: string, action: string): Promise<void> {
   await send(`${path}/${action}`, { method: "POST" });
 }
@@ -211,7 +211,7 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
               </ul>
             </>
           )}
-          {value.omitted > 0 && <p class="note">{counted(value.omitted, "deployment")} more were not looked at.</p>}
+          {value.omitted > 0 && <p class="note">{counted(value.omitted, "deployment")} more were not checked.</p>}
         </>
       )}
     </Dialog>

@@ -21,7 +21,7 @@ export function ControlPlanePage() {
     return (
       <>
         <h1>Control plane</h1>
-        <Empty>Servers and backups are for those who have a role in all projects. Yours are in {projects.join(", ")}.</Empty>
+        <Empty>You need a role in all projects to see servers and backups. You have roles in {projects.join(", ")}.</Empty>
       </>
     );
   return (
@@ -42,7 +42,7 @@ export function ControlPlanePage() {
 /** 3 of 3 healthy, 1 may fail. */
 export function serversText(plane: ControlPlane): string {
   const healthy = plane.servers.filter((s) => s.healthy).length;
-  const tolerance = plane.failure_tolerance <= 0 ? "none may fail" : `${count(plane.failure_tolerance)} may fail`;
+  const tolerance = plane.failure_tolerance <= 0 ? "no redundancy" : `${count(plane.failure_tolerance)} may fail`;
   return `${count(healthy)} of ${count(plane.servers.length)} healthy, ${tolerance}`;
 }
 

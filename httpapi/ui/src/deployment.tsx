@@ -3,7 +3,7 @@ import { Act, Lack, change, useDoing } from "./actions";
 import { ApiError, deploymentPath, read, send, words } from "./api";
 import { Ways } from "./cells";
 import { EventTable } from "./events";
-import { Return, Revisions } from "./history";
+import { Revisions, RollBack } from "./history";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
@@ -82,10 +82,10 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
         <Actions name={name} document={document} />
       </div>
       <Announcer word={stateLooks[summary.state].word} name={name} />
-      {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is what it was.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
+      {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
       <Reasons summary={summary} units={units} />
       {document.conditions?.some((c) => c.reason === "ObjectsAtStake") && <WaysOn name={name} version={version} />}
-      {document.rollout?.paused && <p class="note">Paused: no further cluster is changed until somebody resumes it.</p>}
+      {document.rollout?.paused && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}
       <nav class="tabs" aria-label={name}>
         {tabs.map(([id, title]) => (
           <a key={id} href={deploymentHref(name, id)} aria-current={id === tab ? "page" : undefined}>
@@ -96,15 +96,15 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "" && <Now document={document} units={units} />}
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
-      {tab === "events" && <Told name={name} version={version} />}
+      {tab === "events" && <DeploymentEvents name={name} version={version} />}
       {tab === "logs" && <Logs name={name} clusters={[...new Set(units.map((u) => u.cluster))]} />}
       {tab === "yaml" && <Yaml name={name} version={document.generation} />}
-      {tabs.every(([id]) => id !== tab) && <Empty>There is no such page of {name}.</Empty>}
+      {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
     </>
   );
 }
 
-/** Holding, going on and going back: the first two at once, since one undoes the other. */
+/** Pause, resume and roll back. The first two need no confirmation, since each undoes the other. */
 function Actions({ name, document }: { name: string; document: Deployment }) {
   const { busy, error, run } = useDoing();
   const [returning, setReturning] = useState(false);
@@ -124,12 +124,12 @@ function Actions({ name, document }: { name: string; document: Deployment }) {
       </Act>
       {document.rollout_status?.revision !== 1 && (
         <Act kind="deployments" onClick={() => setReturning(true)}>
-          Go back…
+          Roll back…
         </Act>
       )}
       <Removal kind="deployments" name={name} path={deploymentPath(name)} shown={document} command={"oprc-pm delete deployment " + name} next="" />
       {error && <Failure error={error} />}
-      {returning && <Return name={name} document={document} revision={0} close={() => setReturning(false)} />}
+      {returning && <RollBack name={name} document={document} revision={0} close={() => setReturning(false)} />}
     </div>
   );
 }
@@ -149,7 +149,7 @@ function Announcer({ word, name }: { word: string; name: string }) {
   );
 }
 
-/** Why it is as it is, and when the next try is. */
+/** The reason for the state, and the time of the next retry. */
 function Reasons({ summary, units }: { summary: Summary; units: Unit[] }) {
   if (!summary.why) return null;
   const next = units.map((u) => u.next_retry_at ?? "").filter(Boolean).sort()[0];
@@ -182,7 +182,7 @@ function Objects({ document }: { document: Deployment }) {
   const places = document.status?.object_places;
   if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
   if (persistent?.status === "False") return <p class="note">The class is persistent, but {persistent.message}</p>;
-  return places ? <p class="soft">Objects are in memory, in {counted(places, "data grid")}. They end with the last pod that has them.</p> : null;
+  return places ? <p class="soft">Objects are in memory, in {counted(places, "data grid")}. They are lost when the last pod that holds them stops.</p> : null;
 }
 
 function Now({ document, units }: { document: Deployment; units: Unit[] }) {
@@ -196,7 +196,7 @@ function Now({ document, units }: { document: Deployment; units: Unit[] }) {
     <>
       <Objects document={document} />
       {units.length === 0 ? (
-        <Empty>Nothing of it is in any cluster.</Empty>
+        <Empty>Not running in any cluster.</Empty>
       ) : (
         <Table
           label="Units"
@@ -342,10 +342,10 @@ function placesOf(plan: Plan, document: Deployment): Place[] {
     .sort((a, b) => Number(b.chosen) - Number(a.chosen) || (a.cluster < b.cluster ? -1 : 1));
 }
 
-function Told({ name, version }: { name: string; version: number }) {
+function DeploymentEvents({ name, version }: { name: string; version: number }) {
   const { value, error, retry } = useRead(async () => (await read<PlatformEvent[]>(deploymentPath(name, "events?limit=500"))).body.reverse(), [name, version]);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  return value.length === 0 ? <Empty>Nothing has been told of it.</Empty> : <EventTable events={value} about={false} />;
+  return value.length === 0 ? <Empty>This deployment has no events.</Empty> : <EventTable events={value} about={false} />;
 }
 
 function Yaml({ name, version }: { name: string; version: number }) {

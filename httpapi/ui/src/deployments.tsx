@@ -55,7 +55,7 @@ export function Deployments() {
       </div>
       {more && !asked.found && (
         <p class="note" role="status">
-          There are more than {count(mostDeployments)} deployments, and these are the first by name. A filter looks through all.
+          There are more than {count(mostDeployments)} deployments, and these are the first by name. A filter searches all of them.
         </p>
       )}
       {asked.error && <Failure error={asked.error} />}
@@ -66,7 +66,7 @@ export function Deployments() {
               No deployments yet. Apply a file: <code>oprc-pm apply -f FILE</code>
             </>
           ) : (
-            "No deployment fits this filter."
+            "No deployment matches this filter."
           )}
         </Empty>
       ) : (

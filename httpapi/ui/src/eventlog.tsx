@@ -8,11 +8,11 @@ import { href, replace, route } from "./route";
 import { useStore } from "./store";
 import type { PlatformEvent } from "./types";
 
-/** So many are read at a time. */
+/** The number of events in one request. */
 const portion = 100;
 const typingMillis = 250;
 
-/** What happened, the newest first. What comes while somebody reads waits until he asks for it. */
+/** The events, newest first. New ones appear only on request, so that rows don't move. */
 export function Events() {
   const query = useStore(route).query;
   const typed = query.get("q") ?? "";
@@ -63,7 +63,7 @@ export function Events() {
       {!log.shown ? (
         !log.error && <Loading />
       ) : log.shown.length === 0 ? (
-        <Empty>{typed || types ? "No event that is kept fits this filter." : "Nothing has happened yet."}</Empty>
+        <Empty>{typed || types ? "No stored event matches this filter." : "Nothing has happened yet."}</Empty>
       ) : (
         <EventTable events={log.shown} />
       )}
@@ -74,7 +74,7 @@ export function Events() {
               Older
             </button>
           ) : (
-            <span class="soft">No older ones{typed || types ? " that fit" : ""} are kept.</span>
+            <span class="soft">No older ones{typed || types ? " that match" : ""} are kept.</span>
           )}
         </p>
       )}

@@ -46,7 +46,7 @@ export function matcher(filter: string): (d: Summary) => boolean {
 
 const rank: Record<State, number> = { down: 0, degraded: 1, unconfirmed: 2, moving: 3, running: 4 };
 
-/** What is worst comes first, and among equals what is new. */
+/** Sorts the worst state first, and then the newest. */
 export function worstFirst(a: Summary, b: Summary): number {
   const byState = rank[a.state] - rank[b.state];
   if (byState !== 0) return byState;
@@ -54,7 +54,7 @@ export function worstFirst(a: Summary, b: Summary): number {
   return a.key < b.key ? -1 : 1;
 }
 
-/** Puts deployments in order. The server has them by name, as those stay that are well: these are many, and sorted already. */
+/** Puts deployments in order. Most are running, and keep the server's order by name. */
 export function inOrder(all: Summary[]): Summary[] {
   const [ill, well]: [Summary[], Summary[]] = [[], []];
   for (const d of all) (d.state === "running" ? well : ill).push(d);

@@ -90,7 +90,7 @@ export function Finder({ close }: { close: () => void }) {
           </div>
         ))}
       </div>
-      {word && hits.length === 0 && <p class="soft">Nothing is called so.</p>}
+      {word && hits.length === 0 && <p class="soft">Nothing has that name.</p>}
     </dialog>
   );
 }

@@ -14,7 +14,7 @@ const yamlOf = async (name: string, revision: number): Promise<string> =>
 function Difference({ name, from, to }: { name: string; from: number; to: number }) {
   const { value, error, retry } = useRead(async () => shorten(compare(...(await Promise.all([yamlOf(name, from), yamlOf(name, to)])))), [name, from, to]);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  if (!value.some(Boolean)) return <p class="soft">The deployment says the same in both; its package had changed.</p>;
+  if (!value.some(Boolean)) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
   return (
     <pre class="diff" tabIndex={0} aria-label={`From revision ${from} to ${to}`}>
       {value.map((line, i) =>
@@ -39,7 +39,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
   const [open, setOpen] = useState(0);
   const [wanted, setWanted] = useState(0);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  if (value.length === 0) return <Empty>It has no revision yet.</Empty>;
+  if (value.length === 0) return <Empty>This deployment has no revision yet.</Empty>;
   return (
     <>
       {error && <Failure error={error} retry={retry} />}
@@ -80,7 +80,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                     <span class="soft">present</span>
                   ) : (
                     <Act kind="deployments" onClick={() => setWanted(r.revision)}>
-                      Return…
+                      Roll back…
                     </Act>
                   )}
                 </span>
@@ -90,7 +90,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
           );
         })}
       </ol>
-      {wanted > 0 && <Return name={name} document={document} revision={wanted} close={() => setWanted(0)} />}
+      {wanted > 0 && <RollBack name={name} document={document} revision={wanted} close={() => setWanted(0)} />}
     </>
   );
 }
@@ -101,18 +101,18 @@ function whatChanged(r: Revision): string {
 }
 
 /** Shows what a return would do, and makes it. Revision 0 leaves the choice to the server. */
-export function Return({ name, document, revision, close }: { name: string; document: Deployment; revision: number; close: () => void }) {
+export function RollBack({ name, document, revision, close }: { name: string; document: Deployment; revision: number; close: () => void }) {
   const wish = revision ? { revision } : {};
   const { value, error, retry } = useRead(() => preview<Plan>("POST", deploymentPath(name, "rollback"), wish), [name, revision]);
   const to = value?.revision ?? revision;
   const present = document.rollout_status?.revision ?? 0;
   return (
     <Dialog
-      title={to ? `Return ${name} to revision ${to}` : `Return ${name} to an earlier revision`}
+      title={to ? `Roll back ${name} to revision ${to}` : `Roll back ${name} to an earlier revision`}
       command={`oprc-pm rollout undo ${name}${to ? ` --to-revision=${to}` : ""}`}
       close={close}
       ready={value !== null}
-      act={{ name: `Return to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), "rollback", document, { revision: to }) }}
+      act={{ name: `Roll back to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), "rollback", document, { revision: to }) }}
     >
       {error && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
       {!value && !error && <Loading />}
@@ -130,7 +130,7 @@ const deeds: Record<string, string> = { create: "gets a unit", replace: "gets a 
 
 const mostDeeds = 8;
 
-/** What becomes of the units. */
+/** The planned changes to units. */
 function Consequences({ plan }: { plan: Plan }) {
   const changes = (plan.changes ?? []).filter((c) => c.action !== "keep");
   return (

@@ -6,8 +6,8 @@ import { summaryOf } from "./summary";
 import { onCrowd, restMillis, setFollows, takesTurns, turnMillis } from "./tabs";
 import type { Change, Cluster, ControlPlane, Member, Platform, PlatformEvent, Session, Summary } from "./types";
 
-// What all pages show is read once; after that one stream of changes keeps it true, as long
-// as the tab is seen.
+// The data that all pages share is read once. One watch stream then keeps it current, as long
+// as the tab is visible.
 
 /** Deployments that are held at most: with more, a filter must choose. */
 export const mostDeployments = 20_000;
@@ -38,7 +38,7 @@ export const packageChanges = new Store(0);
 export const platform = new Store<Platform | null>(null);
 export const session = new Store<Session | null>(null);
 export const controlPlane = new Store<ControlPlane | ApiError | null>(null);
-/** Milliseconds since this node heard of a leader; null: it has one. */
+/** Milliseconds since this node heard from a leader; null: it has one. */
 export const behind = new Store<number | null>(null);
 
 // Changes that come together are drawn together.
@@ -341,7 +341,7 @@ async function poll(): Promise<void> {
   clearTimeout(pollTimer);
   if (!document.hidden && !loginWanted.value) {
     await pollSession();
-    // Who belongs to a team does not see what concerns all.
+    // Users with roles only in projects may not read these.
     if (!session.value?.projects) await Promise.all([pollPlatform(), pollServers()]);
   }
   clearTimeout(pollTimer); // somebody may have asked for it meanwhile
@@ -352,7 +352,7 @@ async function pollSession(): Promise<void> {
   try {
     session.set((await read<Session>("/api/v1/session")).body);
   } catch (error) {
-    // Who has no role can go and sign in as somebody else.
+    // A user without a role must be able to sign out.
     if (words(error).status === 403) signedIn.set(true);
     // A node of an earlier release cannot tell, and refuses what is not allowed.
     if (words(error).status === 404) session.set(session.value ?? { principal: "", role: "", needs: {} });
@@ -397,7 +397,7 @@ async function nodesWithoutLeader(): Promise<ControlPlane | ApiError> {
   }
 }
 
-// Who signs in sees at once what he may do.
+// Load the user's permissions right after the sign-in.
 loginWanted.follow(() => {
   if (!loginWanted.value) void poll();
 });

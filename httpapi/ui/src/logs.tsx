@@ -51,7 +51,7 @@ function useLogs(path: string): { logs: Answer | null; error: ApiError | null; r
 
 /** What the pods of a deployment write. */
 export function Logs(props: { name: string; clusters: string[] }) {
-  return useLack("deployments") ? <Lack kind="deployments" what="Reading logs" /> : <Lines {...props} />;
+  return useLack("deployments") ? <Lack kind="deployments" what="read logs" /> : <Lines {...props} />;
 }
 
 function Lines({ name, clusters }: { name: string; clusters: string[] }) {

@@ -130,12 +130,12 @@ function Bars() {
       <SignInWarning />
       {failover?.braked && (
         <p class="bar bad" role="alert">
-          <strong>Failover is held.</strong> <Said text={failover.message ?? ""} />
+          <strong>Failover is suspended.</strong> <Said text={failover.message ?? ""} />
         </p>
       )}
       {silent !== null && state !== "lost" && (
         <p class="bar warn" role="status">
-          This node may be behind: {silent < 0 ? "it has not heard of a leader yet" : `it last heard of a leader ${span(silent)} ago`}.
+          This node may be behind: {silent < 0 ? "it has not heard from a leader yet" : `it last heard from a leader ${span(silent)} ago`}.
         </p>
       )}
       {error && state !== "live" && (
@@ -186,18 +186,18 @@ function Login({ reason }: { reason: string }) {
           {refused}
         </p>
       )}
-      {!isSecureContext && <p class="warn">This page is not encrypted: others on the way can read the token.</p>}
+      {!isSecureContext && <p class="warn">This page is not encrypted: others on the network can read the token.</p>}
       <button type="submit" disabled={busy}>
         Sign in
       </button>
       <p class="soft" id="token-help">
-        It is kept until this tab is closed. Who may make tokens makes one with <code>oprc-pm token create NAME --role viewer</code>
+        The token is kept until you close this tab. No token? Ask an administrator to run <code>oprc-pm token create NAME --role viewer</code>
       </p>
     </form>
   );
 }
 
-// Each step of the browser's history has its place on the page again when one comes back to it.
+// Back and Forward restore the scroll position.
 
 const heights = new Map<number, number>();
 let here = 0;

@@ -21,10 +21,10 @@ interface Need {
   since?: string | undefined;
 }
 
-/** So many of each kind are shown: a hundred lost clusters must not hide what is down. */
+/** The rows for each kind are limited, so that a hundred lost clusters don't hide a failed deployment. */
 const mostNeeds = 6;
 
-/** What nobody can confirm is told by the cluster that is lost; once that is back, it is confirmed soon. */
+/** Unconfirmed deployments are left out, because their unreachable cluster has its own row. */
 function deploymentNeeds(all: Summary[], clusters: Cluster[]): Need[] {
   const known = new Set(clusters.map((c) => c.name));
   return all
@@ -80,7 +80,7 @@ export function Overview() {
   const hidden = kinds.map((some) => some.length - mostNeeds);
   return (
     <>
-      <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : "All is well") : needs.length === 1 ? "1 thing needs you" : `${count(needs.length)} things need you`}</h1>
+      <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
       {list.length === 0 && all.length === 0 && (
         <Empty>
           Connect a cluster and apply a file: <code>oprc-pm create cluster NAME --url URL</code>, <code>oprc-pm apply -f FILE</code>
@@ -88,7 +88,7 @@ export function Overview() {
       )}
       {needs.length > 0 && (
         <Table
-          label="What needs you"
+          label="Needs attention"
           wraps
           keyOf={(n) => n.id}
           rows={shown}
@@ -128,7 +128,7 @@ function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, nu
   const projects = useStore(session)?.projects;
   const healthy = clusters.filter((c) => c.health.status === "Healthy").length;
   const words: [State, string][] = [
-    ["running", "run"],
+    ["running", "running"],
     ["moving", "moving"],
     ["degraded", "degraded"],
     ["unconfirmed", "unconfirmed"],

@@ -23,7 +23,7 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
       <div class="title">
         <h1>{name}</h1>
         {value.version && <span>{value.version}</span>}
-        {value.disabled && <span class="warn">disabled: nothing new of it runs</span>}
+        {value.disabled && <span class="warn">disabled: no new units start</span>}
         <span class="soft">
           changed <Ago at={value.updated_at} /> ago
         </span>
@@ -65,7 +65,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
       </dl>
       <h2>Classes</h2>
       {classes.length === 0 ? (
-        <Empty>It has no classes, so nothing of it can be deployed.</Empty>
+        <Empty>This package has no classes to deploy.</Empty>
       ) : (
         <Table
           label="Classes"
@@ -106,7 +106,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
       )}
       <h2>Deployments</h2>
       {asked.error && <Failure error={asked.error} />}
-      {mine.length === 0 ? <Empty>Nothing of it is deployed.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
+      {mine.length === 0 ? <Empty>This package has no deployments.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
       {mine.length > mostDeployments && (
         <p class="more">
           <a href={filterHref("package:" + name)}>All {count(mine.length)}</a>
@@ -138,7 +138,7 @@ function Packages({ names }: { names: string[] }) {
   );
 }
 
-/** Who depends on a package: it cannot go before they do. */
+/** The packages that depend on this one, and so block its deletion. */
 function Dependants({ name, changes }: { name: string; changes: number }) {
   const { value, error } = useRead(() => readPackages({ depends_on: name }), [name, changes]);
   return (

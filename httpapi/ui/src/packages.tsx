@@ -9,10 +9,10 @@ import { useStore } from "./store";
 import { Table } from "./table";
 import type { PackageSummary } from "./types";
 
-/** There may be a hundred thousand: so many are read, and the address says from where on. */
+/** There may be a hundred thousand: a page has this many, and the URL says where it starts. */
 export const portion = 100;
 const typingMillis = 250;
-/** How often what others change is read again at most. */
+/** The shortest time between reloads after changes by others. */
 export const calmMillis = 2000;
 
 export function Packages() {
@@ -35,7 +35,7 @@ export function Packages() {
       ) : value.list.length === 0 ? (
         <Empty>
           {filter || after ? (
-            "No package fits this filter."
+            "No package matches this filter."
           ) : (
             <>
               No packages yet. Apply a file: <code>oprc-pm apply -f FILE</code>
@@ -47,7 +47,7 @@ export function Packages() {
       )}
       {(after || value?.next) && (
         <nav class="more pages" aria-label="More packages">
-          {after && <a href={href(["packages"], { q: filter })}>From the first</a>}
+          {after && <a href={href(["packages"], { q: filter })}>First page</a>}
           {value?.next && <a href={href(["packages"], { q: filter, after: value.next })}>Next {portion}</a>}
         </nav>
       )}

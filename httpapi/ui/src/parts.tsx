@@ -4,7 +4,7 @@ import { ApiError, words } from "./api";
 import { useNow } from "./store";
 import type { ChangedBy, State } from "./types";
 
-/** How something is: a sign, a word and a colour. What is well stays grey. */
+/** A state has a sign, a word and a colour. Healthy states stay grey. */
 export type Tone = "calm" | "warn" | "bad";
 
 type Sign = "check" | "moving" | "warning" | "cross" | "question";
@@ -24,7 +24,7 @@ export interface Look {
 }
 
 export const stateLooks: Record<State, Look> = {
-  running: { word: "Runs", sign: "check", tone: "calm" },
+  running: { word: "Running", sign: "check", tone: "calm" },
   moving: { word: "Moving", sign: "moving", tone: "calm" },
   degraded: { word: "Degraded", sign: "warning", tone: "warn" },
   down: { word: "Down", sign: "cross", tone: "bad" },
@@ -38,7 +38,7 @@ export function lookOf(word: string): Look {
     case "RUNNING":
     case "True":
     case "Normal":
-      return { word: word === "RUNNING" ? "Runs" : word, sign: "check", tone: "calm" };
+      return { word: word === "RUNNING" ? "Running" : word, sign: "check", tone: "calm" };
     case "Degraded":
     case "Warning":
       return { word, sign: "warning", tone: "warn" };
@@ -117,7 +117,7 @@ export function Moment({ at }: { at: string }) {
   );
 }
 
-/** Who changed something: as people call him, and in full for who points there. */
+/** The author of a change, with the full principal as a tooltip. */
 export function Sender({ of }: { of: ChangedBy }) {
   return of.by ? <span title={of.by_name ? `${of.by_name} (${of.by})` : of.by}>{of.by_name || of.by}</span> : null;
 }

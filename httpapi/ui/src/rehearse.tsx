@@ -16,7 +16,7 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
   const [error, setError] = useState<ApiError | null>(null);
   const running = useRef<AbortController | null>(null);
   const blank = !text.trim();
-  // What was rehearsed is told of that text only. At once: later, this would end the next one.
+  // A report belongs to one text. Clear it at once, since a late reset would cancel the next rehearsal.
   useLayoutEffect(() => {
     setReport(null);
     setError(null);
@@ -35,7 +35,7 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
         signal: asking.signal,
       });
       const answer = (await response.json()) as Rehearsal | { error: string; request_id?: string };
-      // Once it has begun the status tells nothing any more.
+      // After the response has begun, its status can no longer report a failure.
       if ("error" in answer) throw new ApiError(answer.error, 0, answer.request_id);
       setReport(answer);
     } catch (failure) {
@@ -87,9 +87,9 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
 const mostRows = 12;
 
 function Report({ report }: { report: Rehearsal }) {
-  const look = report.harm ? { ...lookOf("Warning"), word: "Does harm" } : { ...lookOf("Healthy"), word: "Does no harm" };
+  const look = report.harm ? { ...lookOf("Warning"), word: "Unsafe" } : { ...lookOf("Healthy"), word: "Safe" };
   return (
-    <section aria-label="What came of the rehearsal">
+    <section aria-label="Result of the rehearsal">
       <h2>
         <Mark look={look} />
       </h2>
@@ -98,22 +98,22 @@ function Report({ report }: { report: Rehearsal }) {
           <p>
             <strong>{s.step.charAt(0).toUpperCase() + s.step.slice(1)}</strong>{" "}
             {!s.rested
-              ? "has not come to rest in two hours"
+              ? "did not settle within two hours"
               : s.units.length === 0
                 ? "changes no unit"
                 : `is done after ${span(s.seconds * 1000)}: ${counted(s.units.length, "unit")}`}
           </p>
           <Rows of={s.units.map((u) => ({ deployment: u.deployment, text: `${u.from ? `${u.from} → ${u.cluster}` : u.cluster} ${u.action}${u.reason ? ": " + u.reason : ""}` }))} />
           {s.brake !== "off" && (
-            <p class="note">{s.brake === "on" ? "Most clusters look lost, so the failover brake holds: nobody is moved off them." : "The failover brake was on for a while."}</p>
+            <p class="note">{s.brake === "on" ? "Most clusters look lost, so the failover brake is on: no units are moved." : "The failover brake was on for a while."}</p>
           )}
           {s.objects_lost.length > 0 && <p class="bad">Objects are lost:</p>}
           <Rows of={s.objects_lost.map((o) => ({ deployment: o.deployment, text: `${o.cluster}: ${o.reason}` }))} />
         </div>
       ))}
-      {report.short.length > 0 && <p class="warn">In fewer places than wanted:</p>}
+      {report.short.length > 0 && <p class="warn">Running in too few clusters:</p>}
       <Rows of={report.short.map((d) => ({ deployment: d.deployment, text: `${d.running} of ${d.wanted}${d.before ? ", as before" : ""}${d.reason ? ": " + d.reason : ""}` }))} />
-      {report.unfinished.length > 0 && <p class="warn">Waits for somebody:</p>}
+      {report.unfinished.length > 0 && <p class="warn">Waiting for your action:</p>}
       <Rows of={report.unfinished.map((d) => ({ deployment: d.deployment, text: (d.message || d.reason) + (d.before ? ", as before" : "") }))} />
     </section>
   );

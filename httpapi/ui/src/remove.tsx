@@ -6,7 +6,7 @@ import { Failure, Loading, counted } from "./parts";
 import { useRead } from "./read";
 import type { DeletionPlan } from "./types";
 
-/** What is rare and grave stands apart from what is done every day. */
+/** A menu keeps destructive actions apart from everyday ones. */
 function More({ children }: { children: ComponentChildren }) {
   const [open, setOpen] = useState(false);
   const box = useRef<HTMLDivElement>(null);
@@ -48,7 +48,7 @@ interface Removed {
   path: string;
   /** What else the deletion is to do. */
   query?: string;
-  /** What was shown: another version stays. */
+  /** The version on the page. A newer version is not deleted. */
   shown?: { resource_version: number; generation: number };
   command: string;
   /** The page that comes afterwards; "": this one. */
@@ -72,7 +72,7 @@ export function Removal(removed: Removed) {
 
 const mostNamed = 12;
 
-/** Shows what goes. If that is more than what the button names, its name has to be typed. */
+/** Previews a deletion. If it removes other resources too, the user must type the name. */
 function Question({ kind, name, path, query = "", shown, command, next, close }: Removed & { close: () => void }) {
   const { value, error, retry } = useRead(() => preview<DeletionPlan>("DELETE", path + (query && "?" + query)), [path]);
   const [typed, setTyped] = useState("");
@@ -97,7 +97,7 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
           <p class={value.units > 0 ? "warn" : undefined}>
             {value.units > 0
               ? `${counted(value.units, "unit")} in ${value.clusters.join(", ")} ${value.units === 1 ? "ends" : "end"}${!value.claims ? ", with the objects held there" : value.units > value.claims.length ? ", with the objects in memory" : ""}.`
-              : "Nothing runs that would end."}
+              : "No running units are affected."}
           </p>
           {value.claims && (
             <p>
@@ -108,7 +108,7 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
           {many > 0 && (
             <p>
               <label>
-                To go on, type {name}
+                To continue, type {name}
                 <input type="text" autocomplete="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
               </label>
             </p>

@@ -13,7 +13,7 @@ export function Doors() {
   const [doors, setDoors] = useState<Door[]>([]);
   useEffect(() => {
     const left = new AbortController();
-    // Who cannot be asked has none, and there is the token.
+    // If the request fails, the form still accepts a token.
     read<Door[]>("/api/v1/login", left.signal).then((answer) => setDoors(answer.body), () => undefined);
     return () => left.abort();
   }, []);
@@ -42,7 +42,7 @@ export function SignInWarning() {
   );
 }
 
-/** Who is signed in, and the way out. */
+/** The user's name, and the button to sign out. */
 export function Account() {
   const kept = useStore(signedIn);
   const known = useStore(session);

@@ -2,7 +2,7 @@
 // holds one as long as it lasts. So the tabs tell each other which of them follow the
 // platform: the first few hold a stream, the others take turns.
 
-/** So many hold a stream; the rest of the connections is for everything else. */
+/** This many tabs hold a stream; the rest of the connections is for everything else. */
 const mostStreams = 3;
 /** How long a tab listens in its turn, and how long it rests after that. */
 export const turnMillis = 250;

@@ -56,7 +56,7 @@ export interface Unit {
   last_transition_time: string;
 }
 
-/** Who changed something, where that is known. */
+/** The author of a change, if known. */
 export interface ChangedBy {
   by?: string;
   by_name?: string;
@@ -72,15 +72,15 @@ export interface Revision extends ChangedBy {
   request_id?: string;
 }
 
-/** Who the reader is taken for. */
+/** The user's identity and permissions. */
 export interface Session {
   principal: string;
   role: string;
-  /** He signed in with this browser. */
+  /** The user signed in with this browser. */
   signed_in?: boolean;
-  /** The projects that he has roles in, where he has none for all. */
+  /** The user's projects; absent if the user has a role in all projects. */
   projects?: string[];
-  /** The role that a change takes, where he lacks it. */
+  /** The role that the user lacks, by kind of change. */
   needs: Record<string, string>;
 }
 
@@ -116,7 +116,7 @@ export interface Cluster {
   capacity?: number;
 }
 
-/** Where what runs in a cluster would go. */
+/** The clusters to which a drain would move deployments. */
 export interface DrainPlan {
   moves: { deployment: string; to: string[]; stays?: string }[];
   omitted: number;
@@ -127,7 +127,7 @@ export interface Problem {
   path: string;
   message: string;
   line?: number;
-  /** It can be stored, and is hardly meant so. */
+  /** The input is valid, but probably a mistake. */
   mistake?: boolean;
 }
 
@@ -213,7 +213,7 @@ export interface PackageSummary {
 
 /** What a deletion would lead to. */
 export interface DeletionPlan {
-  /** These go with it, and so many that are not named. */
+  /** The deployments that are deleted too; omitted counts the unnamed ones. */
   deployments: string[];
   omitted: number;
   units: number;
@@ -235,7 +235,7 @@ export interface Server {
   reason?: string;
 }
 
-/** A node as the one that was asked sees it. */
+/** A node, as seen by the node that answered. */
 export interface Member {
   id: string;
   name: string;
