@@ -61,7 +61,7 @@ func (rq request) bodyFormat() (model.Format, error) {
 	if encoding := header.ContentEncoding(); len(encoding) > 0 && string(encoding) != "identity" {
 		return model.JSON, model.Errorf(codeUnsupportedMediaType, "header Content-Encoding: %s is not supported", printable(encoding))
 	}
-	if string(header.ContentType()) == contentJSON {
+	if string(header.ContentType()) == contentJSON && bytes.HasPrefix(rq.ctx.PostBody(), []byte("{")) {
 		return model.JSON, nil // without a copy of what nearly everybody sends
 	}
 	full := string(header.ContentType())
@@ -69,7 +69,7 @@ func (rq request) bodyFormat() (model.Format, error) {
 	kind = strings.ToLower(strings.TrimSpace(kind))
 	switch kind {
 	case "", "application/json", "text/json":
-		if kind == "" && beginsAsYAML.Match(rq.ctx.PostBody()) {
+		if beginsAsYAML.Match(rq.ctx.PostBody()) {
 			return model.JSON, invalidField("body", "the body is not JSON: for YAML, send the header Content-Type: application/yaml")
 		}
 		return model.JSON, nil

@@ -240,8 +240,10 @@ func TestHintsForPrograms(t *testing.T) {
 	if want := `"warnings":["unknown field colour","unknown query parameter wait"]`; !strings.Contains(string(got.body), want) {
 		t.Errorf("got %s, want %s", got.body, want)
 	}
-	got = a.must(a.do(call{"POST", pkgs, "name: shop\n", []string{"Content-Type: "}}), 400)
-	if !strings.Contains(string(got.body), "Content-Type: application/yaml") {
-		t.Errorf("got %s, want the header to send", got.body)
+	for _, kind := range []string{"", "application/json"} {
+		got = a.must(a.do(call{"POST", pkgs, "name: shop\n", []string{"Content-Type: " + kind}}), 400)
+		if !strings.Contains(string(got.body), "Content-Type: application/yaml") {
+			t.Errorf("as %q: got %s, want the header to send", kind, got.body)
+		}
 	}
 }

@@ -38,10 +38,12 @@ func (p *program) drainCommand() *cobra.Command {
 	cmd := p.clusterActionCommand(client.Drain, &cobra.Command{
 		Use:   "drain CLUSTER...",
 		Short: "Move everything out of clusters",
-		Long: `Place nothing new in clusters and move what is there to others: the new unit
-runs before the old one is removed. A deployment that fits nowhere else stays, and
-says so. With --wait the command ends when nothing is left (exit code 0), or when
-what is left can't move or the time is up (5); it tells how far it is, and why.`,
+		Long: `Cordon clusters and move their deployments to other clusters. The new unit runs
+before the old one is removed. A deployment may move outside its target_envs, and
+returns after uncordon. A deployment that fits nowhere else stays, and says why.
+
+With --wait the command shows its progress. It exits with 0 when no unit is left,
+and with 5 when the remaining units can't move or the time is up.`,
 		Example: `  oprc-pm drain edge-1 --wait=10m
   oprc-pm drain edge-1 edge-2`,
 	}, &wait)

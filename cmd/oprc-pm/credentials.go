@@ -1,13 +1,16 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/ownersocket"
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
@@ -54,7 +57,11 @@ func (p *program) ownerFlags(cmd *cobra.Command) *cobra.Command {
 			}
 			p.servers = []string{socketOf(p.ownDir)}
 		}
-		return run(cmd, args)
+		err := run(cmd, args)
+		if away := (*client.UnreachableError)(nil); errors.As(err, &away) && errors.Is(away.Err, fs.ErrNotExist) {
+			return fmt.Errorf("%w; name the data directory of a running node with --data-dir DIR", err)
+		}
+		return err
 	}
 	return cmd
 }

@@ -64,7 +64,8 @@ old-release, old-data-grid, old-role, no-default-class, never-binds, lost-machin
   oprc-pm crm-sim --name oaas-2 --listen 127.0.0.1:8082 --grpc-listen 127.0.0.1:8083
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2
   curl -X PUT 127.0.0.1:8081/sim/faults -d '{"calls":["deploy"],"hang_reply":true}'
-  oprc-pm crm-sim --as field --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig`,
+  oprc-pm crm-sim --as field --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig
+  curl -X PUT 127.0.0.1:8081/c/edge-0001/sim/objects/shop.Cart/o1 -d red`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.crmSim(cmd.Context(), o) },
 	}

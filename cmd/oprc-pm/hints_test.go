@@ -27,6 +27,11 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 	}
 }
 
+func TestMissingSocketNamesTheFlag(t *testing.T) {
+	t.Parallel()
+	contains(t, cli(t, "", "", "access", "init", "--data-dir", t.TempDir()).err, "a running node with --data-dir DIR")
+}
+
 // TestEndOfUnitsIsTold by plan and delete, and not again for the next deployment of that name.
 func TestEndOfUnitsIsTold(t *testing.T) {
 	t.Parallel()
