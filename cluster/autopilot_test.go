@@ -56,6 +56,9 @@ func autopilot(fn func(a *cluster.AutopilotConfig)) testcluster.Option {
 
 // A new node votes only after it was healthy for the whole stabilization time,
 // also when the leader itself is younger than that.
+//
+// Fault: A new node is slow or flaps.
+// Expected: It does not vote before it was stable.
 func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
 	t.Parallel()
 	const stable = 2 * time.Second
@@ -84,6 +87,9 @@ func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
 
 // A voter that dies is alarmed at once, long before anything is removed, and so
 // is its return. Every node can tell.
+//
+// Fault: A voter dies.
+// Expected: Alarm at once. Removed after the threshold, one at a time, never below the minimum.
 func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
 	t.Parallel()
 	// A voter that is only slow to answer is not to be alarmed, nor is another leader to alarm again.
@@ -214,6 +220,9 @@ func TestCleanupKeepsMinQuorum(t *testing.T) {
 
 // A node of the same name with an empty disk takes the place of its old self,
 // long before the threshold; at the same address or at another.
+//
+// Fault: A voter loses its disk.
+// Expected: Its new self votes, then the old one goes.
 func TestReplacedNodeTakesItsPlace(t *testing.T) {
 	t.Parallel()
 	for _, moved := range []bool{false, true} {

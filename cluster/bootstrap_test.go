@@ -28,6 +28,9 @@ func holdsFor(t *testing.T, d time.Duration, cond func() error) {
 }
 
 // Five nodes that start in any order, all at once, form one cluster.
+//
+// Fault: All nodes start at once, in any order; more of them than expected.
+// Expected: One cluster is founded.
 func TestBootstrapRace(t *testing.T) {
 	t.Parallel()
 	for round := range 3 {
@@ -63,6 +66,9 @@ func TestBootstrapExpectMismatch(t *testing.T) {
 }
 
 // Too few nodes wait, and found a cluster when the last one comes.
+//
+// Fault: Names of the others do not resolve yet, or nodes expect different numbers.
+// Expected: They found nothing, and say why.
 func TestBootstrapWaitsForAll(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())
@@ -125,6 +131,9 @@ func TestGrowFromOne(t *testing.T) {
 
 // Two nodes that lost their disks and one survivor: the fresh ones never found a
 // cluster beside the survivor's, though they are as many as a majority (I5).
+//
+// Fault: Most nodes lost their disks, one survived.
+// Expected: The fresh ones never found a cluster beside the survivor's.
 func TestNoSecondClusterBesideASurvivor(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -156,6 +165,9 @@ func TestNoSecondClusterBesideASurvivor(t *testing.T) {
 
 // Two clusters whose nodes gossip with each other stay two: every node keeps its
 // id and its members.
+//
+// Fault: Nodes of another cluster are met.
+// Expected: Refused by cluster id, in gossip and at the cluster port.
 func TestForeignClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1)
@@ -193,6 +205,9 @@ func TestForeignClusterIsRefused(t *testing.T) {
 }
 
 // The log store of a data directory cannot be changed by a setting.
+//
+// Fault: The log store of a data directory is changed by a setting.
+// Expected: The node refuses to start.
 func TestLogStoreIsFixed(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithLogStore(cluster.LogStoreWAL))

@@ -117,6 +117,8 @@ func TestRejectionIsReturnedWithItsResult(t *testing.T) {
 	}
 }
 
+// Fault: A change is larger than an entry may be.
+// Expected: too_large, before it is proposed.
 func TestTooLargeCommand(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.MaxEntryBytes = 4 << 10 }))
@@ -215,6 +217,8 @@ func wantOnce(t *testing.T, n *cluster.Node, name string) {
 	}
 }
 
+// Fault: The leader is cut off from the majority.
+// Expected: It serves no linearizable read and acknowledges no write; the others go on.
 func TestPartitionedLeader(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm) // until it is cut off the leader is to lead
@@ -262,6 +266,9 @@ func TestPartitionedLeader(t *testing.T) {
 
 // A write that a leader accepted just before it lost its majority is of unknown
 // outcome, and sending it again tells.
+//
+// Fault: Leadership is lost after a write was proposed.
+// Expected: unknown_outcome; sending it again tells.
 func TestUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -401,6 +408,8 @@ func TestGracefulStopHandsOver(t *testing.T) {
 	wantValue(t, c.Node(leader), storage.ReadOptions{}, "p", "2")
 }
 
+// Fault: All nodes come back at other addresses.
+// Expected: Ids stay; addresses are learnt from gossip and at each dial.
 func TestNewAddresses(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -450,6 +459,9 @@ func TestNewAddresses(t *testing.T) {
 
 // A node that was away for longer than the log is kept catches up by a
 // snapshot, with either log store.
+//
+// Fault: A node was away for longer than the log is kept.
+// Expected: It catches up by a snapshot, then by the log.
 func TestCatchUpFromSnapshot(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {

@@ -76,6 +76,9 @@ func waitPut(t *testing.T, n *cluster.Node, want model.Code) error {
 // A single node refuses writes before its disk is full, says how much is left,
 // still answers reads and is ready, gives its reserve up, records an event, and
 // takes writes again by itself.
+//
+// Fault: The disk gets full.
+// Expected: Alarm, then disk_full before it is; with space, writes are taken again.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
@@ -150,6 +153,9 @@ func waitEvent(t *testing.T, n *cluster.Node, text string) {
 // A follower that is short of space stops nobody; a majority that is does, and a
 // leader that is hands over to a node that has space. A write sent to a follower
 // gets the same answer.
+//
+// Fault: Some disks get full.
+// Expected: The leader refuses when a majority cannot write; a full leader hands over.
 func TestDiskFullOfSome(t *testing.T) {
 	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
@@ -215,6 +221,9 @@ func at(op, suffix string) func(string, string) bool {
 // TestStalledLeaderStepsDown: a write of a leader does not return, be it to the log or
 // to the state. The others elect another one within seconds, writes go on, and when the
 // disk goes on the node follows, with the same state.
+//
+// Fault: The disk of a leader stalls, in log, vote or state.
+// Expected: It steps down within disk.stall_timeout; it follows when the write returns.
 func TestStalledLeaderStepsDown(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"raft/log.db", "raft/wal", "fsm/state.db"} {

@@ -11,6 +11,9 @@ import (
 // Nodes whose gossip was cut until they had forgotten each other find each other
 // again when it is healed. Meanwhile the Raft configuration stays what it is:
 // gossip alone makes nobody dead.
+//
+// Fault: Gossip is cut until all forgot each other.
+// Expected: The seeds lead back; meanwhile no server is removed.
 func TestGossipPartitionHeals(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())

@@ -13,6 +13,9 @@ import (
 
 // Leadership is to go to a node that hangs, twice, and then there is no majority for a
 // moment. Writes go on at the old leader after the attempts, and wherever it leads later.
+//
+// Fault: Leadership is to be handed to a node that hangs.
+// Expected: The attempt fails, writes go on, and nothing of it is left in later terms.
 func TestTransferToANodeThatHangs(t *testing.T) {
 	t.Parallel()
 	for name, behind := range map[string]bool{"behind": true, "up to date": false} {

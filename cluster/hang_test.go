@@ -105,6 +105,9 @@ func (c *hangConn) Write(b []byte) (int, error) {
 
 // The leader hangs while it sends a snapshot. The node that waits for the rest is needed
 // to elect another leader, and helps.
+//
+// Fault: The leader hangs while it sends a snapshot.
+// Expected: Who waits for the rest gives up, and helps to elect another.
 func TestLeaderHangsWhileItSendsASnapshot(t *testing.T) {
 	t.Parallel()
 	h := newHangs()

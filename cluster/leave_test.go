@@ -56,6 +56,9 @@ func wantServers(t *testing.T, c *testcluster.Cluster, n int) {
 
 // Nodes leave one by one, the leader too, down to the last, which stays. What
 // was written is there to the end.
+//
+// Fault: Nodes leave or are removed, up to the last.
+// Expected: A vote that is needed, and the last one, stay.
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -85,6 +88,9 @@ func TestLeave(t *testing.T) {
 }
 
 // A node that left stays away however often it is started, until it is asked back.
+//
+// Fault: A node that left is started again.
+// Expected: It stays away until it is asked back.
 func TestLeaveAndReturn(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -236,6 +242,9 @@ func TestRemoveLivingNode(t *testing.T) {
 // A server that is struck off while it is cut off does not know that it is. When
 // it is back it neither unseats the leader nor is added again by the gossip that
 // never lost it.
+//
+// Fault: A removed node is still running.
+// Expected: It unseats nobody (pre-vote), and is not added again.
 func TestRemovedNodeDoesNotDisturb(t *testing.T) {
 	t.Parallel()
 	// The gossip of tests may lose it in the time that it is cut off.
@@ -264,6 +273,11 @@ func TestRemovedNodeDoesNotDisturb(t *testing.T) {
 
 // A node that is so busy that it answers only after two seconds is there: others may leave beside
 // it, and who removes it makes it leave, or it would soon be a member again.
+//
+// Fault: Nodes leave or are removed, up to the last while one of them is so busy that it
+// answers late.
+// Expected: Others may leave beside it, and it leaves when it is removed; it is not struck off
+// while it runs, to be a member again soon.
 func TestBusyNodeIsNotTakenForGone(t *testing.T) {
 	t.Parallel()
 	h := newHangs()

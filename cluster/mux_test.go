@@ -63,6 +63,8 @@ const (
 	clusterB = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 )
 
+// Fault: Nodes of another cluster are met.
+// Expected: Refused by cluster id, in gossip and at the cluster port.
 func TestMuxHandshake(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -226,6 +228,8 @@ func TestEveryStartIsAnswered(t *testing.T) {
 	}
 }
 
+// Fault: A node resolves the leader's address to itself.
+// Expected: Refused: a preamble names the server that it means.
 func TestCVE202015114CallsToItself(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, clusterA, nil)
@@ -237,6 +241,9 @@ func TestCVE202015114CallsToItself(t *testing.T) {
 
 // Whatever comes in place of a preamble ends the connection, and the port goes
 // on serving.
+//
+// Fault: Garbage arrives at the cluster port.
+// Expected: The connection ends, the port goes on serving.
 func TestMuxRejectsGarbage(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, clusterA, nil)
@@ -278,6 +285,8 @@ func TestMuxRejectsGarbage(t *testing.T) {
 	wantEcho(t, c)
 }
 
+// Fault: More connections or writes arrive than a node is set up for.
+// Expected: Refused or made to wait, within bounds; nothing was proposed.
 func TestMuxBoundsConnections(t *testing.T) {
 	t.Parallel()
 	to := newEndpoint(t, "", func(m *mux) { m.maxConns = 3 })
@@ -310,6 +319,8 @@ func TestMuxBoundsConnections(t *testing.T) {
 	}
 }
 
+// Fault: Garbage arrives at the cluster port.
+// Expected: The connection ends, the port goes on serving.
 func FuzzPreamble(f *testing.F) {
 	f.Add(preamble{protocol: protocolRaft, clusterID: clusterA, serverID: clusterB, addr: "h:1"}.encode())
 	f.Add(answer{status: statusRefused, message: "no"}.encode())

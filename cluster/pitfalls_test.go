@@ -10,6 +10,9 @@ import (
 
 // The work of a leader that does not end keeps nobody from telling this node that it
 // leads or not: Raft blocks while it is not heard.
+//
+// Fault: The work of a leader does not end when its leadership does.
+// Expected: Raft is not held up; the next run waits for it.
 func TestLeadershipEdgesAreAlwaysTaken(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -42,6 +45,9 @@ func TestLeadershipEdgesAreAlwaysTaken(t *testing.T) {
 
 // The time that a node stamps its commands with never runs backwards, whatever its wall
 // clock does, and follows it again when it has caught up.
+//
+// Fault: A wall clock jumps.
+// Expected: Stamps never run backwards. Leases, tolerations and timers run by the monotonic clock.
 func TestStampsNeverRunBackwards(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

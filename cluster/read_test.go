@@ -86,6 +86,9 @@ func TestMinIndexWaits(t *testing.T) {
 
 // A write goes at most one hop: a node that is told to forward to another that
 // does not lead is refused, never relayed.
+//
+// Fault: A node is told to forward to one that does not lead.
+// Expected: Refused, never relayed: one hop.
 func TestForwardingHasOneHop(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm) // who leads is to stay

@@ -66,6 +66,9 @@ func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byt
 // A leader is killed between raising its own index and the moment when a majority has
 // it. The others go on without the restore and keep what they have; it does not start
 // again before it rejoined with its data moved aside, and then the restore succeeds.
+//
+// Fault: The leader dies while it raises the index.
+// Expected: The others go on without the restore; it refuses to start, and says how it rejoins.
 func TestRaiseSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	link := newSlowLink(0, 1, 2)

@@ -66,6 +66,9 @@ func wantContent(t *testing.T, c *testcluster.Cluster, index uint64, want string
 
 // TestBackupDuringLoad backs up from a follower while others write, and restores on
 // the running cluster and on a fresh one.
+//
+// Fault: Writes during a backup or a restore.
+// Expected: A backup has all that was acknowledged before it.
 func TestBackupDuringLoad(t *testing.T) {
 	t.Parallel()
 	var file []byte
@@ -165,6 +168,9 @@ func keysOf(t *testing.T, file []byte) map[string]bool {
 
 // TestRestoreSurvivesTheLeader takes the leader away in the middle of the staging, and
 // right after the commit.
+//
+// Fault: The leader dies while a restore is staged.
+// Expected: The next leader goes on, or the restore is refused whole.
 func TestRestoreSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	var file []byte
@@ -225,6 +231,9 @@ func incompressible(seed, size int) string {
 
 // TestRaiseNeedsEveryVoter refuses a backup of a later index while a voter is away, and
 // changes nothing.
+//
+// Fault: A voter is away when the index must be raised.
+// Expected: Refused, nothing changes.
 func TestRaiseNeedsEveryVoter(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)

@@ -9,6 +9,9 @@ import (
 
 // Two nodes that advertise one address change nothing: whom to believe is not for
 // the leader to guess, least of all in turn.
+//
+// Fault: Several nodes claim one address.
+// Expected: None is added or moved.
 func TestRivalsForOneAddress(t *testing.T) {
 	t.Parallel()
 	n := newPromiser(t)

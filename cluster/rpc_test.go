@@ -139,6 +139,9 @@ func TestRPCErrors(t *testing.T) {
 
 // A peer that takes requests and then says nothing is given up, and what was
 // sent to it counts as maybe done.
+//
+// Fault: A peer falls silent after a request, or within a message.
+// Expected: It is given up; what was sent counts as maybe done.
 func TestRPCSilentPeer(t *testing.T) {
 	t.Parallel()
 	silent := newEndpoint(t, "", func(m *mux) {
@@ -220,6 +223,8 @@ func TestRemoteErrorRoundTrip(t *testing.T) {
 	}
 }
 
+// Fault: Garbage arrives at the cluster port.
+// Expected: The connection ends, the port goes on serving.
 func FuzzFrame(f *testing.F) {
 	f.Add(appendFrame(nil, frame{id: 7, kind: framePropose, payload: []byte("abc")}))
 	f.Add(binary.BigEndian.AppendUint32(nil, 0xffffffff))

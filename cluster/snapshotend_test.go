@@ -13,6 +13,9 @@ import (
 
 // A node that closes while it writes a snapshot does not write it to its end, which
 // for a large state takes longer than a node may take to close.
+//
+// Fault: A node is told to stop (SIGTERM) while it writes a snapshot.
+// Expected: It does not finish it: the log holds what it would have replaced.
 func TestCloseEndsSnapshot(t *testing.T) {
 	t.Parallel()
 	var writes atomic.Int64

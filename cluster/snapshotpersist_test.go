@@ -12,6 +12,9 @@ import (
 
 // A disk that takes nothing of a snapshot holds up no write: what is applied meanwhile
 // is not in the way of the view that the snapshot is written from, nor the other way.
+//
+// Fault: A snapshot is written slowly, or installed meanwhile.
+// Expected: Entries are applied beside it; open views keep the old file.
 func TestSnapshotHoldsUpNoWrite(t *testing.T) {
 	t.Parallel()
 	const writes = 200

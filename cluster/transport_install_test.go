@@ -12,6 +12,9 @@ import (
 
 // Entries as large as they may be get to a node behind a slow link: not more of them at
 // a time than pass before the exchange times out.
+//
+// Fault: Large entries go over a slow link.
+// Expected: Messages are bounded in bytes.
 func TestLargeEntriesOverASlowLink(t *testing.T) {
 	t.Parallel()
 	const size, entries = 60 << 10, 40

@@ -74,6 +74,10 @@ func wantRefused(t *testing.T, err error, addr string) {
 }
 
 // A machine is cloned, and both run: the second is refused, and nothing of it is changed.
+//
+// Fault: A data directory is copied, and both run.
+// Expected: The second is refused with both addresses, and changes nothing; of two that start at
+// once at most one runs.
 func TestCopyOfARunningNodeIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -161,6 +165,9 @@ func yesterdayOfAFollower(t *testing.T, c *testcluster.Cluster) (node int, dir, 
 // A node gets back its volume of yesterday, and so has forgotten what it acknowledged. It
 // does not vote with that, and comes back as a new one, also when somebody else leads by
 // now.
+//
+// Fault: A node is given its volume of yesterday.
+// Expected: It does not vote with what it has forgotten: that is moved aside, and it joins anew.
 func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)
@@ -195,6 +202,10 @@ func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
 
 // A second machine has the name of a node that runs: it is refused with both addresses,
 // and the first stays a member.
+//
+// Fault: A second machine has the name of a node that runs.
+// Expected: Refused with both addresses. Members of an earlier release that share a name stay while
+// they run.
 func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -222,6 +233,9 @@ func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
 // A second machine comes while the node whose name it has is being started again, and so is
 // let in: it gives way when the first is back, and is told why. One that is gone by then
 // does not stay a member either.
+//
+// Fault: It comes while that node is being started again.
+// Expected: It is added, gives way when the first is back, and says why.
 func TestNamesakeOfANodeThatStartsAgainGivesWay(t *testing.T) {
 	t.Parallel()
 	for _, gone := range []bool{false, true} {
@@ -316,6 +330,10 @@ func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 
 // Two of three volumes are put back, and their majority decides anew. The third node has applied
 // other entries there: it ends and keeps them.
+//
+// Fault: A node is given its volume of yesterday and all nodes were down.
+// Expected: No node remembers what it had. They go on with what a majority has; a node that would
+// have to delete an applied entry ends. See a copy of a node.
 func TestAppliedEntriesAreNeverDeleted(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)

@@ -55,6 +55,10 @@ func withFault(disk *faultyDisk, node int) testcluster.Option {
 
 // TestWriteFaults: whatever cannot be written, the node stops and says why, or goes
 // on without harm; started again on a mended disk it has all that was acknowledged.
+//
+// Fault: A write, sync or rename fails (ENOSPC, EIO).
+// Expected: Log, vote, state: the node stops with code 70, names the file and what to do.
+// Snapshots, compaction, addresses: it goes on.
 func TestWriteFaults(t *testing.T) {
 	t.Parallel()
 	for _, site := range []struct {
@@ -222,6 +226,9 @@ func newPeer(t *testing.T, c *testcluster.Cluster, arm func()) {
 
 // TestWriteFaultsAtTheStart: a node whose disk refuses what a start writes does not
 // start, and says what it is; it left nothing that the next start minds.
+//
+// Fault: A write, sync or rename fails (ENOSPC, EIO) while it starts.
+// Expected: It does not start; nothing half written is left.
 func TestWriteFaultsAtTheStart(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}
@@ -293,6 +300,9 @@ func wantNoRest(t *testing.T, dir string) {
 
 // TestWriteFaultsAtTheClose: what cannot be written when a node closes is told, and
 // the next start trusts no more than what is on the disk.
+//
+// Fault: A write, sync or rename fails (ENOSPC, EIO) while it closes.
+// Expected: The next start trusts no more than what was synced.
 func TestWriteFaultsAtTheClose(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}
@@ -342,6 +352,10 @@ func TestWriteFaultsAtTheClose(t *testing.T) {
 
 // TestWriteFaultsWhileFounding: a cluster whose founder cannot write is founded once
 // it can, whatever was written before the disk refused.
+//
+// Fault: A write, sync or rename fails (ENOSPC, EIO) while a cluster is founded or joined.
+// Expected: No promise is given and no cluster joined that cannot be kept; half a founding is taken
+// back.
 func TestWriteFaultsWhileFounding(t *testing.T) {
 	t.Parallel()
 	for _, site := range []struct {

@@ -198,6 +198,8 @@ func callAll(ctx context.Context, client Client) map[string]error {
 	return errs
 }
 
+// Fault: A cluster document leads to another server than the configured one.
+// Expected: The configured credentials are not sent there.
 func TestResolve(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()

@@ -405,6 +405,8 @@ func TestGRPCRepeatsReadsOnly(t *testing.T) {
 	}
 }
 
+// Fault: A CRM answers garbage, redirects, endless bodies, absurd ids.
+// Expected: A failed call; bounded, no redirect followed. No unit is lost or found by it.
 func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 	t.Parallel()
 	ask := func(t *testing.T, client *GRPCClient) *CallError {

@@ -189,6 +189,8 @@ func TestClientClassifiesAnswers(t *testing.T) {
 	}
 }
 
+// Fault: A CRM answers garbage, redirects, endless bodies, absurd ids.
+// Expected: A failed call; bounded, no redirect followed. No unit is lost or found by it.
 func TestClientSurvivesMisbehaviour(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -269,6 +271,9 @@ func TestClientSurvivesMisbehaviour(t *testing.T) {
 	}
 }
 
+// Fault: A CRM refuses connections.
+// Expected: The call was certainly not sent and is repeated. Its cluster is Unhealthy within
+// seconds.
 func TestClientTellsWhatWasNotSent(t *testing.T) {
 	t.Parallel()
 	client := newTestClient(t, refusing(t).URL(), nil)
@@ -371,6 +376,9 @@ func TestClientRepeatsReadsOnly(t *testing.T) {
 
 // The library would send a request with an idempotency key again by itself when
 // a connection that was used before breaks.
+//
+// Fault: A connection breaks under a change.
+// Expected: It is sent once; only the dispatcher repeats it.
 func TestClientSendsChangesOnce(t *testing.T) {
 	t.Parallel()
 	var changes atomic.Int32

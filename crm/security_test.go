@@ -231,6 +231,9 @@ func TestErrorsHoldNoCredentials(t *testing.T) {
 	}
 }
 
+// Fault: A CRM refuses the caller: its token has expired.
+// Expected: The unit waits, the cluster is Unknown (CallerRefused); nothing is given up or moved.
+// New credentials in a file are used by the next call.
 func TestTokenIsReadAgainWhenItChanges(t *testing.T) {
 	t.Parallel()
 	overBoth(t, func(t *testing.T, protocol model.ClusterProtocol) {

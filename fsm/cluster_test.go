@@ -63,6 +63,10 @@ func TestDeleteCluster(t *testing.T) {
 
 // TestDeleteClusterByForce: what was recorded of the cluster goes with it, and
 // nothing else.
+//
+// Fault: A cluster is deleted under its units.
+// Expected: Refused with their number, unless forced; then the records go and events say so. An
+// intent that comes later is planned again.
 func TestDeleteClusterByForce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

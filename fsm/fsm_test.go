@@ -19,6 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
+// Fault: Some commands of a batch fail.
+// Expected: Each has its own answer; a rejected one leaves nothing but that.
 func TestApplyBatchAnswersEveryEntry(t *testing.T) {
 	t.Parallel()
 	f := openFSM(t, t.TempDir())
@@ -67,6 +69,10 @@ func TestApplyBatchAnswersEveryEntry(t *testing.T) {
 }
 
 // TestFaultStops: what cannot be applied is never skipped.
+//
+// Fault: A log entry cannot be decoded or applied.
+// Expected: The node stops, loudly. It never skips an entry, and rebuilds the state at the next
+// start.
 func TestFaultStops(t *testing.T) {
 	t.Parallel()
 	good := logEntry(t, 2, namedPackage(t, "p"))
@@ -137,6 +143,9 @@ func TestFaultStops(t *testing.T) {
 	}
 }
 
+// Fault: A process crashes, or power is lost.
+// Expected: After a crash of the process the state file is continued; after one of the machine it
+// is made anew from snapshot and log.
 func TestOpenContinues(t *testing.T) {
 	t.Parallel()
 	log := newGenerator(t, 3).log(400)
@@ -220,6 +229,9 @@ func TestOpenContinues(t *testing.T) {
 	})
 }
 
+// Fault: A process crashes, or power is lost.
+// Expected: After a crash of the process the state file is continued; after one of the machine it
+// is made anew from snapshot and log.
 func TestBootMark(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -260,6 +260,8 @@ func TestOtherCommands(t *testing.T) {
 	})
 }
 
+// Fault: A deposed leader still calls.
+// Expected: The CRM refuses its term, in both protocols; the store rejects its commands.
 func TestLeaderTermFences(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t) // Its entries have term 5.

@@ -32,6 +32,10 @@ func replay(t testing.TB, f *FSM, log []*raft.Log, seed uint64) map[uint64][]sto
 // TestReplayIsDeterministic is invariants I3 and I4: the same log gives the same
 // state and the same answers, however it is cut into batches, and with or
 // without a snapshot in between.
+//
+// Fault: Replicas compute different things from one entry.
+// Expected: Time, ids and random numbers come with the entry; digests are compared, and a
+// difference is an alarm.
 func TestReplayIsDeterministic(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
@@ -151,6 +155,8 @@ func TestDigestIsThatOfTheContentAtEveryStep(t *testing.T) {
 	}
 }
 
+// Fault: Raft hands over an entry again, or a request is sent again.
+// Expected: It is applied once, and answered as the first time.
 func TestEntriesAreAppliedOnce(t *testing.T) {
 	t.Parallel()
 	log := newGenerator(t, 7).log(200)

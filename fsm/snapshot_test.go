@@ -50,6 +50,8 @@ func sealed(b []byte) []byte {
 // statePage is the size of a page of the state file.
 const statePage = 8 << 10
 
+// Fault: A snapshot that is received is damaged, or is none.
+// Expected: Refused; the old state stays.
 func TestRestoreRefuses(t *testing.T) {
 	t.Parallel()
 	donor := openFSM(t, t.TempDir())

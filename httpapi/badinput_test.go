@@ -350,6 +350,9 @@ func badHeaders() []badInput {
 
 // TestBadInput holds invariant I9: bad input gets a 4xx with a message that names
 // the field; it changes nothing and brings nothing down.
+//
+// Fault: Malformed, oversized or contradictory input.
+// Expected: A 4xx that names the field; nothing is changed.
 func TestBadInput(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.MaxBodyBytes = 1 << 20 }})

@@ -175,6 +175,9 @@ func TestWaitSeesReturn(t *testing.T) {
 
 // TestWaitSeesDeletion: what a deployment reported before an update that was
 // never acted on, because it was deleted, is not the update's outcome.
+//
+// Fault: A deployment is deleted while a request waits for it.
+// Expected: The wait ends and tells so.
 func TestWaitSeesDeletion(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

@@ -15,6 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// Fault: A request is sent twice with one Idempotency-Key.
+// Expected: Applied once; the same answer. With another body: conflict.
 func TestIdempotencyKey(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

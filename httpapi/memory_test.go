@@ -15,6 +15,9 @@ import (
 // TestIdleConnectionsHoldNoBodies holds invariant I10: what a request or its
 // answer took is given back, also while the client keeps its connection open. It
 // runs alone, because it measures the heap.
+//
+// Fault: Many connections idle after large requests.
+// Expected: They give their buffers back.
 func TestIdleConnectionsHoldNoBodies(t *testing.T) {
 	const (
 		connections = 24

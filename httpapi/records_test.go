@@ -104,6 +104,9 @@ func (a *api) broken() {
 
 // One hung, one refused and one garbage CRM keep nobody from what the others
 // say, and the answer tells which are missing.
+//
+// Fault: Some clusters do not answer a question of the API.
+// Expected: The others are answered within the deadline; who is missing is named.
 func TestRecordsArePartialAndSayWhoIsMissing(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{crmDeadline: crmDeadline})
@@ -212,6 +215,9 @@ func TestDeploymentStatus(t *testing.T) {
 }
 
 // A post of a deployment answers its key as id. With that its unit is found, too, in each cluster.
+//
+// Fault: A unit is asked about by the key of its deployment.
+// Expected: The newest one is meant, in the cluster that is named.
 func TestUnitsAreFoundByTheirDeployment(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

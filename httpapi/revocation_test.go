@@ -77,6 +77,9 @@ func (a *api) holder(role model.Role) holder {
 
 // TestCVE20250937WatchesEndWithTheirRight: an open watch ends when the right to it does, also
 // while nothing else changes, and tells nothing that came after. Others go on.
+//
+// Fault: A right ends while a watch is open.
+// Expected: The watch ends at once, and shows nothing that came after.
 func TestCVE20250937WatchesEndWithTheirRight(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

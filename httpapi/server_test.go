@@ -57,6 +57,8 @@ func startBroken(t testing.TB, b *brokenStore, config func(*httpapi.Config)) *ap
 	return start(t, options{config: config, deps: func(d *httpapi.Deps) { b.Store, d.Store = d.Store, b }})
 }
 
+// Fault: A handler panics.
+// Expected: 500 with the request id; the process goes on.
 func TestPanicIsRecovered(t *testing.T) {
 	t.Parallel()
 	b := &brokenStore{view: func(context.Context) error { panic("secret detail") }}
@@ -128,6 +130,9 @@ func TestReadErrors(t *testing.T) {
 
 // TestListBreaksOff: when a long list fails after its status was sent, the client
 // sees a broken body, never a short list.
+//
+// Fault: A long list fails after its status was sent.
+// Expected: The client sees a broken body, never a short list.
 func TestListBreaksOff(t *testing.T) {
 	t.Parallel()
 	reads := 0
@@ -203,6 +208,8 @@ func TestTooManyWaiters(t *testing.T) {
 	a.must(a.get(deps+"/d"), 200)
 }
 
+// Fault: More requests or connections than set up for.
+// Expected: 503, at once.
 func TestOverload(t *testing.T) {
 	t.Parallel()
 	entered, release := make(chan struct{}), make(chan struct{})
@@ -267,6 +274,9 @@ func TestShutdownFinishesRequests(t *testing.T) {
 // TestShutdownAnswersOpenConnections: a client that sends its next request while the
 // server shuts down gets the answer, and is told that it is the last one. With the last
 // connection the wait for more requests ends.
+//
+// Fault: The server shuts down beside open connections.
+// Expected: The next request of each is answered, as its last; half a request is not waited for.
 func TestShutdownAnswersOpenConnections(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.Linger = time.Minute }})

@@ -51,6 +51,9 @@ func TestDeploymentsInsidePackages(t *testing.T) {
 
 // TestUnknownTargetsWarn: a deployment may name a cluster that comes later. Who misspelt one hears
 // of it from every write.
+//
+// Fault: A deployment names a cluster that is not there.
+// Expected: It is stored, since the cluster may come later; the answer warns of it.
 func TestUnknownTargetsWarn(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {

@@ -219,6 +219,9 @@ func TestWatchHeartbeat(t *testing.T) {
 	}
 }
 
+// Fault: A watcher asks for what is no longer kept, or has not happened yet (it comes from
+// another cluster).
+// Expected: 410 with the oldest index, never a silent stream.
 func TestWatchTooOld(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -271,6 +274,9 @@ func (a *api) overflowHistory() {
 
 // TestSlowWatcher: a reader that falls behind is told so and cut, and costs the
 // writers nothing meanwhile.
+//
+// Fault: A watcher reads slowly, or not at all.
+// Expected: It is cut off and told so; writers do not notice.
 func TestSlowWatcher(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.WatchWriteTimeout = time.Minute }})

@@ -326,6 +326,10 @@ func checkNames(t *testing.T, report datadir.CheckReport, d damage, dir string) 
 
 // TestCheckFindsFlippedBytes flips bytes all over the files: nothing crashes, and
 // what goes unseen has changed nothing that matters.
+//
+// Fault: The disk changes bytes.
+// Expected: Entries, term, vote and members of snapshots have checksums, the state a digest. A
+// start reads the log behind the snapshot, and checks the state soon after: a fault.
 func TestCheckFindsFlippedBytes(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testFlippedBytes(t, store) })
@@ -400,6 +404,9 @@ func flipThrough(t *testing.T, path string, ask func(at int64) bool) (found, uns
 
 // TestRecoverRefusesDamage: what a node does not start with, a recovery does not
 // rewrite: it says the same, and leaves every byte alone.
+//
+// Fault: A damaged directory is to be recovered (cluster recover).
+// Expected: Refused before anything is changed.
 func TestRecoverRefusesDamage(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testRecoverRefusesDamage(t, store) })
@@ -466,6 +473,9 @@ func testRecoverWithSpareSnapshot(t *testing.T, c *testcluster.Cluster, whole st
 
 // TestCheckWithoutRoomForCopies: a check that cannot copy what it reads says so; it
 // does not call whole files damaged.
+//
+// Fault: No room for the copies that a check makes.
+// Expected: It says that it could not check, not that a file is damaged.
 func TestCheckWithoutRoomForCopies(t *testing.T) {
 	c := oneNode(t, datadir.LogStoreWAL)
 	dir := testcluster.StoppedNode(t, c)

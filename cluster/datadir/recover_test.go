@@ -21,6 +21,9 @@ import (
 // Two of three disks are lost for good. The third is refused a recovery while
 // nobody vouches for the others' logs, says so without touching anything, and
 // then leads alone; the others come back empty and are voters again.
+//
+// Fault: Most voters are lost for good.
+// Expected: cluster recover: says first, copies first, refuses when logs differ.
 func TestRecoverLostQuorum(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testRecoverLostQuorum(t, store) })

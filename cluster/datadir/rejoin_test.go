@@ -58,6 +58,9 @@ func testRejoinAfterDamage(t *testing.T, store string) {
 
 // The only voter is not moved aside, but by force; nor one of which that cannot be
 // told.
+//
+// Fault: The only voter is told to rejoin.
+// Expected: Refused: restore a backup.
 func TestRejoinOfTheOnlyVoterIsRefused(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testRejoinOfTheOnlyVoterIsRefused(t, store) })
@@ -96,6 +99,9 @@ func testRejoinOfTheOnlyVoterIsRefused(t *testing.T, store string) {
 
 // A move that ended in between, with the power or by an error of the disk, is gone on with by the next
 // start: the node would lack its log for ever. A log that is missing otherwise is damage.
+//
+// Fault: A node is given its volume of yesterday and the disk fails while that is moved.
+// Expected: The next start moves the rest.
 func TestRejoinIsFinishedByTheNextStart(t *testing.T) {
 	whole := testcluster.StoppedNode(t, testcluster.New(t, 1))
 	for name, test := range map[string]struct {

@@ -57,6 +57,9 @@ func createSnapshotOf(t *testing.T, s *Stores, index uint64, configuration raft.
 
 // A log whose beginning is neither there nor in a snapshot is refused with a
 // clear message, rather than opened with entries missing.
+//
+// Fault: The log begins too late, or ends before the state.
+// Expected: The node does not start: it would vote without what it acknowledged.
 func TestMissingEntriesAreRefused(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{LogStoreBolt, LogStoreWAL} {
@@ -101,6 +104,9 @@ func TestMissingEntriesAreRefused(t *testing.T) {
 
 // A node that stopped between storing an installed snapshot and resetting its
 // log takes the entries after the snapshot.
+//
+// Fault: A node crashes while it takes a snapshot over.
+// Expected: The new state takes the place of the old one whole, or not at all.
 func TestInterruptedInstallLeavesNoGap(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{LogStoreBolt, LogStoreWAL} {

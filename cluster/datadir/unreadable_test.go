@@ -46,6 +46,9 @@ func cutOff(t *testing.T, path string) {
 // TestUnreadablePagesOfTheLog: a
 // page that the disk cannot give is an error of the log, and ends
 // neither the process nor the check of what else there is.
+//
+// Fault: A page of the log cannot be read.
+// Expected: At a start: it does not start. Later: it stops with code 70.
 func TestUnreadablePagesOfTheLog(t *testing.T) {
 	t.Parallel()
 	d, s := filledLog(t)

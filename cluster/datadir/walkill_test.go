@@ -156,6 +156,9 @@ func stoppedDir(t *testing.T) string {
 
 // TestKilledWhileTheLogIsWritten: a node starts whenever it was killed, with all that it
 // acknowledged, and takes more; and the check of its directory says so before.
+//
+// Fault: A node is killed while it writes its log.
+// Expected: It starts with all that it acknowledged.
 func TestKilledWhileTheLogIsWritten(t *testing.T) {
 	t.Parallel()
 	for name, ahead := range map[string]bool{"room taken ahead": true, "no room ahead": false} {

@@ -239,6 +239,9 @@ func fillSegments(t *testing.T, dir string) {
 
 // Where the disk was full, earlier releases made segments that are shorter than others,
 // and ended in the middle of a write. What was acknowledged is in them, and is read.
+//
+// Fault: An earlier release met a full disk, and left a short segment of the log.
+// Expected: It is read.
 func TestShortSegmentIsRead(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

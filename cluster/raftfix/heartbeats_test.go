@@ -30,6 +30,8 @@ func busy(t *testing.T, fixed bool) (f *follower, release func()) {
 	return f, func() { close(s.release); writing.Wait() }
 }
 
+// Fault: A later leader's heartbeat comes while the leader writes an entry.
+// Expected: The entry is of the term in which it was proposed.
 func TestHeartbeatChangesNothingBesideTheMainLoop(t *testing.T) {
 	t.Parallel()
 	onlyTheLibrary(t, func(fixed bool) bool {

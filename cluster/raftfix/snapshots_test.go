@@ -35,6 +35,9 @@ func afterSnapshot(term, last uint64) raft.AppendEntriesRequest {
 	return raft.AppendEntriesRequest{Term: term, PrevLogEntry: 10, PrevLogTerm: 2, Entries: entries(term, 11, last)}
 }
 
+// Fault: A node was away for longer than the log is kept and its answer to the first entries is
+// lost.
+// Expected: It takes them again, without another snapshot.
 func TestLostAnswersAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	for _, newStore := range logStores {
@@ -77,6 +80,10 @@ func TestNeedlessSnapshotKeepsTheLog(t *testing.T) {
 	})
 }
 
+// Fault: A node was away for longer than the log is kept and its own log reached beyond the
+// snapshot, with entries that were never committed.
+// Expected: It installs the snapshot and ends, since the library would go on counting them. Start
+// it again.
 func TestSnapshotOverALongerLog(t *testing.T) {
 	t.Parallel()
 	for _, newStore := range logStores {

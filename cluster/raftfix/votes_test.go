@@ -18,6 +18,9 @@ func (f *follower) askVote(id, addr string, term uint64) (granted bool) {
 }
 
 // Addresses move during an election: a second server asks from where the first one was.
+//
+// Fault: Servers swap or change their addresses during an election.
+// Expected: A vote is for a server, wherever it is.
 func TestVoteIsForAServerNotForAnAddress(t *testing.T) {
 	t.Parallel()
 	onlyTheLibrary(t, func(fixed bool) bool {
@@ -54,6 +57,9 @@ func (s *crashingStore) SetUint64(key []byte, value uint64) error {
 
 // A crash in the middle of a vote does not make the vote of an earlier term one of this
 // term: whom that was for would get it whatever its log lacks.
+//
+// Fault: A node is killed while it writes down a vote.
+// Expected: It has voted for nobody in that term, or for whom it meant.
 func TestVoteCutShortIsNone(t *testing.T) {
 	t.Parallel()
 	onlyTheLibrary(t, func(fixed bool) (faulty bool) {

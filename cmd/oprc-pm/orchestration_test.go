@@ -357,6 +357,9 @@ func brokenImages(s *sim.Server, image string) {
 
 // A rollout that comes to nothing is no success of apply, whether it stays failed
 // or is taken back; resume tries it again.
+//
+// Fault: A rollout fails, is taken back or paused while somebody waits for it.
+// Expected: The wait ends and says so; it is no success.
 func TestWaitTellsAFailedRollout(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

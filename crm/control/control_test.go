@@ -115,6 +115,8 @@ func TestClustersComeAndGo(t *testing.T) {
 	}
 }
 
+// Fault: Nothing changes, be all well or much amiss.
+// Expected: Nothing is written, except for each try of what is refused and each turn of what flaps.
 func TestSteadyStateWritesNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 10)
@@ -161,6 +163,8 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 	w.settled()
 }
 
+// Fault: A unit goes down and comes back.
+// Expected: It is taken over, with an event.
 func TestChangedConditionIsRecorded(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -178,6 +182,8 @@ func TestChangedConditionIsRecorded(t *testing.T) {
 	w.settled()
 }
 
+// Fault: A CRM cannot list, pages badly, or has always one more page.
+// Expected: Its units are polled; all is found that can be; the list is bounded.
 func TestCRMThatCannotListIsPolled(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)
@@ -196,6 +202,9 @@ func TestCRMThatCannotListIsPolled(t *testing.T) {
 
 // TestNothingOfOursIsAnOrphan: while deployments come, change and go, and every
 // cluster is looked at all the time, no unit is taken for an orphan.
+//
+// Fault: Units come and go while they are listed.
+// Expected: None of them is taken for lost or an orphan.
 func TestNothingOfOursIsAnOrphan(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)
@@ -223,6 +232,9 @@ func TestNothingOfOursIsAnOrphan(t *testing.T) {
 
 // TestControlPlaneThatLostItsStateAdopts: what is wanted is taken over as it
 // runs, and only what is not is told of.
+//
+// Fault: The control plane lost its state and is set up again.
+// Expected: What is wanted is taken over as it runs; the rest is told of.
 func TestControlPlaneThatLostItsStateAdopts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)
@@ -331,6 +343,10 @@ func TestDriftOverGRPC(t *testing.T) {
 }
 
 // TestRunEndsWhileCallsHang: a leadership that is lost must not wait for CRMs.
+//
+// Fault: A CRM is slow, hangs, answers 5xx or throttles while leadership is lost or the node
+// stops.
+// Expected: All calls are cancelled; the run ends at once.
 func TestRunEndsWhileCallsHang(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)

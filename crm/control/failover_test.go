@@ -94,6 +94,9 @@ func (w *world) passed(d time.Duration, names ...string) {
 	}, w.history)
 }
 
+// Fault: More than half of the clusters look lost.
+// Expected: Nothing is evicted; one alarm. They return one by one: the brake goes off after the
+// hold-off.
 func TestSixOfTenClustersDieAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 10)
@@ -139,6 +142,9 @@ func TestSixOfTenClustersDieAtOnce(t *testing.T) {
 	}
 }
 
+// Fault: A few clusters are lost.
+// Expected: Deployments that opted in move after the toleration, make before break; nothing else
+// moves.
 func TestTwoOfTenClustersDie(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 10)
@@ -234,6 +240,9 @@ func (w *world) moved(placed map[string][]string, dead []string) {
 
 // TestLeaderChangeDuringTheToleration: the next leader moves what the first one
 // would have, and no later.
+//
+// Fault: It dies during a toleration, or the next one's clock is wrong.
+// Expected: The next one moves what the first would have, and no later.
 func TestLeaderChangeDuringTheToleration(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 4)
@@ -306,6 +315,9 @@ func TestDrain(t *testing.T) {
 
 // TestNextLeaderBelievesNoOldRecord: a cluster that recovered while nobody led is
 // not left for what was recorded of it before.
+//
+// Fault: A cluster recovered while nobody led.
+// Expected: The new leader looks again before it acts on what is recorded.
 func TestNextLeaderBelievesNoOldRecord(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 4)
@@ -329,6 +341,9 @@ func TestNextLeaderBelievesNoOldRecord(t *testing.T) {
 
 // TestNoTolerationAndSixOfTenDie: they are not found lost in the same moment, some
 // refuse and some hang; still nothing is evicted.
+//
+// Fault: Clusters lost at one moment are found lost at different ones.
+// Expected: Nobody is evicted before the others have shown, whatever the toleration.
 func TestNoTolerationAndSixOfTenDie(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 10)

@@ -22,6 +22,9 @@ import (
 
 // TestFenceAfterARestore restores what a cluster in a late term made into one that
 // begins to count: the CRMs, which have seen that term, obey all the same.
+//
+// Fault: CRMs have seen a larger term.
+// Expected: The fence outgrows it.
 func TestFenceAfterARestore(t *testing.T) {
 	t.Parallel()
 	const late = 5000
@@ -189,6 +192,10 @@ func takeOver(t *testing.T, old *world, oldTerm, newTerm uint64) {
 }
 
 // TestCRMsWithoutTerms: they obey whoever calls. Nobody is refused, nobody claims anything.
+//
+// Fault: A CRM knows no terms, has two names, or names an absurd term.
+// Expected: It obeys whoever calls; its names do not fence each other off; what others are shown
+// does not depend on it.
 func TestCRMsWithoutTerms(t *testing.T) {
 	t.Parallel()
 	old := newWorld(t, 1)

@@ -14,6 +14,9 @@ import (
 // TestFlappingCluster: a cluster whose port closes and opens every few probes is
 // held at the worse status. What is recorded of it is bounded, nobody is moved to and
 // fro, and nothing is written about anything else.
+//
+// Fault: A cluster comes and goes (flapping).
+// Expected: The worse status is held until it has been stable; nobody is moved to and fro.
 func TestFlappingCluster(t *testing.T) {
 	t.Parallel()
 	const flapping, phase, phases = "c0", 300 * time.Millisecond, 24

@@ -57,6 +57,9 @@ func (w *world) untouched() {
 
 // TestUnitsTakenOverGoOn: through changes of leaders, files that are applied again and new
 // images, they keep their ids and their objects.
+//
+// Fault: An earlier package manager left its units.
+// Expected: They go on under their ids.
 func TestUnitsTakenOverGoOn(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

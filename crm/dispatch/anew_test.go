@@ -26,6 +26,10 @@ func (s *interposer) Apply(ctx context.Context, req storage.Request) (storage.Re
 
 // TestMadeAnewBeforeItsRecord: after the leader has planned a deployment and before that is
 // recorded, it is deleted and another one is made under its key, with the same generation.
+//
+// Fault: A deployment is deleted, and another one made under its name, while the leader records
+// what it planned.
+// Expected: Nothing of the former is recorded with the new one.
 func TestMadeAnewBeforeItsRecord(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

@@ -124,6 +124,10 @@ func TestSoakAndAWallClockThatJumps(t *testing.T) {
 // TestNextLeaderWithAnotherClock: what another process recorded by its own clock
 // makes nothing late and no soak shorter; it begins anew, and nothing is written
 // for that.
+//
+// Fault: It dies during a toleration, or the next one's clock is wrong during a rollout.
+// Expected: No soak is shorter and nothing is late sooner; rollouts finish under leaders that
+// change every few seconds.
 func TestNextLeaderWithAnotherClock(t *testing.T) {
 	t.Parallel()
 	for _, difference := range []time.Duration{10 * time.Minute, -10 * time.Minute, 24 * time.Hour} {

@@ -58,6 +58,8 @@ func brief(records []model.UnitStatus) []string {
 	return texts
 }
 
+// Fault: A deployment is updated again and again and never comes up.
+// Expected: At most one old unit per cluster is kept, the one that runs.
 func TestDiff(t *testing.T) {
 	t.Parallel()
 	const (

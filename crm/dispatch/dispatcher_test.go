@@ -224,6 +224,9 @@ func TestPutTakesBackDelete(t *testing.T) {
 	w.converged()
 }
 
+// Fault: A CRM is slow, hangs, answers 5xx or throttles.
+// Expected: Calls end with their timeout and are repeated, in the lane of their cluster; all others
+// go on.
 func TestHungClusterDelaysNobodyElse(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -292,6 +295,8 @@ func TestOutdatedCallIsNotMade(t *testing.T) {
 	}
 }
 
+// Fault: A deploy call without an answer arrives after the unit was deleted.
+// Expected: What may still arrive is deleted twice before its record goes.
 func TestUncertainDeployIsDeletedTwice(t *testing.T) {
 	t.Parallel()
 	// On a busy machine the first deletion may take that long.
@@ -314,6 +319,9 @@ func TestUncertainDeployIsDeletedTwice(t *testing.T) {
 	}
 }
 
+// Fault: A CRM is slow, hangs, answers 5xx or throttles.
+// Expected: Calls end with their timeout and are repeated, in the lane of their cluster; all others
+// go on.
 func TestFailuresThenRecovery(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]sim.Faults{
@@ -349,6 +357,9 @@ func TestFailuresThenRecovery(t *testing.T) {
 }
 
 // TestLostAfterAccept: the cluster took the unit, and nobody heard of it.
+//
+// Fault: A CRM accepts a unit and the answer is lost.
+// Expected: Deployed again under the same id; there is one unit.
 func TestLostAfterAccept(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]sim.Faults{
@@ -405,6 +416,8 @@ func TestOverGRPC(t *testing.T) {
 	}
 }
 
+// Fault: A CRM refuses a unit for good.
+// Expected: The unit is DOWN with the reason; the others run.
 func TestRefusedUnitIsDown(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withConfig(func(c *Config) { c.RefusedRetryInterval = time.Hour }))
@@ -433,6 +446,10 @@ func TestRefusedUnitIsDown(t *testing.T) {
 
 // Credentials that have expired say nothing about what is deployed: nothing is
 // given up for them, and all goes on when they are renewed.
+//
+// Fault: A CRM refuses the caller: its token has expired.
+// Expected: The unit waits, the cluster is Unknown (CallerRefused); nothing is given up or moved.
+// New credentials in a file are used by the next call.
 func TestRefusedCallerIsNoRefusedUnit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withConfig(func(c *Config) { c.RefusedRetryInterval = time.Hour }))
@@ -508,6 +525,8 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 	}
 }
 
+// Fault: A unit goes down and comes back.
+// Expected: It is taken over, with an event.
 func TestUnitGoesDownAndComesBack(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

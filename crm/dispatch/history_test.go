@@ -16,6 +16,9 @@ import (
 // TestAnyHistoryConverges has deployments changed, moved, given up and deleted at
 // random, while clusters fail in every way and leaders crash. When the trouble is
 // over, what the clusters hold is exactly what is planned (I6).
+//
+// Fault: Anything of the above, mixed at random.
+// Expected: When the trouble is over, the clusters hold what is planned.
 func TestAnyHistoryConverges(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {

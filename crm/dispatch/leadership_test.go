@@ -146,6 +146,8 @@ func TestDeployOfEarlierLeaderMayArrive(t *testing.T) {
 	}
 }
 
+// Fault: A deposed leader still calls.
+// Expected: The CRM refuses its term, in both protocols; the store rejects its commands.
 func TestDeposedLeaderIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -32,6 +32,9 @@ func (w *world) holds(cluster string, want int) {
 
 // TestMovesCarryObjects: a unit leaves its cluster when others have its objects, there and
 // back again, whoever leads meanwhile.
+//
+// Fault: A class moves to another cluster, and back.
+// Expected: Its old unit ends when the new one has its objects.
 func TestMovesCarryObjects(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -61,6 +64,9 @@ func TestMovesCarryObjects(t *testing.T) {
 
 // TestAnotherClusterLeavesDataGridsAlone: one more cluster, or one less, is no reason to end
 // the data grids of the others.
+//
+// Fault: One cluster more, or less.
+// Expected: The data grids of the others are left alone.
 func TestAnotherClusterLeavesDataGridsAlone(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -100,6 +106,9 @@ func (s behind) Apply(ctx context.Context, req storage.Request) (storage.Result,
 
 // TestNothingThatEarlierReleasesWouldUndo: as long as a node runs one, what would be changed
 // in place waits.
+//
+// Fault: A node of an earlier release is up.
+// Expected: Nothing is done that it would undo as the leader.
 func TestNothingThatEarlierReleasesWouldUndo(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

@@ -145,6 +145,8 @@ func TestEvictionOfALostCluster(t *testing.T) {
 	w.settledIn("b", "c")
 }
 
+// Fault: A cluster is lost, or drained, and nothing else fits.
+// Expected: The deployment stays and says so.
 func TestNoFitMeansKeep(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -301,6 +303,8 @@ func TestUnitsOfARemovedCluster(t *testing.T) {
 	w.gone()
 }
 
+// Fault: The circuit of a cluster is open.
+// Expected: No calls but probes, no attempts, no writes; what is due is done when it closes.
 func TestCircuitOpenMeansNoCalls(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -34,6 +34,9 @@ func TestLongClassHasADataGrid(t *testing.T) {
 }
 
 // TestTooLongClassIsRefused: one that can have no data grid at all is not run without.
+//
+// Fault: A class's name is too long for the platform.
+// Expected: Refused: it would have no data grid.
 func TestTooLongClassIsRefused(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

@@ -49,6 +49,9 @@ func (w *world) atStake() (message string) {
 // TestNoDataGridEndsUnasked: on the platform, whatever would end the data grid of a unit
 // that runs waits, says what is at stake, and is done when somebody allows it: then the
 // old unit goes before the new one comes, since two data grids confuse the gateways.
+//
+// Fault: A change would end a data grid.
+// Expected: It waits, and says what is at stake and how it goes on.
 func TestNoDataGridEndsUnasked(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

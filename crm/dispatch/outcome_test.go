@@ -54,6 +54,9 @@ func TestFailedRolloutSaysWhy(t *testing.T) {
 
 // TestTextsOfClustersAreRarelyWritten: what a cluster says of a unit that does not
 // get on is taken over, but not as often as it changes, nor when it does not.
+//
+// Fault: The text that a CRM gives for a unit changes all the time.
+// Expected: The first is shown at once, later ones ever more rarely.
 func TestTextsOfClustersAreRarelyWritten(t *testing.T) {
 	t.Parallel()
 	for _, condition := range []string{"Deploying", "Down"} {
@@ -98,6 +101,9 @@ func TestTextsOfClustersAreRarelyWritten(t *testing.T) {
 
 // TestStaleTermIsTriedAgain: the store says that this leader leads, so a CRM that
 // says otherwise is asked again before long, and people are told.
+//
+// Fault: A CRM refuses the present leader's term.
+// Expected: Tried again within a minute, and explained; nothing is given up for it.
 func TestStaleTermIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

@@ -60,6 +60,9 @@ func (w *world) answers(cluster, image string) {
 
 // TestImageChangesInPlace: with access to its Kubernetes a unit keeps its id, its data
 // grid and all objects, whatever its functions become.
+//
+// Fault: An image, a variable or resources change.
+// Expected: The unit keeps its id, its data grid and all objects.
 func TestImageChangesInPlace(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -139,6 +142,9 @@ func (w *world) unitIn(cluster string) model.UnitStatus {
 
 // TestImageThatDoesNotExist: the old pods go on, the reason is told, and the right image
 // ends it.
+//
+// Fault: An image can't be pulled.
+// Expected: What ran goes on, the unit says why, the right image ends it.
 func TestImageThatDoesNotExist(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -205,6 +211,9 @@ func TestRollbackInPlace(t *testing.T) {
 }
 
 // TestDeletedPodsComeBack: who deletes what the CRM made of a unit finds it made again.
+//
+// Fault: The Deployments of a unit are deleted by hand.
+// Expected: They are made again, and events say so.
 func TestDeletedPodsComeBack(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

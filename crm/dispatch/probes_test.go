@@ -23,6 +23,9 @@ func (w *world) expectPlanned(when string, want model.DeploymentCondition, reaso
 
 // TestWaitsForTheFirstProbes: that no cluster fits can be said only when they were
 // looked at.
+//
+// Fault: No cluster has been probed yet.
+// Expected: Deployments that name none are PENDING and say so.
 func TestWaitsForTheFirstProbes(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

@@ -173,6 +173,9 @@ func TestFailedRolloutWaitsForAPerson(t *testing.T) {
 	}
 }
 
+// Fault: A change does not come up in some clusters.
+// Expected: The rollout stops, goes on or returns to what ran, as asked; a return that fails is not
+// repeated.
 func TestAutomaticReturn(t *testing.T) {
 	t.Parallel()
 	yes := true
@@ -296,6 +299,8 @@ func TestReturnThatFailsIsNotRepeated(t *testing.T) {
 	}
 }
 
+// Fault: A first generation cannot be brought up everywhere, and is not to run in part.
+// Expected: Its units are removed again; the deployment stays, DOWN.
 func TestFirstGenerationIsGivenUp(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withConfig(func(c *Config) { c.RollbackOnPartial = true }))
@@ -455,6 +460,9 @@ func TestLastGoodRevisionIsKept(t *testing.T) {
 }
 
 // TestVanishedClass: what runs is left alone, and the deployment says so.
+//
+// Fault: A package loses a class that is deployed (forced).
+// Expected: What runs is left alone, the deployment says so.
 func TestVanishedClass(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -35,6 +35,9 @@ func placesFrom(text string) []place {
 func share(text model.Share) *model.Share        { return &text }
 func length(text model.Duration) *model.Duration { return &text }
 
+// Fault: A change does not come up in some clusters.
+// Expected: The rollout stops, goes on or returns to what ran, as asked; a return that fails is not
+// repeated.
 func TestRollout(t *testing.T) {
 	t.Parallel()
 	const (

@@ -15,6 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// Fault: A CRM lost a unit, or only remembers it as ended.
+// Expected: After two looks, and when it says so by name: deployed again. One bad list does
+// nothing.
 func TestLostUnitIsFound(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -90,6 +93,9 @@ func TestChangedConditionIsTaken(t *testing.T) {
 	}
 }
 
+// Fault: A CRM holds a unit that nobody recorded.
+// Expected: Reported once, adopted when a deployment wants it, or removed after the grace, by
+// policy.
 func TestOrphanIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -173,6 +179,9 @@ func TestOrphanIsRemoved(t *testing.T) {
 
 // TestOrphanThatBecameAUnitStays: it is looked up again right before it would be
 // removed.
+//
+// Fault: A unit that looks like an orphan becomes wanted.
+// Expected: It stays; if it was hit, it is deployed again.
 func TestOrphanThatBecameAUnitStays(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -218,6 +227,9 @@ func TestOrphanThatBecomesAUnitWhileItIsRemoved(t *testing.T) {
 	}
 }
 
+// Fault: A CRM holds a unit that nobody recorded.
+// Expected: Reported once, adopted when a deployment wants it, or removed after the grace, by
+// policy.
 func TestOrphanIsOfferedForAdoption(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

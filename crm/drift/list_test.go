@@ -39,6 +39,8 @@ func pageOf(ids []string, limit, offset int) []string {
 	return ids[:min(limit, len(ids))]
 }
 
+// Fault: A CRM cannot list, pages badly, or has always one more page.
+// Expected: Its units are polled; all is found that can be; the list is bounded.
 func TestListPages(t *testing.T) {
 	t.Parallel()
 	five := []string{unit(0), unit(1), unit(2), unit(3), unit(4)}
@@ -86,6 +88,8 @@ func TestListPages(t *testing.T) {
 	}
 }
 
+// Fault: A CRM cannot list, pages badly, or has always one more page.
+// Expected: Its units are polled; all is found that can be; the list is bounded.
 func TestListIsBounded(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()

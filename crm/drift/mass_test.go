@@ -58,6 +58,9 @@ func count(list []string, word string) (n int) {
 
 // TestMassOfOrphansIsKept: when most of a cluster is unknown, rather our records
 // are wrong than the cluster.
+//
+// Fault: A CRM, or the control plane, is restored from an old backup.
+// Expected: A mass of unknown units is kept, and told of with one alarm and one event.
 func TestMassOfOrphansIsKept(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -309,6 +309,8 @@ func TestSixOfTenLostEvictNothing(t *testing.T) {
 	})
 }
 
+// Fault: A lost cluster returns before its deployments have moved.
+// Expected: Evictions that wait are dropped.
 func TestQueuedEvictionsAreDroppedWhenTheClusterReturns(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		w.cfg.MaxEvictionsPerMinute = 1

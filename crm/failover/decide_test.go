@@ -242,6 +242,9 @@ func TestBrake(t *testing.T) {
 	}
 }
 
+// Fault: More than half of the clusters look lost.
+// Expected: Nothing is evicted; one alarm. They return one by one: the brake goes off after the
+// hold-off.
 func TestBrakeIsReleasedAfterTheHoldOff(t *testing.T) {
 	t.Parallel()
 	cfg := config()
@@ -274,6 +277,8 @@ func TestBrakeIsReleasedAfterTheHoldOff(t *testing.T) {
 	}
 }
 
+// Fault: A cluster is drained while most are lost.
+// Expected: Only one that is healthy is drained.
 func TestDrainAndBrake(t *testing.T) {
 	t.Parallel()
 	clusters := ten(6, time.Hour)
@@ -388,6 +393,8 @@ func lost(count int) []Deployment {
 	return list
 }
 
+// Fault: A very large cluster is lost.
+// Expected: Moves are bounded in number per minute, across leaders.
 func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig() // 100 a minute

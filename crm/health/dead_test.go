@@ -16,6 +16,9 @@ func unavailable(context.Context) (model.ClusterHealth, error) {
 
 // TestDeadClusterIsUnhealthyWithinTenSeconds: with the defaults, however it died, and at
 // whatever moment between two probes.
+//
+// Fault: A cluster's CRM dies.
+// Expected: Unhealthy on every node within 10 s on default settings, however it died.
 func TestDeadClusterIsUnhealthyWithinTenSeconds(t *testing.T) {
 	t.Parallel()
 	for name, dead := range map[string]func(context.Context) (model.ClusterHealth, error){
@@ -41,6 +44,9 @@ func TestDeadClusterIsUnhealthyWithinTenSeconds(t *testing.T) {
 
 // TestOneLostAnswerChangesNothing: whether a probe fails or waits in vain, the next one
 // finds the cluster well, and nobody is told of it.
+//
+// Fault: One probe is missed.
+// Expected: It is repeated after a second; nothing changes.
 func TestOneLostAnswerChangesNothing(t *testing.T) {
 	t.Parallel()
 	for name, hiccup := range map[string]func(context.Context) (model.ClusterHealth, error){

@@ -226,6 +226,9 @@ func TestChangedAddressIsProbedAtOnce(t *testing.T) {
 
 // TestCorrectedSettingsCountAtOnce: a cluster that was lost is well with the first answer
 // after its settings were corrected, also when the first probe still used the old ones.
+//
+// Fault: Wrong settings of a cluster are corrected.
+// Expected: It is probed at once, and the first answer counts.
 func TestCorrectedSettingsCountAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, restart := range map[string]bool{"while the leader runs": false, "with a new leader": true} {
@@ -401,6 +404,8 @@ func TestLeaderChange(t *testing.T) {
 	})
 }
 
+// Fault: The store does not answer the leader's parts.
+// Expected: Health and events are recorded later, once.
 func TestRecordsSurviveAStoreThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

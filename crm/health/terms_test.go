@@ -336,6 +336,9 @@ func TestLooksDoNotAnswerTheQuestion(t *testing.T) {
 
 // TestLateAnswerOfTheFormerCRM: a cluster gets another address while its CRM owes an answer. That
 // it obeyed us then says nothing about the one at the new address, which obeyed somebody else.
+//
+// Fault: A cluster gets another address while its CRM owes answers.
+// Expected: What comes late says nothing about the CRM that it has now.
 func TestLateAnswerOfTheFormerCRM(t *testing.T) {
 	t.Parallel()
 	inWorld(t, nil, 1, func(w *world) {

@@ -105,6 +105,9 @@ func (r *real) until(want string) model.ClusterHealth {
 	}
 }
 
+// Fault: A CRM is slow, hangs, answers 5xx or throttles.
+// Expected: Calls end with their timeout and are repeated, in the lane of their cluster; all others
+// go on.
 func TestFailuresOfRealCRMs(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []model.ClusterProtocol{model.ProtocolHTTP, model.ProtocolGRPC} {
@@ -160,6 +163,9 @@ func TestFailuresOfRealCRMs(t *testing.T) {
 	}
 }
 
+// Fault: A CRM refuses connections.
+// Expected: The call was certainly not sent and is repeated. Its cluster is Unhealthy within
+// seconds.
 func TestRefusedConnectionIsKnownInBothProtocols(t *testing.T) {
 	t.Parallel()
 	s := sim.StartFor(t, sim.Config{Name: "a"})
@@ -181,6 +187,8 @@ func TestRefusedConnectionIsKnownInBothProtocols(t *testing.T) {
 	}
 }
 
+// Fault: A node lacks settings or credentials for a cluster.
+// Expected: The cluster is Unknown, and nobody is moved off it.
 func TestUnusableSettingsAreNotTheClustersFault(t *testing.T) {
 	t.Parallel()
 	fleet, err := crm.NewFleet(crm.DefaultConfig(), metrics.NewSet(), nil)

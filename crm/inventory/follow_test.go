@@ -123,6 +123,8 @@ func TestLoadsWhileOthersWrite(t *testing.T) {
 	}
 }
 
+// Fault: The watch of the inventory is interrupted, or falls behind.
+// Expected: It is loaded again.
 func TestReloadsWhenItFellBehind(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, shop)

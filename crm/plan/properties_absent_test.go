@@ -11,6 +11,10 @@ import (
 
 // TestRemovedClusterLeavesTheOthersUnits: that a cluster is not registered any
 // more, and that it is again, changes and removes no unit in another one.
+//
+// Fault: A cluster that deployments name is deleted.
+// Expected: Told of. Units elsewhere neither change nor go, stand-ins stay; when it is back it has
+// the unit that it had.
 func TestRemovedClusterLeavesTheOthersUnits(t *testing.T) {
 	t.Parallel()
 	checked, excused := 0, 0

@@ -87,6 +87,9 @@ func isExempt(exempt []exemption, file, symbol string) bool {
 	return slices.ContainsFunc(exempt, func(e exemption) bool { return e.file == file && e.symbol == symbol })
 }
 
+// Fault: Replicas compute different things from one entry.
+// Expected: Time, ids and random numbers come with the entry; digests are compared, and a
+// difference is an alarm.
 func TestBannedCalls(t *testing.T) {
 	t.Parallel()
 	report(t, checkBans(workingCopy(t), exemptions))

@@ -385,6 +385,9 @@ func TestWhatCannotBeReadBackIsNoBackup(t *testing.T) {
 }
 
 // TestSchedule runs leaders, with the clock of the test.
+//
+// Fault: A destination fails, or stores something else.
+// Expected: Told; what was there stays.
 func TestSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -20,6 +20,9 @@ import (
 )
 
 // TestInitialRestoreSkipsDamage takes the newest backup that is whole.
+//
+// Fault: The newest backup is damaged at a first start.
+// Expected: The one before is taken.
 func TestInitialRestoreSkipsDamage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -9,6 +9,9 @@ import (
 
 // TestAllAddressesChange is a whole cluster that is stopped and comes back with
 // the same names and disks at other addresses, as pods do.
+//
+// Fault: All nodes come back at other addresses.
+// Expected: Ids stay; addresses are learnt from gossip and at each dial.
 func TestAllAddressesChange(t *testing.T) {
 	t.Parallel()
 	for _, stop := range []struct {

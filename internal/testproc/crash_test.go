@@ -19,6 +19,10 @@ const (
 // TestCrashes is invariants I1, I3 and I4 on processes: whatever is killed, an
 // acknowledged write is there afterwards, exactly once, on every node. The two logs
 // go through it at once; nothing else of this package does.
+//
+// Fault: Random nodes are killed again and again under load.
+// Expected: Every acknowledged write is there afterwards, once, on every node, with either log
+// store.
 func TestCrashes(t *testing.T) {
 	for _, logStore := range []string{"boltdb", "wal"} {
 		t.Run(logStore, func(t *testing.T) {

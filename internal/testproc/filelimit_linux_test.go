@@ -64,6 +64,9 @@ func TestFilesCannotGrow(t *testing.T) {
 
 // TestAuditOnAFullDisk: the kernel takes no more of a node's audit record. The node does what
 // audit.on_full says, reads go on, and with room again so do changes, and a whole record.
+//
+// Fault: The disk of the audit record is full.
+// Expected: Changes go on, or are refused, as audit.on_full says; reads go on.
 func TestAuditOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	var unlimited syscall.Rlimit

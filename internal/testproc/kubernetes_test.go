@@ -107,6 +107,9 @@ func (k *kubernetes) preStop(t *testing.T, n *Node) (string, error) {
 // TestScaleDownOfStatefulSet: the pod that a smaller set does not have leaves, so that the
 // next may go at once; a restart, and a set that is stopped as a whole, take nobody away.
 // Scaled up again, the set is what it was.
+//
+// Fault: A StatefulSet is scaled down.
+// Expected: The pods that go leave at once, and are back when it grows.
 func TestScaleDownOfStatefulSet(t *testing.T) {
 	t.Parallel()
 	args, _ := scaleArgs(t)

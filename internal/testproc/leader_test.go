@@ -13,6 +13,9 @@ import (
 
 // TestLeaderKilled: a write through a survivor succeeds within three seconds,
 // and the killed node catches up by itself.
+//
+// Fault: The leader is killed.
+// Expected: The others elect a new one; writes with a request id go on and are applied once.
 func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3)
@@ -50,6 +53,10 @@ func TestLeaderKilled(t *testing.T) {
 
 // TestRollingStop: SIGTERM hands leadership over; no write of a client that
 // retries once fails.
+//
+// Fault: A node is told to stop (SIGTERM).
+// Expected: It hands leadership over, finishes what it serves, and closes; with server.drain_delay
+// it serves on before that.
 func TestRollingStop(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3)

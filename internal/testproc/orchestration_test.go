@@ -55,6 +55,11 @@ func number(t *testing.T, name string, otherwise, least uint64) uint64 {
 // units that are recorded and planned, and no cluster has heeded an older leader
 // after a newer one. OPRC_CRASH_SECONDS is how long it goes on, OPRC_CRASH_SEED
 // repeats what the clients do.
+//
+// Fault: The leader is killed every few seconds while deployments are created, updated and
+// deleted.
+// Expected: Within 30 s of the last write the clusters hold exactly what is planned, and no CRM has
+// heeded an older term after a newer one.
 func TestOrchestrationCrashes(t *testing.T) {
 	duration := time.Duration(number(t, "OPRC_CRASH_SECONDS", 20, 10)) * time.Second
 	seed := number(t, "OPRC_CRASH_SEED", rand.Uint64(), 0)

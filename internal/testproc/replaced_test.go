@@ -15,6 +15,10 @@ import (
 // TestControlPlanesReplaceEachOther: a control plane is installed anew and filled in each of the
 // ways that there are, while the clusters run on. They obey it, and refuse the one before, which
 // still runs and says so. A cluster that knows no terms takes what comes from both.
+//
+// Fault: A control plane is installed anew, or restored, while CRMs run.
+// Expected: It goes above the terms that each has seen. The old one, if it still runs, is refused
+// and says so (TermRefused).
 func TestControlPlanesReplaceEachOther(t *testing.T) {
 	t.Parallel()
 	sims := []*Sim{

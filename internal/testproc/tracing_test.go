@@ -144,6 +144,9 @@ func TestRequestIsOneTrace(t *testing.T) {
 
 // TestCollectorIsNotWaitedFor: writes go on as ever while every one is traced and the collector
 // does not answer, and the node ends in time. What is lost is counted.
+//
+// Fault: A collector of traces hangs or refuses.
+// Expected: Nobody waits for it; what it does not take is dropped and counted.
 func TestCollectorIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	// Each write makes three spans: more than wait for a collector.

@@ -105,6 +105,9 @@ func TestHeaderTellsWhatIsInside(t *testing.T) {
 }
 
 // TestEveryByteCounts changes each byte of a backup in several ways, one at a time.
+//
+// Fault: One byte of a backup differs, or it is cut.
+// Expected: Refused, nothing changes.
 func TestEveryByteCounts(t *testing.T) {
 	t.Parallel()
 	file, _ := fileOf(t, sample(t, 20))

@@ -158,6 +158,9 @@ func TestVerifyFileOfOthers(t *testing.T) {
 }
 
 // TestCompactBesideWrites: what is written while the copy is made is in it.
+//
+// Fault: A file only grows.
+// Expected: cluster compact makes it small, while the node runs.
 func TestCompactBesideWrites(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "state.db")
