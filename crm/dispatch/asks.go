@@ -5,61 +5,60 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Report is what a look at a cluster's records found about a unit.
+// Report describes a unit, as found in a cluster's records.
 type Report struct {
 	// Unit is the unit's id, Deployment the key that it is recorded under.
 	Unit       string
 	Deployment string
-	// Lost: the cluster does not have the unit any more.
+	// Lost means that the cluster no longer has the unit.
 	Lost bool
-	// Condition and Message are the CRM's words; ignored when Lost.
+	// Condition and Message come from the CRM. They are ignored if Lost is set.
 	Condition string
 	Message   string
 }
 
-// Wake has a deployment looked at again.
+// Wake queues a deployment for reconciling.
 func (d *Dispatcher) Wake(deployment string) {
 	if r := d.running(); r != nil {
 		r.queue.add(deployment)
 	}
 }
 
-// WakeCluster has all deployments looked at that have units in a cluster, without
-// the delays that failed calls have earned there: its circuit closed, or the
-// cluster changed.
+// WakeCluster queues all deployments that have units in a cluster, and resets the backoff of failed
+// calls there. Call it when the cluster's circuit closes or the cluster changes.
 func (d *Dispatcher) WakeCluster(cluster string) {
 	if r := d.running(); r != nil {
 		r.clusterReturned(cluster)
 	}
 }
 
-// Evict asks for a deployment to leave a cluster; reason is one of
-// model.AvoidFailover and model.AvoidDrain. If another cluster fits, the next look
-// records that the cluster is avoided, and the deployment moves. If none does, it
-// stays, an event says so once, and the request is dropped: ask again.
+// Evict asks a deployment to leave a cluster; reason is model.AvoidFailover or model.AvoidDrain. If
+// another cluster is eligible, the next reconcile records this cluster as avoided, and the
+// deployment moves. Otherwise the deployment stays, one event reports this, and the request is
+// dropped: the caller must ask again.
 func (d *Dispatcher) Evict(deployment, cluster, reason, message string) {
 	if r := d.running(); r != nil {
 		r.ask(deployment, cluster, &request{reason: reason, message: message})
 	}
 }
 
-// Readmit allows a deployment to use a cluster again that it was moved away from,
-// and drops a request to leave it that is not yet carried out.
+// Readmit lets a deployment use a cluster again after it was moved away, and cancels a pending
+// request to leave that cluster.
 func (d *Dispatcher) Readmit(deployment, cluster string) {
 	if r := d.running(); r != nil {
 		r.ask(deployment, cluster, nil)
 	}
 }
 
-// Observe takes in what a look at a cluster's records found. It counts like the
-// answer to a status call.
+// Observe accepts a report from a cluster's records. It is treated like the response to a status
+// call.
 func (d *Dispatcher) Observe(cluster string, report Report) {
 	r := d.running()
 	if r == nil {
 		return
 	}
 	if !report.Lost && r.manners(cluster).Seen() {
-		return // its pods are asked, which know better
+		return // the unit's pods are checked directly, which is more accurate
 	}
 	o := answered(cluster, report.Condition, report.Message)
 	if report.Lost {
@@ -68,15 +67,15 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 	r.observe(report.Deployment, storage.UnitRef{Cluster: cluster, Unit: report.Unit}, o)
 }
 
-// TakeOver has a unit recorded that a cluster runs and whose note says that it belongs to a
-// deployment here.
+// TakeOver records a unit that runs in a cluster and whose note names a deployment of this control
+// plane.
 func (d *Dispatcher) TakeOver(cluster string, note crm.Note) {
 	if r := d.running(); r != nil {
 		r.observe(note.Deployment, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, outcome{found: &note})
 	}
 }
 
-// observe keeps what others saw of a unit for the next look at its deployment.
+// observe saves an outside observation of a unit for the next reconcile of its deployment.
 func (r *run) observe(deployment string, unit storage.UnitRef, o outcome) {
 	r.mu.Lock()
 	k := r.knowledgeOf(deployment)
@@ -88,9 +87,8 @@ func (r *run) observe(deployment string, unit storage.UnitRef, o outcome) {
 	r.queue.add(deployment)
 }
 
-// PollUnits says whether the units that run in a cluster have to be asked for one
-// by one, because its records cannot be listed. Without it they are not: changes
-// are told by Observe.
+// PollUnits sets whether the running units of a cluster must be polled one by one, because the
+// cluster's records cannot be listed. By default they are not polled: Observe reports changes.
 func (d *Dispatcher) PollUnits(cluster string, on bool) {
 	d.mu.Lock()
 	changed := d.polled[cluster] != on
@@ -107,18 +105,17 @@ func (d *Dispatcher) PollUnits(cluster string, on bool) {
 	r.wakeThere(cluster)
 }
 
-// isPolled tells what PollUnits last said.
+// isPolled returns the value last set by PollUnits.
 func (d *Dispatcher) isPolled(cluster string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.polled[cluster]
 }
 
-// request asks for a deployment to leave a cluster.
+// request asks a deployment to leave a cluster.
 type request struct{ reason, message string }
 
-// ask notes a request for the next look at a deployment; nil asks for the cluster
-// to be allowed again.
+// ask saves a request for the next reconcile of a deployment. A nil request readmits the cluster.
 func (r *run) ask(deployment, cluster string, wanted *request) {
 	r.mu.Lock()
 	k := r.knowledgeOf(deployment)

@@ -17,24 +17,25 @@ type task struct {
 	key    string
 	call   string
 	record model.UnitStatus
-	// unit is the content that is wanted; its id is empty where that is not known.
+	// unit is the desired content. Its id is empty if the content is unknown.
 	unit  model.DeploymentUnit
 	track *track
 	from  crm.Origin
-	// heirs get the objects of a unit that leaves.
+	// heirs are the units that receive the objects of a leaving unit.
 	heirs []model.UnitStatus
-	// late: long after the request that led to it.
+	// late means that the call comes long after the request that caused it.
 	late bool
-	// first: the deployment has no other unit in the cluster, as far as is recorded.
+	// first means that the deployment has no other recorded unit in the cluster.
 	first bool
-	// claimUsed: objects were written to the unit's claim, so no empty one may take its name.
+	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
+	// created under its name.
 	claimUsed bool
-	// note is what is left at the unit.
+	// note is the note to attach to the unit.
 	note crm.Note
 }
 
-// dispatch begins the calls that are due and returns the time until the next.
-// The intent of every one is recorded when it is called.
+// dispatch starts the calls that are due and returns the time until the next one. The intent of
+// each call must already be recorded.
 func (r *run) dispatch(ctx context.Context, q question, units []model.UnitStatus) (again time.Duration) {
 	wanted := map[storage.UnitRef]model.DeploymentUnit{}
 	for _, unit := range q.w.plan.Units {
@@ -51,9 +52,8 @@ func (r *run) dispatch(ctx context.Context, q question, units []model.UnitStatus
 	return again
 }
 
-// due picks the calls that may begin, marks them begun, and finds when the next
-// one is due. What waits for its cluster is due when that is back, see
-// WakeCluster.
+// due selects the calls that may start, marks them as started, and computes when the next one is
+// due. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
 func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (tasks []task, again time.Duration) {
 	polled := map[string]bool{}
 	for _, unit := range units {
@@ -71,7 +71,7 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 		record := units[i]
 		unit, isWanted := wanted[refOf(record)]
 		if isWanted && unit.Content() != record.Content() {
-			unit, isWanted = model.DeploymentUnit{}, false // the rollout has not come to it
+			unit, isWanted = model.DeploymentUnit{}, false // the rollout has not reached this unit
 		}
 		call := nextCall(record, isWanted, polled[record.Cluster])
 		busy = busy || t.busy || call != "" && !settled(record)
@@ -85,7 +85,7 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 		}
 		leaves := leaving[refOf(record)] && (call == callStatus || call == callDelete && !t.aimed)
 		if leaves && call == callDelete && len(heirs) == 0 && late {
-			continue // it goes when they run again, which is looked at then
+			continue // deleted once the heirs run again, which triggers a reconcile
 		}
 		leaves = leaves && len(heirs) > 0
 		if wait := t.due.Sub(now); wait > 0 && (t.leaves || !leaves) {
@@ -107,13 +107,14 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 		tasks = append(tasks, next)
 	}
 	if !busy {
-		r.knowledgeOf(d.Key).plan = nil // settled: the next look is far away
+		r.knowledgeOf(d.Key).plan = nil // settled: no reconcile is expected soon
 	}
 	return tasks, again
 }
 
-// await notes that a deployment has a call to make in a cluster that cannot be called now. The
-// inventory may not know of the unit yet when it can. The caller holds mu.
+// await remembers that a deployment has a pending call to a cluster that cannot be called now. This
+// is needed because the inventory may not know the unit yet when the cluster comes back. The caller
+// holds mu.
 func (r *run) await(cluster, deployment string) {
 	if r.waiting[cluster] == nil {
 		r.waiting[cluster] = map[string]bool{}
@@ -121,10 +122,11 @@ func (r *run) await(cluster, deployment string) {
 	r.waiting[cluster][deployment] = true
 }
 
-// origin says on whose behalf a call is made. An intent begins with a record's
-// transition, so that is what its idempotency key is made of: with the unit's id
-// alone, a CRM that remembers keys would not deploy a unit again that it lost. Nor would it
-// delete once more what arrived after it had confirmed the deletion, as it did confirmed times.
+// origin describes on whose behalf a call is made. Each intent starts with a transition of the
+// record, so the idempotency key includes the transition time. With only the unit's id as the key,
+// a CRM that remembers keys would not redeploy a unit that it lost. Nor would it delete a unit that
+// arrived after it had confirmed the deletion, so the key also includes confirmed, the number of
+// such confirmations.
 func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, confirmed int) crm.Origin {
 	fence := r.deps.Fence(record.Cluster, r.term)
 	from := crm.Origin{
@@ -169,7 +171,7 @@ func (r *run) perform(ctx context.Context, t task) {
 	}
 	span.End(o.err)
 	if ctx.Err() != nil {
-		return // the run is over; what it remembers is dropped with it
+		return // the run is over, and its state is dropped
 	}
 	// gofail: var callAfter struct{}
 	r.report(t, o)
@@ -185,16 +187,16 @@ func (r *run) perform(ctx context.Context, t task) {
 	r.queue.addAfter(t.key, wait)
 }
 
-// outdated tells that the wish changed while a call waited for its turn, which can
-// be long where a cluster hangs: it is then not made at all. A unit that is to be changed in
-// another way meanwhile is in the same phase, but not since the same time.
+// outdated reports whether the desired state changed while a call was queued, which can take long
+// if a cluster hangs. An outdated call is skipped. If the unit has been given a different change
+// meanwhile, its phase is the same but its transition time differs.
 func (r *run) outdated(t task) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return t.track.phase != t.record.Phase || !t.track.began.of(t.record.LastTransitionTime)
 }
 
-// release gives up a call that was not made, and has its deployment looked at.
+// release drops a call that was not made, and queues its deployment.
 func (r *run) release(t task) {
 	r.mu.Lock()
 	t.track.busy, t.track.due = false, time.Time{}
@@ -202,28 +204,28 @@ func (r *run) release(t task) {
 	r.queue.add(t.key)
 }
 
-// report tells the circuit breaker how a call went.
+// report passes the result of a call to the circuit breaker.
 func (r *run) report(t task, o outcome) {
 	if says, err := aboutCluster(o.err); says {
 		r.deps.Gate.Report(t.record.Cluster, err)
 	}
 }
 
-// aboutCluster is what a call says about its cluster, if anything: nil where it
-// answered, whatever it said of the unit.
+// aboutCluster returns whether a call reveals anything about its cluster, and the cluster's
+// failure. The failure is nil if the cluster answered, whatever it said about the unit.
 func aboutCluster(err error) (says bool, failure error) {
 	var call *crm.CallError
 	switch crm.ClassOf(err) {
 	case crm.ClassCanceled:
 		return false, nil
 	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced, crm.ClassNotFound, crm.ClassPending:
-		// A call that this node could not make was answered by nobody.
+		// A call that this node could not send says nothing about the cluster.
 		return !errors.As(err, &call) || !call.NotSent, nil
 	}
 	return true, err
 }
 
-// logFailure tells of a failed call: loudly when a person may have to act.
+// logFailure logs a failed call, at a higher level if an operator may have to act.
 func (r *run) logFailure(ctx context.Context, t task, o outcome) {
 	level := slog.LevelDebug
 	switch crm.ClassOf(o.err) {
@@ -239,7 +241,7 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 	o := outcome{call: t.call, content: t.record.Content()}
 	id := t.record.CRMID
 	if id == "" {
-		id = t.record.ID // never accepted, or the answer was lost
+		id = t.record.ID // never accepted, or the response was lost
 	}
 	if volumes, able := client.(crm.Volumes); able && t.claimUsed && (t.call == callDeploy || t.call == callChange) {
 		if o.err = volumes.RequireClaim(ctx, t.from, t.record.Volume.Claim); o.err != nil {
@@ -261,7 +263,8 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 	case callChange:
 		changer, able := client.(crm.Changer)
 		if !able {
-			// Its access was taken away: it waits for that, and the unit runs on.
+			// Access to Kubernetes was removed. The call waits for access, and the unit keeps
+			// running.
 			o.err = errNoAccess(t)
 			return o
 		}
@@ -283,7 +286,7 @@ func call(ctx context.Context, client crm.Client, t task) outcome {
 	return o
 }
 
-// statusOf asks how a unit is, in the best way that the client has.
+// statusOf fetches a unit's status with the best method that the client supports.
 func statusOf(ctx context.Context, client crm.Client, t task, id string) (state crm.UnitState, err error) {
 	watcher, watches := client.(crm.Watcher)
 	volumes, onVolume := client.(crm.Volumes)

@@ -8,26 +8,25 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The times in records are for people: the wall clock that wrote them may have
-// been set since, or have been another node's. What is waited for is measured by
-// this process's clock, which does not jump, from when a leader run of this process
-// first saw what is recorded. A recorded time only tells one state from the next.
-// So a change of leader can make a wait longer and never shorter, and costs no
-// write; and a leader that comes back goes on from what it saw before.
+// The times in records are only for display: the wall clock that wrote them may have been adjusted
+// since, or may belong to another node. Waits use this process's monotonic clock, and start when a
+// leader run of this process first sees the recorded state. A recorded time only distinguishes one
+// state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
+// write. A node that becomes leader again continues from what it saw before.
 
 // sighting is a recorded state and when it was first seen.
 type sighting struct {
-	// recorded is when it began, by the clock of whoever recorded it.
+	// recorded is when the state began, by the clock of the node that recorded it.
 	recorded time.Time
 	seen     time.Time
 }
 
-// of tells whether the sighting is of the state that began then.
+// of reports whether the sighting belongs to the state that began at the given time.
 func (s sighting) of(recorded time.Time) bool {
 	return !s.seen.IsZero() && s.recorded.Equal(recorded)
 }
 
-// standing is the sighting of a rollout that goes on.
+// standing is the sighting of a rollout in progress.
 type standing struct {
 	generation, revision uint64
 	sighting
@@ -37,19 +36,19 @@ func (s standing) of(status model.RolloutStatus) bool {
 	return s.generation == status.Generation && s.revision == status.Revision && s.sighting.of(status.Since)
 }
 
-// insight is what a run knows of a deployment beyond the records when it decides.
+// insight is what a run knows about a deployment in addition to the records. Decisions use it.
 type insight struct {
-	// stood is how long the rollout has not got on.
+	// stood is how long the rollout has made no progress.
 	stood time.Duration
-	// ran is how long units run; only of a deployment whose waves soak.
+	// ran is how long each unit has been running. It is set only if the deployment's waves soak.
 	ran map[storage.UnitRef]time.Duration
-	// heard is what clusters last said of units that do not run; only while the
-	// deployment is rolled out.
+	// heard holds the clusters' latest messages about units that are not running. It is set only
+	// during a rollout.
 	heard map[storage.UnitRef]string
 }
 
-// insight collects what a decision about a deployment goes by. units are its
-// records, moved by what was learnt.
+// insight collects the insight for a decision about a deployment. units are its records, updated
+// with the latest outcomes.
 func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	now := time.Now()
 	r.mu.Lock()
@@ -72,7 +71,7 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	return known
 }
 
-// sight notes the rollout that is recorded, if one goes on. The caller holds mu.
+// sight tracks the recorded rollout, if one is in progress. The caller holds mu.
 func (r *run) sight(k *knowledge, key string, status *model.RolloutStatus, now time.Time) {
 	k.looked = true
 	switch {
@@ -89,15 +88,15 @@ func (r *run) sight(k *knowledge, key string, status *model.RolloutStatus, now t
 	k.rollout = standing{status.Generation, status.Revision, sighting{status.Since, now}}
 }
 
-// recorded takes in that a decision was recorded: what it began begins now.
+// recorded is called after a decision was recorded. The waits that the decision starts are measured
+// from now.
 func (r *run) recorded(key string, d decision) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sight(r.knowledgeOf(key), key, d.observed.RolloutStatus, time.Now())
 }
 
-// firstSeen is the sighting of a unit in the phase that is recorded. The caller
-// holds mu.
+// firstSeen returns the sighting of a unit in its recorded phase. The caller holds mu.
 func (r *run) firstSeen(k *knowledge, key string, unit model.UnitStatus, now time.Time) sighting {
 	if t, known := k.units[refOf(unit)]; known && t.began.of(unit.LastTransitionTime) {
 		return t.began
@@ -108,24 +107,23 @@ func (r *run) firstSeen(k *knowledge, key string, unit model.UnitStatus, now tim
 	return sighting{unit.LastTransitionTime, now}
 }
 
-// recollection is what outlives a run of the sightings of a deployment: as long as the
-// deployment is rolled out.
+// recollection holds the sightings of a deployment between runs, as long as its rollout is in
+// progress.
 type recollection struct {
 	rollout standing
 	units   map[storage.UnitRef]sighting
-	// looked is when the run ended that looked at the deployment last.
+	// looked is the end of the last run that reconciled the deployment.
 	looked time.Time
 }
 
-// rememberedFor is how long sightings are kept that no run of this process could look
-// at again.
+// rememberedFor is how long sightings are kept if no run of this process refreshes them.
 const rememberedFor = 24 * time.Hour
 
-// remember returns what the next run of this process should know of the sightings
-// of this one, which has ended.
+// remember returns the sightings to pass on to the next run of this process. This run must have
+// ended.
 func (r *run) remember() map[string]recollection {
 	now := time.Now()
-	r.mu.Lock() // somebody may have got hold of the run just before it ended
+	r.mu.Lock() // a caller may have obtained the run just before it ended
 	defer r.mu.Unlock()
 	kept := map[string]recollection{}
 	maps.Copy(kept, r.remembered)

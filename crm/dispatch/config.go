@@ -8,49 +8,49 @@ import (
 
 // Config tunes the reconcile loop.
 type Config struct {
-	// Workers is the number of deployments looked at concurrently. They compute
-	// and write; they never wait for a CRM. Most of their time is the wait for a
-	// commit, so there are far more of them than processors.
+	// Workers is the number of deployments reconciled concurrently. Workers compute and write; they
+	// never wait for a CRM. They mostly wait for commits, so there are far more workers than
+	// processors.
 	Workers int
-	// ResyncInterval is the time between two looks at every deployment, whether
-	// or not something changed. Jittered by a tenth.
+	// ResyncInterval is how often every deployment is reconciled, even if nothing changed. The
+	// jitter is 10%.
 	ResyncInterval time.Duration
-	// ReplanInterval is the time before a deployment is planned again that wants
-	// more or other clusters than there are. A change of a cluster does it at once;
-	// this is for what changes otherwise, the load or a neighbour.
+	// ReplanInterval is how often a deployment is planned again if it needs more or different
+	// clusters than are available. A change to a cluster triggers planning at once; the interval
+	// covers other changes, such as the load or another deployment.
 	ReplanInterval time.Duration
-	// PollMin and PollMax bound the time between two status calls for a unit
-	// that is on its way: it begins at PollMin and doubles. One that takes long is
-	// asked after as one that is settled.
+	// PollMin and PollMax bound the time between status calls for a unit in transition: it starts
+	// at PollMin and doubles. A unit that takes long is polled like a settled one.
 	PollMin, PollMax time.Duration
-	// SettledPollInterval is the time between two status calls for a unit that is
-	// down, or that runs in a cluster that cannot be listed. Jittered by a fifth.
+	// SettledPollInterval is the time between status calls for a unit that is down, or that runs in
+	// a cluster that cannot be listed. The jitter is 20%.
 	SettledPollInterval time.Duration
-	// BackoffMin and BackoffMax bound the time before a failed call is repeated:
-	// it begins at BackoffMin and doubles, with jitter. From the eleventh failure
-	// in a row on it goes up to BackoffLong.
+	// BackoffMin and BackoffMax bound the time before a failed call is retried: it starts at
+	// BackoffMin and doubles, with jitter. After ten consecutive failures it grows further, up to
+	// BackoffLong.
 	BackoffMin, BackoffMax, BackoffLong time.Duration
-	// RefusedRetryInterval is the time before a call is repeated that the CRM
-	// refused for good.
+	// RefusedRetryInterval is the time before retrying a call that the CRM refused with a permanent
+	// error.
 	RefusedRetryInterval time.Duration
-	// UncertainPeriod is how long a CRM may go on with a deploy call on which
-	// we gave up. A deletion within it is repeated when it is over.
+	// UncertainPeriod is how long a CRM may keep processing a deploy call that we gave up on. A
+	// deletion during this period is repeated when the period ends.
 	UncertainPeriod time.Duration
-	// CopyPeriod is how often data grids copy what is new in them to others.
+	// CopyPeriod is how often data grids copy new objects to each other.
 	CopyPeriod time.Duration
-	// GridEnd is how long a data grid may go on that was deleted where nobody can see it.
+	// GridEnd is how long a deleted data grid may keep running in a cluster where we cannot see its
+	// pods.
 	GridEnd time.Duration
-	// CalmPeriod is how long a cluster that could not be asked must answer before
-	// its deployments say that it can be.
+	// CalmPeriod is how long a previously unreachable cluster must answer before its deployments
+	// report it as reachable.
 	CalmPeriod time.Duration
-	// CoalesceDelay is how long the first outcome of a deployment waits for
-	// others, so that one command records them all.
+	// CoalesceDelay is how long the first outcome of a deployment waits for more outcomes, so that
+	// one command records them all.
 	CoalesceDelay time.Duration
 	// StoreTimeout bounds one read or write of the store.
 	StoreTimeout time.Duration
-	// ProgressDeadline holds for deployments that say nothing of it.
+	// ProgressDeadline is the default for deployments that do not set it.
 	ProgressDeadline time.Duration
-	// RollbackOnPartial holds for deployments that say nothing of it.
+	// RollbackOnPartial is the default for deployments that do not set it.
 	RollbackOnPartial bool
 }
 
@@ -104,7 +104,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("dispatcher poll max must not be below poll min"))
 	}
 	if c.BackoffMax < c.BackoffMin || c.BackoffLong < c.BackoffMax {
-		errs = append(errs, errors.New("dispatcher backoffs must not shrink: min, max, long"))
+		errs = append(errs, errors.New("dispatcher backoffs must be ordered: min <= max <= long"))
 	}
 	if c.CoalesceDelay < 0 || c.UncertainPeriod < 0 || c.CalmPeriod < 0 || c.CopyPeriod < 0 || c.GridEnd < 0 {
 		errs = append(errs, errors.New("dispatcher coalesce delay, copy period, grid end, calm period and uncertain period must not be negative"))

@@ -10,24 +10,24 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Data grids copy their new objects at a fixed interval. What is written to one that ends,
-// after it did so for the last time, is lost. So the end comes right after a time that is
-// foreseen from one that was seen.
+// Data grids copy their new objects at a fixed interval. Anything written to a data grid between
+// its last copy and its shutdown is lost. So the dispatcher observes one copy, predicts the
+// following ones, and times the shutdown to come right after one of them.
 
 const (
-	// copyLook is the time between two looks for an object that is to be copied, quietLook
-	// that between two looks for one.
+	// copyLook is the poll interval while waiting for an object to be copied. quietLook is the poll
+	// interval while waiting for a new object to appear.
 	copyLook, quietLook = 25 * time.Millisecond, 500 * time.Millisecond
-	// quietPeriods is for how many intervals one is looked for where nothing is written. A class
-	// that is written to less often may lose what comes in the very last seconds.
+	// quietPeriods is how many copy periods to wait for a new object if nothing is being written. A
+	// class with rarer writes may lose those of the very last seconds.
 	quietPeriods = 2
-	// endDelay is the time from the call that ends a data grid until it has ended: Kubernetes
-	// gives every pod two seconds.
+	// endDelay is the time from the delete call until the data grid has stopped: Kubernetes gives
+	// every pod two seconds.
 	endDelay = 2100 * time.Millisecond
 )
 
-// endAfterCopy returns when the call is due that ends a data grid right after it has copied. It
-// was seen to copy then; the zero time if never: the call is due at once.
+// endAfterCopy returns when to make the delete call so that a data grid stops right after a copy.
+// copied is the time of an observed copy. If it is zero, the call is due at once.
 func endAfterCopy(copied, now time.Time, period time.Duration) time.Time {
 	if copied.IsZero() || period <= 0 {
 		return now
@@ -42,7 +42,7 @@ func endAfterCopy(copied, now time.Time, period time.Duration) time.Time {
 	return call
 }
 
-// copies are a data grid that is to end, and those that get its objects.
+// copies holds a data grid that is to be deleted, and the data grids that receive its objects.
 type copies struct {
 	from   crm.DataGrid
 	to     []crm.DataGrid
@@ -56,8 +56,9 @@ func (c *copies) close() {
 	}
 }
 
-// carried tells whether the others have all objects. Callers write to all data grids meanwhile,
-// so it goes by the objects, not by their number. copied is when new ones came, if any did.
+// carried reports whether the receiving data grids have all objects. Clients keep writing to all
+// data grids, so it compares the objects, not their number. copied is when new objects arrived, if
+// any did.
 func (c *copies) carried(ctx context.Context) (done bool, copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
@@ -86,12 +87,13 @@ func (c *copies) carried(ctx context.Context) (done bool, copied time.Time, err 
 		if missing {
 			return false, copied, nil
 		}
-		// Versions may differ for good where both were written to.
+		// Versions may differ permanently if both data grids were written to.
 	}
 	return true, copied, nil
 }
 
-// next waits until the others get something new; the zero time tells that nothing was written.
+// next waits until the receiving data grids get a new object. It returns the zero time if nothing
+// was written.
 func (c *copies) next(ctx context.Context) (copied time.Time, err error) {
 	shards, err := c.shards(ctx)
 	if err != nil {
@@ -125,8 +127,8 @@ func (c *copies) shards(ctx context.Context) (map[kube.Shard]uint64, error) {
 	return shards, nil
 }
 
-// behind returns what a shard holds, and the first object that the others lack, or else have
-// in an older version; missing tells that they lack some.
+// behind returns a shard's objects, and the first object that the receiving data grids lack or,
+// failing that, have in an older version. missing reports whether they lack any.
 func (c *copies) behind(ctx context.Context, shard kube.Shard) (held kube.Objects, first string, missing bool, err error) {
 	held, err = c.from.Objects(ctx, shard, "")
 	if err != nil {
@@ -140,8 +142,8 @@ func (c *copies) behind(ctx context.Context, shard kube.Shard) (held kube.Object
 	return held, first, missing, nil
 }
 
-// arrival waits until the others have an object in a version; the zero time tells that they
-// did not get it when it was time.
+// arrival waits until the receiving data grids have the given version of an object. It returns the
+// zero time if the object did not arrive in time.
 func (c *copies) arrival(ctx context.Context, shard kube.Shard, id string, version uint64) (came time.Time, err error) {
 	for began := time.Now(); time.Since(began) < c.period+time.Second && wait.For(ctx, copyLook); {
 		there, err := c.there(ctx, shard, id)
@@ -155,7 +157,7 @@ func (c *copies) arrival(ctx context.Context, shard kube.Shard, id string, versi
 	return time.Time{}, ctx.Err()
 }
 
-// there is what the others have together of a shard.
+// there returns the objects of a shard that the receiving data grids have, combined.
 func (c *copies) there(ctx context.Context, shard kube.Shard, prefix string) (kube.Objects, error) {
 	all := kube.Objects{}
 	for _, grid := range c.to {
@@ -170,8 +172,8 @@ func (c *copies) there(ctx context.Context, shard kube.Shard, prefix string) (ku
 	return all, nil
 }
 
-// lag names the first object that others lack, or else have an older version of; missing tells
-// that they lack some. Data grids copy in this order.
+// lag returns the first object that the receiving data grids lack or, failing that, have in an
+// older version. Data grids copy in this order. missing reports whether any object is absent.
 func lag(held, there kube.Objects) (first string, missing bool) {
 	for id, version := range held {
 		known, has := there[id]

@@ -8,50 +8,50 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// question is all that a decision about a deployment depends on.
+// question holds all inputs of a decision about a deployment.
 type question struct {
 	s situation
-	// units are s.units, moved by what was learnt since.
+	// units are s.units, updated with the latest outcomes.
 	units []model.UnitStatus
 	w     wish
 	cfg   Config
-	// known tells whether a cluster exists, open whether it may be called, silence
-	// is its outage; nil: it is reachable.
+	// known reports whether a cluster exists, and open whether it may be called. silence returns
+	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
 	silence     func(cluster string) *silence
-	// manners are how a cluster's CRM treats its units.
+	// manners returns how a cluster's CRM handles units.
 	manners func(cluster string) plan.Manners
-	// shardType is that of data grids where the deployment names none.
+	// shardType is the shard type of the data grids if the deployment does not set one.
 	shardType string
-	// defaultCluster is where the deployment belongs while it does not say where.
+	// defaultCluster is the cluster to use if the deployment does not specify a placement.
 	defaultCluster string
-	// waits: more can be done once all nodes are upgraded.
+	// waits means that more can be done once all nodes are upgraded.
 	waits bool
-	// now is the time to record; what is waited for is measured by the insight.
+	// now is the time to record. Waits are measured with the insight instead.
 	now     time.Time
 	insight insight
-	// by is who wanted what is decided, see wantedBy.
+	// by is the author of the change that the decision acts on, see wantedBy.
 	by model.ChangedBy
 }
 
 // decision is what is to be done about a deployment.
 type decision struct {
-	// units are the records as they are to be before any call is made.
+	// units are the records to store before any call is made.
 	units []model.UnitStatus
 	// observed is what the deployment reports.
 	observed model.DeploymentObserved
-	// revision is to be written, when not nil.
+	// revision is the revision to write, if not nil.
 	revision *model.Revision
-	// name is what the revision is called for people.
+	// name is the revision's display name.
 	name   string
 	events []model.Event
-	// forget: nothing is left of a deleted deployment.
+	// forget means that nothing is left of a deleted deployment.
 	forget bool
-	// returnTo is a document to be put in place of the deployment's.
+	// returnTo is the document that replaces the deployment's in a rollback.
 	returnTo *model.Deployment
-	// again is the time until something changes by itself; 0: never.
+	// again is the time until the decision may change without an outside event; 0 means never.
 	again time.Duration
-	// asksRevisions: the revisions have to be read to decide.
+	// asksRevisions means that the revisions must be read before deciding.
 	asksRevisions bool
 }
 
@@ -81,7 +81,7 @@ func decide(q question, l lookup) decision {
 		hold: rolledBack && haven == refugeElsewhere, withdraw: rolledBack && haven != refugeElsewhere,
 	}, q.units, q.now)
 	if rolledBack && roll.carried(model.RolloutRolledBack) {
-		d.returnTo = target // the decision to return is recorded
+		d.returnTo = target // the decision to roll back is already recorded
 	}
 	if p.status.Phase == model.RolloutComplete {
 		var news bool
@@ -119,7 +119,7 @@ func (q question) decideWithoutPlan() decision {
 	return d
 }
 
-// rollout is the deployment's rollout as it stands.
+// rollout returns the current state of the deployment's rollout.
 func (q question) rollout(revision model.Revision, haven refuge, placed []model.PlacedCluster) rollout {
 	d := q.s.deployment
 	r := rollout{
@@ -141,7 +141,7 @@ func (q question) rollout(revision model.Revision, haven refuge, placed []model.
 	return r
 }
 
-// command says what to record, or nil when all of it is recorded.
+// command returns the command to record, or nil if everything is already recorded.
 func (q question) command(d decision) *storage.RecordUnitStatus {
 	c := storage.RecordUnitStatus{
 		Deployment: q.s.deployment.Key, Generation: q.s.deployment.Generation,

@@ -12,10 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// backoff returns the time after which to try again to read or record. What was
-// rejected is not only tried but planned again, whatever the reason: what it was
-// planned from is not how things are any more. Another cluster, or one less, may
-// be what it waits for.
+// backoff returns the delay before a failed read or write is retried. Whatever the reason for a
+// rejection, the deployment is also planned again, because the plan's inputs are out of date.
+// Adding or removing a cluster may unblock it.
 func (r *run) backoff(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -26,11 +25,11 @@ func (r *run) backoff(key string) time.Duration {
 	return r.growing(k.failures)
 }
 
-// usualFailures is how often in a row a deployment may change between a look and
-// what is recorded, as it may, before that is worth a warning.
+// usualFailures is how many conflicts in a row are tolerated without a warning. It is normal for a
+// deployment to change between the read and the write of a reconcile.
 const usualFailures = 3
 
-// tellFailure tells of a look that came to nothing.
+// tellFailure logs a failed reconcile.
 func (r *run) tellFailure(ctx context.Context, key string, again time.Duration, err error) {
 	r.metrics.errors.Inc()
 	r.mu.Lock()
@@ -43,14 +42,14 @@ func (r *run) tellFailure(ctx context.Context, key string, again time.Duration, 
 			level = slog.LevelDebug
 		}
 	}
-	r.deps.Logger.Log(ctx, level, "reconcile will be repeated", "deployment", key, "after", again, "failures", failures, "error", err)
+	r.deps.Logger.Log(ctx, level, "reconcile failed, will retry", "deployment", key, "after", again, "failures", failures, "error", err)
 }
 
-// patientAfter is how many failures in a row are repeated soon.
+// patientAfter is how many consecutive failures are retried with the short backoff.
 const patientAfter = 10
 
-// growing is the time before a repetition: doubling, bounded, with jitter so
-// that what failed together does not come back together.
+// growing returns the delay before a retry. It doubles up to a limit, with jitter so that calls
+// that failed together are not retried together.
 func (r *run) growing(failures int) time.Duration {
 	delay := doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures-1)
 	if failures > patientAfter {
@@ -59,7 +58,7 @@ func (r *run) growing(failures int) time.Duration {
 	return wait.Jitter(delay, 0.3)
 }
 
-// doubled is low doubled times times, at most high.
+// doubled doubles low the given number of times, up to high.
 func doubled(low, high time.Duration, times int) time.Duration {
 	for range times {
 		if low >= high/2 {
@@ -70,19 +69,19 @@ func doubled(low, high time.Duration, times int) time.Duration {
 	return low
 }
 
-// learn takes in the outcome of a call for a record and returns the time until
-// the next one is due. news tells that the outcome must be recorded. The caller
-// holds mu.
+// learn processes the outcome of a call for a record and returns the time until the next call is
+// due. news reports whether the outcome must be recorded. The caller holds mu.
 func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
 	wait = r.delay(t, record, o, now)
 	if t.phase != record.Phase {
-		wait = 0 // the wish changed during the call: no delay of the old one holds
+		wait = 0 // the desired state changed during the call, so the old delay does not apply
 	}
 	t.due = now.Add(wait)
 	if o.err != nil {
-		// The moment has passed, unless the end has begun; what others had then, they may have lost.
+		// Unless the deletion has started, the chosen moment has passed, and the heirs may have
+		// lost objects since.
 		t.aimed = t.aimed && crm.ClassOf(o.err) == crm.ClassPending
 		o.attempt, o.retryAt = record.Attempts+1, r.now().Add(wait)
 		failed := failureKind(o)
@@ -97,7 +96,7 @@ func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Du
 		t.ends, t.aimed = endAfterCopy(t.copied, now, r.cfg.CopyPeriod), true
 	}
 	if o.differs {
-		o.differs = t.corrected != record.Content() // once: the CRM may word it in another way
+		o.differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
 	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold)
@@ -106,15 +105,14 @@ func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Du
 	return wait, gone || o.noVolume != "" || !sameUnit(record, next)
 }
 
-// textMin and textMax bound the time after which another text of a cluster is
-// recorded of a unit that does not get on: it doubles, so that one that counts or
-// ticks is hardly ever written.
+// textMin and textMax bound the delay before a cluster's new message about a stuck unit is
+// recorded. The delay doubles, so a message with a counter or a clock in it is rarely written.
 const (
 	textMin = time.Minute
 	textMax = time.Hour
 )
 
-// listen notes what a cluster says of a unit, and when that is recorded.
+// listen tracks a cluster's message about a unit, and when it was recorded.
 func (t *track) listen(record, next model.UnitStatus, o outcome, now time.Time) {
 	if o.call == callStatus && o.err == nil {
 		t.heard = ""
@@ -131,7 +129,7 @@ func (t *track) listen(record, next model.UnitStatus, o outcome, now time.Time) 
 	}
 }
 
-// delay is the time until the next call, by how the last one went.
+// delay returns the time until the next call, based on the outcome of the last one.
 func (r *run) delay(t *track, record model.UnitStatus, o *outcome, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.err); {
 	case crm.Refused(o.err):
@@ -144,8 +142,8 @@ func (r *run) delay(t *track, record model.UnitStatus, o *outcome, now time.Time
 		t.polls++
 		return wait.Jitter(r.pollWait(t.polls), 0.1)
 	case class == crm.ClassNotFound:
-		// The first time the unit is simply deployed again; a CRM that keeps
-		// losing it is treated as one that fails.
+		// The first time, the unit is simply deployed again. A CRM that keeps losing it is treated
+		// as failing.
 		t.lost++
 		if t.lost == 1 {
 			return 0
@@ -172,7 +170,7 @@ func (r *run) delayAfterSuccess(t *track, record model.UnitStatus, o *outcome, n
 	case callDelete:
 		t.failures = 0
 		if of := r.manners(record.Cluster); of.Platform && !of.InPlace && record.Stateful && !t.ended {
-			// Nobody sees when its data grid has ended, and another one beside it would
+			// We cannot see when the data grid has stopped, and a second one next to it would
 			// confuse the gateways.
 			t.ended = true
 			t.uncertainUntil = now.Add(max(r.cfg.GridEnd, t.uncertainUntil.Sub(now)))
@@ -198,12 +196,12 @@ func (r *run) delayAfterSuccess(t *track, record model.UnitStatus, o *outcome, n
 	return wait.Jitter(r.pollWait(t.polls), 0.1)
 }
 
-// looksPerSecond bounds how often the units of a cluster are looked at that run, where
-// Kubernetes is asked for each of them.
+// looksPerSecond limits the rate of checks of a cluster's running units if each check is a request
+// to Kubernetes.
 const looksPerSecond = 20
 
-// settledWait is the time until a unit that runs is looked at again. Where its pods can be
-// seen that is a third of the usual: nobody else tells when they are gone.
+// settledWait returns the time until a running unit is checked again. If its pods are visible, this
+// is a third of the usual interval, because nothing else reports that they are gone.
 func (r *run) settledWait(cluster string) time.Duration {
 	view, known := r.deps.Inventory.Cluster(cluster)
 	if !known || !view.Manners().Seen() {
@@ -212,8 +210,8 @@ func (r *run) settledWait(cluster string) time.Duration {
 	return max(r.cfg.SettledPollInterval/3, time.Duration(view.Units)*time.Second/looksPerSecond)
 }
 
-// eagerPolls is how many status calls for a unit on its way are made soon after
-// one another; one that takes longer than that is in no hurry.
+// eagerPolls is how many status calls are made in quick succession for a unit in transition. A unit
+// that takes longer is polled less often.
 const eagerPolls = 30
 
 func (r *run) pollWait(polls int) time.Duration {
@@ -223,12 +221,12 @@ func (r *run) pollWait(polls int) time.Duration {
 	return doubled(r.cfg.PollMin, r.cfg.PollMax, polls)
 }
 
-// fencedMax bounds the time before a call is repeated that was refused as of a
-// leader of the past. The store says that this one leads, so there is something
-// for a person to mend, who wants to see it go on then.
+// fencedMax limits the backoff of a call that was refused as coming from a former leader. The store
+// says that this node is the leader, so an operator has to fix something, and will then expect
+// progress soon.
 const fencedMax = time.Minute
 
-// failureKind tells failures apart as far as it is worth recording anew.
+// failureKind classifies a failure. A failure is recorded again only if its kind changes.
 func failureKind(o *outcome) string {
 	var call *crm.CallError
 	if errors.As(o.err, &call) {

@@ -11,33 +11,33 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// step is what diff works towards: a wish, as far as the rollout has come.
+// step is the target of diff: the desired state, as far as the rollout has progressed.
 type step struct {
 	wish
-	// hold: everything stays as it is.
+	// hold means that everything stays as it is.
 	hold bool
-	// withdraw: the plan was given up. Its units go, others stay.
+	// withdraw means that the plan was abandoned. Its units are deleted, the other units stay.
 	withdraw bool
-	// start are the clusters in which the wanted unit may be made.
+	// start holds the clusters in which the desired unit may be created.
 	start map[string]bool
-	// places of the plan, with what they replace.
+	// places are the plan's places, each with the place that it replaces.
 	places []model.PlacedCluster
-	// known tells whether a cluster exists, open whether it may be called.
+	// known reports whether a cluster exists, and open whether it may be called.
 	known, open func(cluster string) bool
-	// revision that new units belong to.
+	// revision is the revision of new units.
 	revision uint64
-	// manners are how a cluster's CRM treats its units.
+	// manners returns how a cluster's CRM handles units.
 	manners func(cluster string) plan.Manners
 }
 
-// diff moves unit records towards a wish: it returns the records as they should
-// be recorded before anything is done. Both are sorted. It is pure. What is then to be
-// done follows from each record's phase, see nextCall.
+// diff moves unit records toward the desired state: it returns the records to store before any call
+// is made. Input and output are sorted. It is pure. The calls follow from each record's phase, see
+// nextCall.
 //
-// A changed unit keeps its record where it can be changed in place, see plan.Keep;
-// else it is a new one. An old one stays until the new one in the same cluster runs, or
-// the one in the cluster that takes its place; the other old ones go at once. What would
-// take objects with it stays, see plan.Stake.
+// A changed unit keeps its record if it can be changed in place, see plan.Keep; otherwise it gets a
+// new record. One old unit stays until its replacement runs, in the same cluster or in the cluster
+// that takes its place. Other old units are deleted at once. A unit whose deletion would lose
+// objects stays, see plan.Stake.
 func diff(s step, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	next := make([]model.UnitStatus, 0, len(have)+len(s.plan.Units))
 	wanted, selected := s.wanted()
@@ -60,14 +60,15 @@ func diff(s step, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	return next
 }
 
-// crowded tells that a new unit must wait in a cluster until the old ones are gone: two
-// data grids of one collection there confuse the platform's gateways for good.
+// crowded reports whether a new unit must wait until the old units in a cluster are gone. Two data
+// grids of one collection in a cluster permanently confuse the platform's gateways.
 func (s step) crowded(have []model.UnitStatus, cluster string) bool {
 	return s.oneAtATime(have, cluster) && slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Adoption == "" })
 }
 
-// oneAtATime tells that a cluster must not have a second unit of the deployment: its class has
-// a state, or had one. Units that share a volume may overlap, since it takes one pod at a time.
+// oneAtATime reports whether a cluster may have only one unit of the deployment, because its class
+// has or had state. Units that share a volume may overlap, since the volume accepts one pod at a
+// time.
 func (s step) oneAtATime(have []model.UnitStatus, cluster string) bool {
 	if !slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return !s.plan.TakesOver(&u) }) {
 		return false
@@ -76,7 +77,7 @@ func (s step) oneAtATime(have []model.UnitStatus, cluster string) bool {
 		(s.plan.Stateful || slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Stateful }))
 }
 
-// treats returns the manners of a cluster.
+// treats returns how a cluster's CRM handles units.
 func (s step) treats(cluster string) plan.Manners {
 	if s.manners == nil {
 		return plan.Manners{}
@@ -95,7 +96,7 @@ func (s step) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, cluster
 	return units, clusters
 }
 
-// move decides about one record.
+// move computes the next state of one record.
 func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
 	unit := wanted[refOf(record)]
 	isWanted := unit != nil
@@ -122,7 +123,7 @@ func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.De
 		}
 		return s.settle(record, *unit, now)
 	case atStake(s.plan.Stakes, record), atStake(s.plan.Leaving, record):
-		record.Runs = "" // a change that was under way is not wanted any more
+		record.Runs = "" // the change in progress is no longer wanted
 		return record
 	case slices.Contains(s.plan.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster):
 		return record
@@ -137,9 +138,8 @@ func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.De
 	return enter(record, model.UnitDeleting, "cluster is no longer a target", now)
 }
 
-// keptUnits returns the old unit that stays in each cluster for the time being:
-// one that runs, else the oldest that was accepted. It is never more than one, or
-// a row of updates that do not come up would fill the cluster.
+// keptUnits returns the old unit to keep for now in each cluster: a running unit, or else the
+// oldest accepted one. It keeps at most one, or a series of failed updates would fill the cluster.
 func (s step) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool) map[string]string {
 	runs := map[string]bool{}
 	for _, record := range have {
@@ -169,10 +169,10 @@ func (s step) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*mod
 	return kept
 }
 
-// betterOld tells whether old unit a is more likely to serve than old unit b.
+// betterOld reports whether old unit a is more likely to serve than old unit b.
 func betterOld(a, b model.UnitStatus) bool {
 	if servedOnVolume(a) && servedOnVolume(b) && a.Revision != b.Revision {
-		return a.Revision > b.Revision // it has taken the volume
+		return a.Revision > b.Revision // the newer unit has taken over the volume
 	}
 	if aRuns, bRuns := a.Phase == model.UnitRunning, b.Phase == model.UnitRunning; aRuns != bRuns {
 		return aRuns
@@ -185,7 +185,8 @@ const (
 	waitingText   = "waiting for the cluster"
 )
 
-// note says of a unit that asks for a call whether it has to wait for its cluster.
+// note updates the message of a unit that needs a call, to show whether it is waiting for its
+// cluster.
 func (s step) note(record model.UnitStatus) model.UnitStatus {
 	if !s.known(record.Cluster) {
 		record.LastError = notRegistered
@@ -194,7 +195,7 @@ func (s step) note(record model.UnitStatus) model.UnitStatus {
 	if record.LastError == notRegistered {
 		record.LastError = ""
 	}
-	// That others have its objects tells how a unit is to end, see leaving.
+	// Keep carriedText: it determines how the unit is deleted, see leaving.
 	waits := record.Phase == model.UnitPending || record.Phase == model.UnitDeleting && record.Message != carriedText
 	switch {
 	case waits && !s.open(record.Cluster):
@@ -205,7 +206,7 @@ func (s step) note(record model.UnitStatus) model.UnitStatus {
 	return record
 }
 
-// enter moves a record to a phase, unless it is there.
+// enter moves a record to a phase, unless it is already in that phase.
 func enter(record model.UnitStatus, phase model.UnitPhase, message string, now time.Time) model.UnitStatus {
 	if record.Phase == phase {
 		return record
@@ -216,9 +217,9 @@ func enter(record model.UnitStatus, phase model.UnitPhase, message string, now t
 	return record
 }
 
-// nextCall names the call that a record asks for, "" for none. wanted tells
-// whether the unit's content is known, without which it cannot be deployed or changed;
-// polled that units that run have to be asked after.
+// nextCall returns the call that a record needs, or "" for none. wanted means that the unit's
+// content is known; without it the unit cannot be deployed or changed. polled means that running
+// units must be polled.
 func nextCall(record model.UnitStatus, wanted, polled bool) string {
 	if record.Runs != "" && record.CRMID != "" && record.Phase != model.UnitPending && record.Phase != model.UnitDeleting {
 		if wanted {
@@ -271,7 +272,7 @@ func compareUnits(a, b model.UnitStatus) int {
 	return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.ID, b.ID))
 }
 
-// findUnit looks a record up in sorted ones.
+// findUnit finds a record in a sorted slice.
 func findUnit(records []model.UnitStatus, ref storage.UnitRef) (model.UnitStatus, bool) {
 	i, found := slices.BinarySearchFunc(records, model.UnitStatus{Cluster: ref.Cluster, ID: ref.Unit}, compareUnits)
 	if !found {

@@ -17,22 +17,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is what the dispatcher needs of a storage.Store.
+// Store is the part of storage.Store that the dispatcher uses.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
 }
 
-// Fleet is the way to the clusters: the part of crm.Fleet that is used here.
+// Fleet gives access to the clusters. It is the part of crm.Fleet that the dispatcher uses.
 type Fleet interface {
 	Client(name string) (crm.Client, bool)
 	// Concurrency is how many calls may be in flight to a cluster.
 	Concurrency(name string) int
 }
 
-// Inventory is what is known of the clusters: the part of inventory.Inventory
-// that is used here.
+// Inventory describes the clusters. It is the part of inventory.Inventory that the dispatcher uses.
 type Inventory interface {
 	plan.Neighbours
 	WaitFor(ctx context.Context, index uint64) error
@@ -42,56 +41,56 @@ type Inventory interface {
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
 
-// Gate says whether a cluster may be called now, and hears how calls went: the
+// Gate decides whether a cluster may be called now, and receives the results of calls. It is the
 // circuit breaker of crm/health.
 type Gate interface {
 	Allow(cluster string) bool
-	// Report tells the outcome of a call; nil means that the CRM answered.
+	// Report passes on the outcome of a call; nil means that the CRM answered.
 	Report(cluster string, err error)
 }
 
-// Deps is what a dispatcher works with. Store, Fleet and Inventory are required.
+// Deps holds a dispatcher's dependencies. Store, Fleet and Inventory are required.
 type Deps struct {
 	Store     Store
 	Fleet     Fleet
 	Inventory Inventory
-	// Gate may be nil: every cluster may be called.
+	// Gate is optional. If it is nil, every cluster may be called.
 	Gate    Gate
 	Policy  plan.Policy
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// KnowVolumes says which node would plan without volumes; nil: none would.
+	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
+	// there is none.
 	KnowVolumes func() error
-	// Tracer makes the spans of calls that came of traced requests; nil: there are none.
+	// Tracer creates spans for calls caused by traced requests. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
-	// Now is the clock of what is recorded. What is waited for is measured by one
-	// that does not jump.
+	// Now is the clock for recorded times. Waits use a monotonic clock.
 	Now func() time.Time
-	// Fence makes of a leader's term what a cluster's CRM is shown; nil: the term itself.
+	// Fence maps a leader's term to the term sent to a cluster's CRM. If it is nil, the term is
+	// sent unchanged.
 	Fence func(cluster string, term uint64) uint64
-	// Heard is told how each call went that showed it, when it began, and whether it was to
-	// change something. It must not block. May be nil.
+	// Heard receives the result of each call that carried such a term, when the call began, and
+	// whether it was meant to change something. It must not block. May be nil.
 	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
 }
 
-// Dispatcher makes the clusters run what the deployments ask for. It does
-// nothing but in Run, which only the leader calls. Its other methods may be
-// called at any time from any goroutine, do not block, and but for PollUnits have
-// no effect while Run is not on.
+// Dispatcher makes the clusters run what the deployments ask for. It works only during Run, which
+// only the leader calls. Its other methods may be called at any time from any goroutine and do not
+// block. Except for PollUnits, they have no effect outside Run.
 type Dispatcher struct {
 	cfg     Config
 	deps    Deps
 	metrics *dispatcherMetrics
 
-	// mu guards current, the run that is on, polled, the clusters whose units are
-	// asked for one by one, and remembered, what earlier runs saw.
+	// mu guards current (the active run), polled (the clusters whose units are polled one by one)
+	// and remembered (the sightings of earlier runs).
 	mu         sync.Mutex
 	current    *run
 	polled     map[string]bool
 	remembered map[string]recollection
 }
 
-// New makes a dispatcher. It does no I/O.
+// New creates a dispatcher. It does no I/O.
 func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -122,7 +121,7 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 	return d, nil
 }
 
-// openGate is the gate of a dispatcher without one.
+// openGate is the default Gate. It allows every call.
 type openGate struct{}
 
 func (openGate) Allow(string) bool    { return true }
@@ -159,14 +158,14 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 	log.Info("dispatcher stopped")
 }
 
-// begin makes a run the one that is on.
+// begin makes r the active run.
 func (d *Dispatcher) begin(r *run) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.current, r.remembered = r, d.remembered
 }
 
-// end is called when all of a run has ended.
+// end is called when a run has stopped completely.
 func (d *Dispatcher) end(r *run) {
 	remembered := r.remember()
 	d.mu.Lock()
@@ -174,17 +173,17 @@ func (d *Dispatcher) end(r *run) {
 	d.current, d.remembered = nil, remembered
 }
 
-// running returns the run that is on, nil when there is none.
+// running returns the active run, or nil if there is none.
 func (d *Dispatcher) running() *run {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.current
 }
 
-// now is the time to record, of a clock that may be set.
+// now returns the time to record. It is wall-clock time and may jump.
 func (d *Dispatcher) now() time.Time { return d.deps.Now().UTC().Round(0) }
 
-// phases counts the units that the present run knows, for metrics.
+// phases counts the units known to the active run, for metrics.
 func (d *Dispatcher) phases(phase model.UnitPhase) float64 {
 	r := d.running()
 	if r == nil {

@@ -21,9 +21,9 @@ func (q question) event(kind model.EventType, reason, format string, args ...any
 	}
 }
 
-// wantedBy tells whose wish a decision acts on for the first time: whoever changed the
-// deployment, or its package. What happens later is nobody's wish. revision is the present
-// one; nil: there is no plan.
+// wantedBy returns the author of the change to the deployment or its package, if this decision is
+// the first to act on that change. Later decisions have no author. revision is the current
+// revision, or nil if there is no plan.
 func (q question) wantedBy(revision *model.Revision) model.ChangedBy {
 	d := q.s.deployment
 	switch {
@@ -35,9 +35,8 @@ func (q question) wantedBy(revision *model.Revision) model.ChangedBy {
 	return model.ChangedBy{}
 }
 
-// planEvents tells what a decision changes, as far as people want to know. It
-// compares with what is recorded, so that each change is told exactly once: with
-// the command that makes it.
+// planEvents returns events for the notable changes of a decision. It compares with the recorded
+// state, so each change is reported exactly once, in the command that makes it.
 func (q question) planEvents(d decision, moves []movement) []model.Event {
 	var events []model.Event
 	for _, left := range q.w.left {
@@ -59,7 +58,7 @@ func (q question) planEvents(d decision, moves []movement) []model.Event {
 	return events
 }
 
-// placeEvents tells where the deployment went.
+// placeEvents returns events about where the deployment was placed or moved.
 func (q question) placeEvents(d decision, moves []movement) []model.Event {
 	var events []model.Event
 	for _, m := range moves {
@@ -83,8 +82,8 @@ func (q question) placeEvents(d decision, moves []movement) []model.Event {
 	return events
 }
 
-// fitEvents tells when no cluster fits: for a place to go to, or for enough of
-// them.
+// fitEvents returns an event if there is no eligible cluster to move to, or too few eligible
+// clusters.
 func (q question) fitEvents(d decision) []model.Event {
 	at := slices.IndexFunc(d.observed.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned })
 	now := d.observed.Conditions[at]
@@ -95,7 +94,7 @@ func (q question) fitEvents(d decision) []model.Event {
 	news := now.Reason != before.Reason
 	switch now.Reason {
 	case ReasonStranded:
-		news = news || now.Message != before.Message // another cluster
+		news = news || now.Message != before.Message // stranded in a different cluster
 	case plan.ReasonNoFit:
 	default:
 		return nil
@@ -106,7 +105,7 @@ func (q question) fitEvents(d decision) []model.Event {
 	return []model.Event{q.event(model.EventWarning, "NoFit", "%s", now.Message)}
 }
 
-// unitEvents tells what became of single units.
+// unitEvents returns events about individual units.
 func (q question) unitEvents(d decision) []model.Event {
 	var events []model.Event
 	for _, unit := range d.units {
@@ -132,9 +131,8 @@ func (q question) unitEvents(d decision) []model.Event {
 	return events
 }
 
-// rolloutEvents tells of the steps of a rollout. The first revision of a
-// deployment is no rollout as long as nothing goes wrong. name is what the revision
-// is called.
+// rolloutEvents returns events for the steps of a rollout. A deployment's first revision does not
+// count as a rollout unless something goes wrong. name is the revision's display name.
 func (q question) rolloutEvents(now *model.RolloutStatus, name string) []model.Event {
 	before := q.s.deployment.RolloutStatus
 	if now == nil {
@@ -166,7 +164,7 @@ func (q question) rolloutEvents(now *model.RolloutStatus, name string) []model.E
 	case model.RolloutFailed:
 		add(model.EventWarning, "RolloutFailed", "%s: %s", name, now.Message)
 	case model.RolloutRolledBack:
-		add(model.EventWarning, "RolledBack", "%s", now.Message) // it begins with the name
+		add(model.EventWarning, "RolledBack", "%s", now.Message) // the message starts with the name
 	case model.RolloutComplete:
 		if before != nil && was != model.RolloutComplete && (now.Revision > 1 || was != model.RolloutProgressing) {
 			add(model.EventNormal, "RolloutComplete", "revision %d runs everywhere", now.Revision)

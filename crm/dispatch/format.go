@@ -10,20 +10,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Units whose ids say nothing of what they run, and data grids of a type that nobody named,
-// are unknown to earlier releases: as leaders they would replace all those units, and their
-// objects would be lost. So nothing of it begins before the state has storage.ContentFormat,
-// which they refuse, and that is not before every node reads it.
+// Earlier releases do not understand units whose ids do not reflect their content, or data grids
+// with an implicit shard type. As leaders they would replace all such units, and the objects would
+// be lost. So neither feature is used until the state has storage.ContentFormat, which earlier
+// releases refuse. The format is raised only when every node can read it.
 
 const (
-	// formatRetry is how soon it is tried again to raise the format.
+	// formatRetry is the delay before the next attempt to raise the format.
 	formatRetry = 10 * time.Second
-	// hindrance is what is waited for meanwhile.
+	// hindrance describes what the dispatcher is waiting for meanwhile.
 	hindrance = "all nodes run this release"
 )
 
-// raise makes the state one of storage.ContentFormat, and reports false while some node
-// could not read it.
+// raise upgrades the state to storage.ContentFormat. It returns false while some node cannot read
+// that format.
 func (r *run) raise(ctx context.Context, s *situation) (bool, error) {
 	if s.format >= storage.ContentFormat {
 		return true, nil
@@ -47,14 +47,14 @@ func (r *run) raise(ctx context.Context, s *situation) (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.unraised.IsZero() {
-		r.deps.Logger.Info("units cannot be changed in place, nor objects carried along, before all nodes are upgraded", "error", err)
+		r.deps.Logger.Info("units cannot be changed in place and objects cannot be moved until all nodes are upgraded", "error", err)
 	}
 	r.unraised = time.Now()
 	return false, nil
 }
 
-// keep joins a plan with the recorded units, as far as every node understands the result.
-// waits tells that more is possible later.
+// keep matches a plan with the recorded units, using only features that every node understands.
+// waits reports whether more will be possible later.
 func (r *run) keep(ctx context.Context, s *situation, p plan.Plan, units []model.UnitStatus) (kept plan.Plan, manners func(string) plan.Manners, waits bool, err error) {
 	kept = plan.Keep(p, units, r.manners)
 	if !kept.Renames() && len(kept.Leaving) == 0 {

@@ -12,18 +12,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A control plane that was made anew from documents has no record of the units that the one
-// before it made, nor of where they are. Beside them it would make empty ones, and callers
-// would ask now these and now those. So it looks for the notes at the units of a deployment
-// that is new to it, see seek.go, and goes on with what it finds.
+// A control plane that was rebuilt from documents has no record of the units that its predecessor
+// created, or of where they are. It would create empty units next to them, and clients would reach
+// the old and the new units at random. So for each new deployment it looks for notes on existing
+// units, see seek.go, and continues with the units that it finds.
 
-// foundText is why there is a record of such a unit.
+// foundText is the message in the record of a unit that was found this way.
 const foundText = "found running, without a record of it"
 
-// noteFor is what a unit's note says.
+// noteFor returns the note to attach to a unit.
 func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	if record.Grid == "" {
-		return crm.Note{} // what it was made with is not known
+		return crm.Note{} // the unit's original settings are unknown
 	}
 	note := crm.Note{
 		Unit: cmp.Or(record.CRMID, record.ID), Deployment: d.Key,
@@ -35,9 +35,9 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 	return note
 }
 
-// findRunning looks for a unit that a cluster runs in place of one that is about to be
-// deployed: the cluster may not have answered when the deployment was new. Of several it is
-// one whose data grid can go on.
+// findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
+// The cluster may have been unreachable when the deployment was new. If there are several units, it
+// prefers one whose data grid can be kept.
 func (r *run) findRunning(ctx context.Context, client crm.Client, t task) (o outcome) {
 	watcher, able := client.(crm.Watcher)
 	if !able || !t.first || t.call != callDeploy {
@@ -49,7 +49,7 @@ func (r *run) findRunning(ctx context.Context, client crm.Client, t task) (o out
 	for i, note := range notes {
 		switch {
 		case note.Unit == t.unit.ID:
-			return outcome{} // it is the very unit
+			return outcome{} // it is the unit that we are about to deploy
 		case o.found == nil || o.found.Grid != t.record.Grid && note.Grid == t.record.Grid:
 			o.found = &notes[i]
 		}
@@ -92,7 +92,8 @@ func (l lesson) found() map[storage.UnitRef]*crm.Note {
 	return all
 }
 
-// placeFound has a deployment that is new here count as placed where its units, or its claim, were found.
+// placeFound marks a new deployment as placed in the clusters where its units or its claim were
+// found.
 func (l lesson) placeFound(d *model.Deployment) {
 	if !isNew(*d) {
 		return

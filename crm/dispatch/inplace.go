@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// newRecord is the record of a unit that is to be made.
+// newRecord returns the record for a unit that is to be created.
 func (s step) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	record := model.UnitStatus{
 		ID: unit.ID, DeploymentKey: unit.DeploymentKey, Cluster: unit.TargetCluster,
@@ -17,9 +17,9 @@ func (s step) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStat
 	return s.describe(record, unit)
 }
 
-// describe notes in a record what the unit's content means for later changes: what it is,
-// what its data grid is made with, and whether that holds objects. Only the platform's
-// units are changed in place, so others are left as they are.
+// describe adds to a record the facts that later changes depend on: the unit's content, the
+// settings of its data grid, and whether the data grid holds objects. Only the platform's units are
+// changed in place, so other records stay as they are.
 func (s step) describe(record model.UnitStatus, unit model.DeploymentUnit) model.UnitStatus {
 	record.StandsFor = unit.Content()
 	if record.StandsFor == record.ID {
@@ -32,8 +32,8 @@ func (s step) describe(record model.UnitStatus, unit model.DeploymentUnit) model
 	return record
 }
 
-// settle moves the record of a wanted unit: towards the content that is wanted, when the
-// rollout has come to its cluster. The unit keeps its id and its data grid.
+// settle moves the record of a desired unit toward the desired content, once the rollout has
+// reached its cluster. The unit keeps its id and its data grid.
 func (s step) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
@@ -48,16 +48,16 @@ func (s step) settle(record model.UnitStatus, unit model.DeploymentUnit, now tim
 	record = s.describe(record, unit)
 	record.Generation, record.Revision = unit.Generation, s.revision
 	if record.CRMID == "" {
-		return record // its cluster does not have it: it is deployed as it is wanted
+		return record // the cluster does not have the unit yet, so it is deployed with the desired content
 	}
-	// Also where a change is under way already: the earlier one may have arrived.
+	// This also applies if a change is already in progress, because that change may have arrived.
 	record.Runs = before
 	record.Phase = model.UnitRunning
 	return enter(record, model.UnitDeploying, fmt.Sprintf("the change to revision %d waits for the cluster", s.revision), now)
 }
 
-// takeBack moves the record of a unit that is not to become what was given up, and whose cluster
-// has not taken that change: it goes on with what it ran before.
+// takeBack reverts the record of a unit whose change was abandoned before the cluster accepted it.
+// The unit keeps running its previous content.
 func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
 	before := unknownContent // the change may still arrive
 	if isRefused(record) {
@@ -71,7 +71,7 @@ func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
 	return enter(record, model.UnitDeploying, "its change was given up", now)
 }
 
-// atStake tells that a unit which is not wanted stays for the objects it holds.
+// atStake reports whether an unwanted unit must stay because it holds objects.
 func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 	for _, stake := range stakes {
 		if stake.Cluster == record.Cluster && stake.Unit == record.ID {
@@ -81,7 +81,8 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 	return false
 }
 
-// holdsObjects tells that the end of a unit which ran loses objects, and that nobody allowed it.
+// holdsObjects reports whether deleting a unit that has run would lose objects without the user's
+// permission.
 func (s step) holdsObjects(record model.UnitStatus) bool {
 	of := s.treats(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served) && of.Platform &&

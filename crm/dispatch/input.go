@@ -5,8 +5,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PlanInput is what the dispatcher would plan a deployment from now: who plans
-// from it sees what will be. It may be called on any node.
+// PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
+// can predict the plan. It may be called on any node.
 func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
 	return plan.Input{
 		Deployment: deployment, Package: pkg,
@@ -16,8 +16,8 @@ func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) p
 	}
 }
 
-// defaultCluster is where a deployment belongs while it does not say where. Only one that is
-// new goes where this node's configuration says: others stay where they are.
+// defaultCluster returns the cluster for a deployment that does not specify a placement. Only a new
+// deployment uses this node's configured default; existing ones stay where they are.
 func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	name := d.deps.Policy.DefaultCluster
 	if name == "" || !isNew(deployment) || !plan.SaysNotWhere(deployment) {
@@ -29,13 +29,13 @@ func (d *Dispatcher) defaultCluster(deployment model.Deployment) string {
 	return name
 }
 
-// isNew tells whether nobody has looked at a deployment yet.
+// isNew reports whether a deployment has never been reconciled.
 func isNew(d model.Deployment) bool {
 	return d.ObservedGeneration == 0 && d.Revision == 0 && len(d.PlacedOn) == 0
 }
 
-// shardType is the type of a deployment's data grids where it names none. Their objects
-// follow it to other clusters when they copy; data grids that exist are what they are.
+// shardType returns the default shard type for a deployment's data grids. If they copy objects, the
+// objects can follow the deployment to other clusters. Existing data grids keep their type.
 func shardType(d model.Deployment) string {
 	if d.ShardType != "" || !isNew(d) {
 		return d.ShardType

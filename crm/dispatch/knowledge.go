@@ -10,37 +10,40 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// knowledge is what a leader run knows of a deployment beyond what is recorded:
-// calls in flight, their outcomes, when to try again, what was asked for. Losing
-// it costs nothing but a repeated call or question. It is guarded by run.mu.
+// knowledge is a leader run's in-memory state for a deployment: calls in flight, their outcomes,
+// retry times and pending requests. Losing it only costs a repeated call or request. It is guarded
+// by run.mu.
 type knowledge struct {
 	units  map[storage.UnitRef]*track
 	phases map[model.UnitPhase]int
-	// failures to read or record in a row.
+	// failures counts consecutive failed reads or writes of the store.
 	failures int
-	// rollout that goes on, as it was first seen; looked: that is known.
+	// rollout is the first sighting of the rollout in progress; looked means that it has been
+	// checked.
 	rollout standing
 	looked  bool
-	// reports are what others saw of units, until it is recorded.
+	// reports holds outside observations of units until they are recorded.
 	reports map[storage.UnitRef]outcome
-	// asked are clusters to be left, or, where nil, to be allowed again.
+	// asked holds the requests to leave clusters. A nil entry readmits the cluster.
 	asked map[string]*request
-	// stuck are clusters that were to be left when no other one fitted.
+	// stuck lists clusters that the deployment could not leave because no other cluster was
+	// eligible.
 	stuck []string
-	// sought tells how far the search for units of a new deployment is.
+	// sought is the progress of the search for a new deployment's units.
 	sought search
-	// claimIn is the cluster in which that search found a claim, made at claimMade.
+	// claimIn is the cluster in which that search found a claim; claimMade is when the claim was
+	// created.
 	claimIn   string
 	claimMade time.Time
-	// written is the index of the last command about the deployment, generation
-	// what it was about.
+	// written is the index of the last command about the deployment, and generation is the
+	// generation in that command.
 	written, generation uint64
-	// plan is kept while units are on their way, since every outcome is a reason
-	// to look again and none is one to plan again.
+	// plan is cached while units are in transition: every outcome triggers a reconcile, but none
+	// requires a new plan.
 	plan *keptPlan
 }
 
-// keptPlan is a plan with what it depended on.
+// keptPlan is a cached plan with its inputs.
 type keptPlan struct {
 	generation, pkg uint64
 	placed          []model.PlacedCluster
@@ -49,52 +52,54 @@ type keptPlan struct {
 	plan            plan.Plan
 }
 
-// holds tells whether the plan would be made again.
+// holds reports whether planning again would give the same plan.
 func (k *keptPlan) holds(s situation, avoided []model.AvoidedCluster, epoch uint64) bool {
 	return k != nil && k.epoch == epoch && k.generation == s.deployment.Generation && k.pkg == s.pkg.ResourceVersion &&
 		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, sameAvoided)
 }
 
-// track is one unit's part of a knowledge.
+// track is the in-memory state of one unit.
 type track struct {
-	// busy: a call waits or is in flight. There is never a second one, so calls
-	// for one unit cannot overtake each other.
+	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
+	// cannot overtake each other.
 	busy bool
-	// outcome of the last call, until it is recorded; no call begins before.
+	// outcome is the result of the last call. No new call starts until it is recorded.
 	outcome *outcome
-	// phase in which the record was when last seen, and since when; empty: there is no
-	// record any more. due is the time before which no call is made.
+	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
+	// phase started. No call is made before due.
 	phase model.UnitPhase
 	began sighting
 	due   time.Time
-	// leaves: it was asked whether others have the unit's objects. copied is when they were
-	// seen to get some. The unit goes at ends; aimed: that was chosen, or could not be.
+	// leaves means that the heirs were checked for the unit's objects. copied is when they were
+	// seen to receive some. The unit is deleted at ends; aimed means that this time was chosen, or
+	// that none could be chosen.
 	leaves       bool
 	copied, ends time.Time
 	aimed        bool
-	// compared is how often it was, corrected the content that was asked for anew since the
-	// unit ran another one, ended that its cluster has confirmed its deletion and nobody sees
-	// the end; confirmed is how often it did in vain, since a deploy call may arrive.
+	// compared counts those checks. corrected is the content that was sent again because the unit
+	// was running something else. ended means that the cluster confirmed the deletion, but we
+	// cannot see the data grid stop. confirmed counts the confirmations that were not final because
+	// a deploy call could still arrive.
 	compared  int
 	corrected string
 	ended     bool
 	confirmed int
-	// failures of calls in a row; polls since the unit was accepted; lost is how
-	// often the cluster lost the unit since it was last seen there.
+	// failures counts consecutive failed calls, and polls the status calls since the unit was
+	// accepted. lost is how often the cluster lost the unit since it was last seen there.
 	failures, polls, lost int
-	// failed names the last failure that was seen, "" after a success.
+	// failed is the kind of the last failure, or "" after a success.
 	failed string
-	// heard is what the cluster said of the unit last; told is when a text was
-	// recorded last, or its phase began, retold how often one took another's place.
+	// heard is the cluster's latest message about the unit. told is when a message was last
+	// recorded, or when the phase began. retold counts how often a message replaced another.
 	heard  string
 	told   time.Time
 	retold int
-	// uncertainUntil is set by a deploy call without an answer, of this run or
-	// an earlier one: the CRM may still act on it until then.
+	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
+	// CRM may still act on the call until then.
 	uncertainUntil time.Time
 }
 
-// knowledgeOf returns what is known of a deployment. The caller holds mu.
+// knowledgeOf returns the in-memory state of a deployment. The caller holds mu.
 func (r *run) knowledgeOf(key string) *knowledge {
 	k, exists := r.deployments[key]
 	if !exists {
@@ -104,7 +109,8 @@ func (r *run) knowledgeOf(key string) *knowledge {
 	return k
 }
 
-// heard is what clusters last said of units that do not run. The caller holds mu.
+// heard returns the clusters' latest messages about units that are not running. The caller holds
+// mu.
 func (k *knowledge) heard() map[storage.UnitRef]string {
 	var texts map[storage.UnitRef]string
 	for ref, t := range k.units {
@@ -119,21 +125,21 @@ func (k *knowledge) heard() map[storage.UnitRef]string {
 	return texts
 }
 
-// forget drops what is known of a deployment that no longer exists.
+// forget drops the in-memory state of a deployment that no longer exists.
 func (r *run) forget(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if k, exists := r.deployments[key]; exists {
 		r.count(k, nil)
 		for _, t := range k.units {
-			t.phase = "" // as in see
+			t.phase = "" // cancels queued calls, as in run.see
 		}
 	}
 	delete(r.deployments, key)
 	delete(r.wanting, key)
 }
 
-// count replaces a deployment's share of the figures. The caller holds mu.
+// count replaces a deployment's share of the unit counts. The caller holds mu.
 func (r *run) count(k *knowledge, phases map[model.UnitPhase]int) {
 	for phase, n := range k.phases {
 		r.phases[phase] -= n
@@ -144,7 +150,7 @@ func (r *run) count(k *knowledge, phases map[model.UnitPhase]int) {
 	k.phases = phases
 }
 
-// lesson is what was learnt of a deployment and is not yet recorded.
+// lesson holds new information about a deployment that is not yet recorded.
 type lesson struct {
 	r         *run
 	knowledge *knowledge
@@ -155,7 +161,7 @@ type lesson struct {
 	claimIn   string
 }
 
-// take copies what was learnt; settle drops it once it is recorded.
+// take copies the information that is not yet recorded; settle drops it once it is.
 func (r *run) take(key string) lesson {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,8 +184,8 @@ func (r *run) take(key string) lesson {
 	return l
 }
 
-// apply moves the records by what was learnt. A call's own outcome is fresher than
-// what others saw.
+// apply updates the records with the lesson. A call's own outcome is fresher than an outside
+// observation.
 func (l lesson) apply(s situation, now time.Time) []model.UnitStatus {
 	moved := make([]model.UnitStatus, 0, len(s.units))
 	for _, unit := range s.units {
@@ -197,8 +203,8 @@ func (l lesson) apply(s situation, now time.Time) []model.UnitStatus {
 	return l.addFound(s.deployment, moved, now)
 }
 
-// settle drops what was used. No outcome can have been replaced: no call begins
-// while one waits. Reports and requests may have been.
+// settle drops the information that was used. Reports and requests may have been replaced
+// meanwhile. Outcomes cannot have been, because no call starts while one is pending.
 func (l lesson) settle(w wish) {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
@@ -212,7 +218,7 @@ func (l lesson) settle(w wish) {
 			delete(k.reports, ref)
 		}
 		if t, exists := k.units[ref]; exists && !t.busy && o.err != nil {
-			t.due = time.Time{} // what is lost is not waited for
+			t.due = time.Time{} // a lost unit is handled without delay
 		}
 	}
 	for cluster, wanted := range l.asked {
@@ -223,9 +229,8 @@ func (l lesson) settle(w wish) {
 	k.stuck = w.stuck
 }
 
-// see brings what is known of a deployment in line with its records and returns
-// the track of each. loaded are the records as they were before this reconcile
-// changed them. The caller holds mu.
+// see aligns a deployment's in-memory state with its records and returns the track of each record.
+// loaded are the records from before this reconcile changed them. The caller holds mu.
 func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*track {
 	k := r.knowledgeOf(key)
 	tracks := make([]*track, len(units))
@@ -250,7 +255,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			t.began = r.firstSeen(k, key, unit, now)
 			t.heard, t.told, t.retold = "", now, 0
 			if unit.Runs != "" {
-				// A change does not wait until the unit would have been looked at.
+				// A change does not wait for the unit's next poll.
 				t.due, t.failures, t.failed = time.Time{}, 0, ""
 			}
 		}
@@ -261,7 +266,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		switch {
 		case present[ref]:
 		case t.busy:
-			t.phase = "" // a call that waits for its turn is not made any more
+			t.phase = "" // this cancels a queued call
 		default:
 			delete(k.units, ref)
 		}
@@ -269,11 +274,10 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	return tracks
 }
 
-// inherit prepares the track of a unit that an earlier run has left; was is its record as that
-// left it.
+// inherit prepares the track of a unit from an earlier run; was is the record as that run left it.
 func (r *run) inherit(t *track, was, unit model.UnitStatus, now time.Time) {
 	if unit.NextRetryAt != nil {
-		// Not later than we would ourselves, whatever the other's clock said.
+		// Wait no longer than our own backoff, whatever the previous leader's clock said.
 		t.failures = int(unit.Attempts)
 		latest := r.growing(max(1, t.failures))
 		if isRefused(unit) {
@@ -282,18 +286,18 @@ func (r *run) inherit(t *track, was, unit model.UnitStatus, now time.Time) {
 		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
 	}
 	if settled(unit) {
-		// A new leader must not ask after everything at once.
+		// A new leader must not poll all units at once.
 		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
 	}
 	if !settled(was) {
-		// The last call of that run may have been a deploy that still arrives: also of a unit
-		// that was accepted before, was to end, and was wanted again.
+		// The last call of that run may have been a deploy that can still arrive. This includes a
+		// unit that was accepted, then marked for deletion, and then wanted again.
 		t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)
 	}
 }
 
-// enter notes a new phase. A unit that is to go, or is wanted again, does not
-// wait out the delays of what it was before.
+// enter sets a new phase. A unit that is to be deleted, or is wanted again, does not wait out the
+// delays of its previous phase.
 func (t *track) enter(phase model.UnitPhase) {
 	if phase == model.UnitDeleting || t.phase == model.UnitDeleting {
 		t.due, t.ends = t.ends, time.Time{}

@@ -5,32 +5,31 @@ import (
 	"sync"
 )
 
-// lane is the way to one cluster: calls wait here for their turn, in order, and
-// at most limit are in flight. Each cluster has its own, so one that hangs fills
-// its own lane and nobody else's. Calls that change something go before those that
-// only look.
+// lane queues the calls to one cluster in order, with at most limit in flight. Each cluster has its
+// own lane, so a hung cluster blocks no other. Calls that change something go before read-only
+// calls.
 //
-// Its goroutines exist only while there are calls; they are counted in wg, which
-// belongs to the leader run.
+// A lane's goroutines exist only while there are calls. They are counted in wg, which belongs to
+// the leader run.
 type lane struct {
 	limit func() int
 	wg    *sync.WaitGroup
 
-	// mu guards what waits and running.
+	// mu guards the queues and running.
 	mu      sync.Mutex
 	changes fifo
 	looks   fifo
 	running int
 }
 
-// fifo is calls in order.
+// fifo is a queue of calls.
 type fifo []func(ctx context.Context)
 
 func (f *fifo) pop() func(ctx context.Context) {
 	call := (*f)[0]
 	(*f)[0] = nil
 	if *f = (*f)[1:]; len(*f) == 0 {
-		*f = nil // so that what once waited is not kept
+		*f = nil // release the backing array
 	}
 	return call
 }
@@ -47,9 +46,8 @@ func (r *run) laneOf(cluster string) *lane {
 	return l
 }
 
-// submit queues a call; look says that it changes nothing. It never blocks. A call
-// that still waits when ctx ends is made with the ended ctx, so that it can clean
-// up.
+// submit queues a call; look marks it as read-only. It never blocks. If ctx ends while a call is
+// queued, the call is still made, with the canceled ctx, so that it can clean up.
 func (l *lane) submit(ctx context.Context, look bool, call func(ctx context.Context)) {
 	limit := l.limit()
 	l.mu.Lock()
@@ -65,7 +63,7 @@ func (l *lane) submit(ctx context.Context, look bool, call func(ctx context.Cont
 	}
 }
 
-// drain makes calls until none waits.
+// drain makes calls until the queues are empty.
 func (l *lane) drain(ctx context.Context) {
 	for {
 		call, ok := l.take()

@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// failure names what keeps the rollout from going on, "" for nothing yet.
+// failure returns why the rollout cannot continue, or "" if nothing has failed yet.
 func (r rollout) failure(p *progress) string {
 	var refused, late []place
 	limit := r.limit()
@@ -35,8 +35,8 @@ func (r rollout) failure(p *progress) string {
 	return ""
 }
 
-// blocked are the clusters whose unit has to run before the next wave. With
-// on_failure continue those that failed do not count.
+// blocked returns the clusters whose unit must be running before the next wave starts. With
+// on_failure continue, failed clusters are excluded.
 func (r rollout) blocked() []string {
 	var clusters []string
 	late := r.stalled() >= r.limit()
@@ -52,10 +52,10 @@ func (r rollout) blocked() []string {
 	return clusters
 }
 
-// limit is how long the rollout may stand still.
+// limit returns how long the rollout may go without progress.
 func (r rollout) limit() time.Duration { return r.spec.ProgressDeadline.Or(r.deadline) }
 
-// stalled is how long the rollout has not got on.
+// stalled returns how long the rollout has made no progress.
 func (r rollout) stalled() time.Duration {
 	if !r.carried(model.RolloutProgressing) {
 		return 0
@@ -63,8 +63,8 @@ func (r rollout) stalled() time.Duration {
 	return r.stood
 }
 
-// youngest is how long the last unit of the rollout has run; for ever when there
-// is none yet.
+// youngest returns how long the rollout's newest unit has been running, or forever if there is none
+// yet.
 func (r rollout) youngest() time.Duration {
 	age := time.Duration(math.MaxInt64)
 	for _, place := range r.places {

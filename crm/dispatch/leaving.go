@@ -12,14 +12,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A unit that is to leave its cluster stays beside those that follow it until their data
-// grids have as many objects as its own: the data grids copy them by themselves.
+// A unit that is leaving its cluster keeps running next to its successors (heirs) until their data
+// grids have all its objects. The data grids copy the objects on their own.
 
-// carriedText is why such a unit goes.
+// carriedText is the message of such a unit once it can be deleted.
 const carriedText = "others have its objects"
 
-// leaving returns the units that wait for their objects to be elsewhere, or go since these are,
-// and the units that get them, as far as these run and can be asked; late tells that another one will.
+// leaving returns the units that wait for their objects to be copied, or are being deleted because
+// the copy is complete. heirs are the receiving units that are running and reachable. late reports
+// whether another heir is still expected.
 func (q question) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, heirs []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
 	for _, stake := range q.w.plan.Leaving {
@@ -48,11 +49,11 @@ func (q question) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef
 const (
 	// maxComparing is how many units may be compared with their heirs at once.
 	maxComparing = 16
-	// eagerComparisons is after how many looks at a unit the next ones take longer to come.
+	// eagerComparisons is the number of comparisons of a unit after which the interval grows.
 	eagerComparisons = 10
 )
 
-// compare looks at a unit that leaves when its turn comes.
+// compare waits for a free slot and then checks a leaving unit.
 func (r *run) compare(ctx context.Context, t task) {
 	select {
 	case r.comparing <- struct{}{}:
@@ -72,9 +73,9 @@ func (r *run) carry(ctx context.Context, t task) (done bool, copied time.Time, e
 	return c.carried(ctx)
 }
 
-// aim finds out when data grids copy, before the one of a unit ends that was to leave: the
-// leader before, who knew it, is gone, nothing was written until then, or its cluster could not
-// be called at the time. Others may have lost its objects since: then it does not end yet.
+// aim finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
+// the leader changed, if nothing had been written yet, or if the cluster could not be called at the
+// chosen time. If the heirs have lost objects meanwhile, the unit is not deleted yet.
 func (r *run) aim(ctx context.Context, t task) {
 	copied, err := r.carriedStill(ctx, t)
 	if ctx.Err() != nil {
@@ -88,7 +89,7 @@ func (r *run) aim(ctx context.Context, t task) {
 		t.track.due = endAfterCopy(copied, now, r.cfg.CopyPeriod)
 		wait = t.track.due.Sub(now)
 	} else {
-		// It is no answer to a deletion, whatever kind of error it is.
+		// Whatever the error is, it must not be mistaken for a response to the delete call.
 		o := outcome{call: t.call, err: errors.New(crm.Printable(err.Error()))}
 		var news bool
 		if wait, news = r.learn(t.track, t.record, &o); news {
@@ -99,15 +100,15 @@ func (r *run) aim(ctx context.Context, t task) {
 	r.queue.addAfter(t.key, max(0, wait))
 }
 
-// carriedStill returns when the heirs of a unit were seen to get objects of it, and an error
-// unless they have all.
+// carriedStill returns when a unit's heirs were seen to receive its objects. It returns an error
+// unless they have all of them.
 func (r *run) carriedStill(ctx context.Context, t task) (copied time.Time, err error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {
 		if crm.ClassOf(err) == crm.ClassRetryable {
 			return copied, err
 		}
-		return copied, nil // it is ending already, or nobody may look at it
+		return copied, nil // it is already stopping, or we have no access to it
 	}
 	own.Close()
 	c, err := r.openCopies(ctx, t)
@@ -127,7 +128,7 @@ func (r *run) carriedStill(ctx context.Context, t task) (copied time.Time, err e
 	return c.next(ctx)
 }
 
-// openCopies reaches the data grids of a unit and of its heirs. The caller must close them.
+// openCopies connects to the data grids of a unit and of its heirs. The caller must close them.
 func (r *run) openCopies(ctx context.Context, t task) (*copies, error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {

@@ -10,15 +10,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// situation is all that is recorded of a deployment.
+// situation is everything that is recorded about a deployment.
 type situation struct {
 	deployment model.Deployment
 	// pkg is nil when the package is gone.
 	pkg   *model.Package
 	units []model.UnitStatus // sorted
-	// revision is the deployment's newest; nil when there is none yet.
+	// revision is the deployment's newest revision, or nil if there is none yet.
 	revision *model.Revision
-	// index and format of the state that this was read from.
+	// index and format describe the state that this was read from.
 	index  uint64
 	format int
 }
@@ -29,8 +29,8 @@ type documents struct {
 	units                     [][]byte
 }
 
-// load reads all that is recorded of a deployment in one view. What can be decoded
-// after the view has ended is.
+// load reads everything that is recorded about a deployment in one view. As much as possible is
+// decoded after the view has ended.
 func (r *run) load(ctx context.Context, key string) (s situation, exists bool, err error) {
 	var docs documents
 	s.index, err = r.view(ctx, func(reader storage.Reader) error {
@@ -43,7 +43,7 @@ func (r *run) load(ctx context.Context, key string) (s situation, exists bool, e
 			return err
 		}
 		docs.deployment = bytes.Clone(document)
-		// The name of the package and the number of the revision are inside.
+		// Decode this now: it holds the package name and the revision number.
 		if s.deployment, err = model.ParseDeployment(docs.deployment); err != nil {
 			return fmt.Errorf("decode deployment: %w", err)
 		}
@@ -107,8 +107,8 @@ func (s *situation) decode(docs documents) error {
 	return nil
 }
 
-// loadRevisions reads all kept revisions of a deployment, the oldest first. They
-// are few, and needed only when something is rolled out or back.
+// loadRevisions reads all stored revisions of a deployment, oldest first. There are few, and they
+// are needed only for a rollout or a rollback.
 func (r *run) loadRevisions(ctx context.Context, key string) ([]model.Revision, error) {
 	var found [][]byte
 	_, err := r.view(ctx, func(reader storage.Reader) error {

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// dispatcherMetrics are the figures of the dispatcher. The gauges read the run
-// that is on and are 0 on a node that does not lead.
+// dispatcherMetrics holds the dispatcher's metrics. The gauges read the active run and are 0 on a
+// node that is not the leader.
 type dispatcherMetrics struct {
 	reconciles, errors, writes, rollbacks *metrics.Counter
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// objectEvents tells what becomes of the objects in data grids: that a change waits for
-// them, and that data grids end which may hold some.
+// objectEvents returns events about the objects in data grids: a change is waiting because of them,
+// or a data grid that may hold some is being deleted.
 func (q question) objectEvents(d decision) []model.Event {
 	var events []model.Event
 	if now := progressOf(d.observed.Conditions); now.Reason == ReasonObjectsAtStake {
@@ -46,7 +46,7 @@ func (q question) objectEvents(d decision) []model.Event {
 	return events
 }
 
-// gridEnds tells what becomes of the objects of a unit that ends.
+// gridEnds returns the event that says what happens to the objects of a deleted unit.
 func (q question) gridEnds(unit model.UnitStatus) model.Event {
 	switch {
 	case q.w.plan.TakesOver(&unit):
@@ -59,7 +59,7 @@ func (q question) gridEnds(unit model.UnitStatus) model.Event {
 	return q.unitEvent(unit, "DataGridEnds", "the data grid of unit %s ends (%s), with the objects of %s that only it holds", unit.ID, unit.Message, q.w.plan.Class)
 }
 
-// unitEvent is a warning about one unit.
+// unitEvent returns a warning about one unit.
 func (q question) unitEvent(unit model.UnitStatus, reason, format string, args ...any) model.Event {
 	e := q.event(model.EventWarning, reason, format, args...)
 	e.Cluster, e.Unit = unit.Cluster, unit.ID

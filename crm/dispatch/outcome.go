@@ -17,53 +17,51 @@ const (
 	callDelete = crm.CallDelete
 )
 
-// outcome is what a call to a CRM gave.
+// outcome is the result of a call to a CRM.
 type outcome struct {
 	call string
 	err  error
 	// crmID is the CRM's id of a deployed unit.
 	crmID string
-	// found is a unit of the deployment that its cluster runs and nobody recorded.
+	// found is a unit of the deployment that runs in the cluster but has no record.
 	found *crm.Note
-	// condition and message are a status call's; retell: the message may take the
-	// place of one that is recorded.
+	// condition and message come from a status call; retell means that the message may replace the
+	// recorded one.
 	condition string
 	message   string
 	retell    bool
-	// lingers: its cluster has confirmed the deletion of a unit, and nobody can see its end.
+	// lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
+	// stop.
 	lingers bool
 	// content is what a unit was changed to.
 	content string
-	// differs: the unit was seen to run something else than is wanted of it.
+	// differs means that the unit was seen running something other than the desired content.
 	differs bool
-	// doubt is why it is not known whether others have the objects of a unit that leaves.
+	// doubt explains why it is unknown whether the heirs have the objects of a leaving unit.
 	doubt string
-	// carried: others have the objects of a unit that leaves. copied is when they were seen
-	// to get some.
+	// carried means that the heirs have the objects of a leaving unit. copied is when they were
+	// seen to receive some.
 	carried bool
 	copied  time.Time
-	// grid names the process of the unit's data grid, where that can be seen.
+	// grid identifies the process of the unit's data grid, if it is visible.
 	grid string
-	// noVolume is why the cluster gives the unit no volume.
+	// noVolume explains why the cluster cannot provide a volume for the unit.
 	noVolume string
-	// shardType is that of a unit that is seen to run in Kubernetes for the first time.
+	// shardType is the unit's shard type, set when it is first seen running in Kubernetes.
 	shardType string
-	// attempt counts the calls that failed in a row, this one included, retryAt
-	// is when the next one is made; of a failed call.
+	// attempt and retryAt are set for a failed call: the number of consecutive failures including
+	// this one, and the time of the retry.
 	attempt uint32
 	retryAt time.Time
-	// repeated: the call failed as the one before did, so that its error is
-	// recorded already.
+	// repeated means that the call failed like the previous one, so its error is already recorded.
 	repeated bool
-	// uncertain: an earlier deploy call may still arrive, so that a deletion
-	// proves nothing yet.
+	// uncertain means that an earlier deploy call may still arrive, so a deletion is not final yet.
 	uncertain bool
 }
 
-// applyOutcome moves a record by what a call gave; gone tells that the unit no
-// longer exists and the record can go. It is pure. An outcome that does not fit
-// the record's phase, because the wish changed in the meantime, changes nothing
-// but what was learnt.
+// applyOutcome updates a record with the outcome of a call. It is pure. gone reports that the unit
+// no longer exists and the record can be removed. If the desired state changed meanwhile and the
+// outcome no longer matches the record's phase, only the facts learned from the call are kept.
 func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model.UnitStatus, gone bool) {
 	next = record
 	if o.err == nil && o.call == callDeploy && o.found == nil {
@@ -71,7 +69,7 @@ func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model
 	}
 	switch {
 	case o.call != nextCall(record, true, true), o.call == callChange && o.content != record.Content():
-		return next, false // something else is wanted by now
+		return next, false // the desired content has changed meanwhile
 	case o.err != nil:
 		return applyFailure(next, o, now), false
 	case o.call == callDelete && o.uncertain && o.lingers:
@@ -80,7 +78,7 @@ func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model
 	case o.call == callDelete:
 		return next, !o.uncertain
 	case o.found != nil:
-		return next, true // the found one takes its place
+		return next, true // the unit that was found replaces this one
 	case o.call == callDeploy:
 		next = enter(next, model.UnitDeploying, "", now)
 	case o.call == callChange:
@@ -103,7 +101,7 @@ func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model
 
 const lingersText = "deleted; its data grid may go on for half a minute, which nobody can see without access to Kubernetes"
 
-// unknownContent stands for what somebody else had a unit run.
+// unknownContent stands for content that this control plane did not deploy.
 const unknownContent = "unknown"
 
 func applyFailure(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {
@@ -122,7 +120,7 @@ func applyFailure(record model.UnitStatus, o outcome, now time.Time) model.UnitS
 		record = enter(record, model.UnitDown, "refused", now)
 	}
 	if settled(record) {
-		// It is only looked at; a cluster that does not answer is no news each time.
+		// This call only reads, so a repeated failure is not recorded each time.
 		if !o.repeated || record.LastError == "" {
 			record.LastError = failureText(o)
 		}
@@ -135,18 +133,18 @@ func applyFailure(record model.UnitStatus, o outcome, now time.Time) model.UnitS
 	return record
 }
 
-// fencedText explains the refusal of a leader that nobody deposed: if one had, the
-// run would have ended.
+// fencedText explains why a cluster refuses a leader that is still in office. If the leader had
+// been deposed, the run would have ended.
 const fencedText = "the cluster has seen a newer term than that of this leader, of another control plane or of this one before it was rebuilt"
 
 const lostText = "cluster no longer knew the unit"
 
-// settled tells whether a unit is not on its way to anything.
+// settled reports whether a unit is not in transition.
 func settled(record model.UnitStatus) bool {
 	return record.Runs == "" && (record.Phase == model.UnitRunning || record.Phase == model.UnitDown && record.CRMID != "")
 }
 
-// failureText words a failure for a record: the same text for the same failure.
+// failureText describes a failure for a record. The same failure always gives the same text.
 func failureText(o outcome) string {
 	var call *crm.CallError
 	switch {
@@ -158,20 +156,20 @@ func failureText(o outcome) string {
 	return o.call + ": " + crm.Printable(o.err.Error())
 }
 
-// applyCondition takes over the state that a CRM reports. Of a unit that does not
-// run, the first text is taken and later ones as often as retell allows: a text
-// that ticks must not be a write per tick.
+// applyCondition copies the state that a CRM reports into the record. For a unit that is not
+// running, it keeps the first message and replaces it only when retell allows: a constantly
+// changing message must not cause a write each time.
 func applyCondition(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {
 	phase := crm.PhaseOf(o.condition)
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning)
 	if record.Volume != nil && o.grid != "" {
-		record.Served, record.GridPod = true, o.grid // it takes writes, whatever its functions do
+		record.Served, record.GridPod = true, o.grid // the data grid accepts writes, even if the functions are not running
 	}
 	if phase == model.UnitRunning && o.grid != "" {
 		record.GridPod = o.grid
 	}
 	switch {
-	case phase == "": // unknown to the CRM or to us: what was last known stays
+	case phase == "": // unknown to the CRM or to us: keep the last known state
 	case phase != record.Phase:
 		return enter(record, phase, o.message, now)
 	case phase != model.UnitRunning && says(o) && (record.Message == "" || o.retell):
@@ -180,11 +178,11 @@ func applyCondition(record model.UnitStatus, o outcome, now time.Time) model.Uni
 	return record
 }
 
-// says tells whether a CRM's text says more than its condition does.
+// says reports whether a CRM's message adds anything to its condition.
 func says(o outcome) bool { return o.message != "" && !strings.EqualFold(o.message, o.condition) }
 
-// answered is the outcome of a look at a unit. A CRM that only remembers that it
-// once had the unit has lost it.
+// answered returns the outcome of a status check. If the CRM only remembers that it once had the
+// unit, the unit counts as lost.
 func answered(cluster, condition, message string) outcome {
 	o := outcome{call: callStatus, condition: condition, message: crm.Printable(message)}
 	if crm.Gone(condition) {
@@ -193,7 +191,7 @@ func answered(cluster, condition, message string) outcome {
 	return o
 }
 
-// missing is the error of a look at a unit that the cluster no longer has.
+// missing returns the error for a unit that the cluster no longer has.
 func missing(cluster, reason string) error {
 	return &crm.CallError{Cluster: cluster, Call: callStatus, Class: crm.ClassNotFound, Reason: reason}
 }

@@ -10,17 +10,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// movement is a deployment that goes from one cluster to another.
+// movement is a deployment's move from one cluster to another.
 type movement struct {
 	from, to string
-	// back: to is the target that from stood in for.
+	// back means that this is a failback: from was the stand-in for to.
 	back bool
 }
 
-// settlePlaces joins the places of a plan with the units there are: the plan says
-// which place another one replaces; whose unit stays for it, and for how long,
-// depends on what became of that unit. It is recorded, so that it holds for
-// whoever leads next. It is pure.
+// settlePlaces matches the places of a plan with the existing units. The plan says which place
+// replaces which. The state of the old units determines which of them stays meanwhile, and for how
+// long. The result is recorded, so that it also applies under the next leader. It is pure.
 func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatus) (places []model.PlacedCluster, moves []movement) {
 	places = slices.Clone(planned)
 	for i := range places {
@@ -42,9 +41,9 @@ func settlePlaces(before, planned []model.PlacedCluster, units []model.UnitStatu
 	return places, moves
 }
 
-// replaced is the cluster whose unit stays while the successor of a place comes
-// up: the place itself if it got as far as running, or replaced nothing, else the
-// one that it was to replace.
+// replaced returns the cluster whose unit stays while the successor of a place starts. This is the
+// place itself if its unit is running or it replaced nothing. Otherwise it is the cluster that the
+// place was meant to replace.
 func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []model.UnitStatus) string {
 	serves := slices.ContainsFunc(units, func(u model.UnitStatus) bool {
 		return u.Cluster == from.Cluster && u.Phase == model.UnitRunning
@@ -58,8 +57,7 @@ func replaced(from model.PlacedCluster, places []model.PlacedCluster, units []mo
 	return ""
 }
 
-// holds tells whether a cluster that is not placed any more has a unit that could
-// serve.
+// holds reports whether a cluster that is no longer a place has a unit that could serve.
 func holds(places []model.PlacedCluster, units []model.UnitStatus, cluster string) bool {
 	return cluster != "" && !isPlaced(places, cluster) &&
 		slices.ContainsFunc(units, func(u model.UnitStatus) bool {
@@ -75,7 +73,7 @@ func moved(moves []movement, to string) bool {
 	return slices.ContainsFunc(moves, func(m movement) bool { return m.to == to })
 }
 
-// placeState is how far a place is from what is wanted in it.
+// placeState is how close a place is to its desired state.
 type placeState int
 
 const (
@@ -83,9 +81,9 @@ const (
 	placeEmpty placeState = iota
 	// placeStale: there is an older unit only.
 	placeStale
-	// placeMoving: the wanted unit is on its way, or was.
+	// placeMoving: the desired unit was started but is not running.
 	placeMoving
-	// placeFresh: the wanted unit runs.
+	// placeFresh: the desired unit is running.
 	placeFresh
 )
 
@@ -93,23 +91,23 @@ const (
 type place struct {
 	cluster string
 	state   placeState
-	// serves: a unit runs there, old or new.
+	// serves means that an old or new unit is running there.
 	serves bool
-	// refused: the cluster refused the wanted unit for good.
+	// refused means that the cluster refused the desired unit with a permanent error.
 	refused bool
-	// held: what is wanted there would cost objects, and waits until that is allowed.
+	// held means that the change would lose objects there, and waits for the user's permission.
 	held bool
 	unit model.UnitStatus
-	// ran is how long the wanted unit has been seen to run, heard what its cluster
-	// last said of it while it did not.
+	// ran is how long the desired unit has been seen running. heard is the cluster's last message
+	// about it while it was not running.
 	ran   time.Duration
 	heard string
 	// reachable: the cluster may be called.
 	reachable bool
 }
 
-// placesNow finds the state of each place of a plan. placed are the places with what they
-// replace; lost tells whether a cluster is recorded as one that is unreachable.
+// placesNow returns the state of each place of a plan. placed are the places, each with the place
+// that it replaces. lost reports whether a cluster is recorded as unreachable.
 func placesNow(w wish, placed []model.PlacedCluster, units []model.UnitStatus, open, lost func(string) bool) []place {
 	places := make([]place, len(w.plan.Units))
 	for i, unit := range w.plan.Units {
@@ -134,9 +132,9 @@ func placesNow(w wish, placed []model.PlacedCluster, units []model.UnitStatus, o
 	return places
 }
 
-// heldFor tells whether a new unit in a cluster has to wait for what it would cost: the
-// objects of the one before it, there or in the place that it takes over. What is lost holds up
-// nothing; a cluster that misses a call is not.
+// heldFor reports whether a new unit in a cluster must wait because its predecessor's objects would
+// be lost, either there or in the place that it takes over. A lost cluster blocks nothing, but one
+// missed call does not make a cluster lost.
 func heldFor(p plan.Plan, placed []model.PlacedCluster, cluster string, lost func(string) bool) bool {
 	if _, held := p.VolumeStake(); held {
 		return true // a volume outlasts the outage of its cluster, and a new unit would be empty
@@ -153,8 +151,8 @@ func heldFor(p plan.Plan, placed []model.PlacedCluster, cluster string, lost fun
 	return false
 }
 
-// why says what keeps the wanted unit from running, as far as that is known, and
-// whether those are the cluster's words.
+// why returns why the desired unit is not running, if known, and whether the text comes from the
+// cluster.
 func (p place) why() (text string, quoted bool) {
 	heard := p.heard
 	if heard == "" && (p.unit.Phase == model.UnitDeploying || p.unit.Phase == model.UnitDown) {
@@ -169,7 +167,7 @@ func (p place) why() (text string, quoted bool) {
 	return p.unit.Message, false
 }
 
-// reasons names what keeps units from running, each reason once and not all.
+// reasons lists why units are not running. It omits duplicates and limits the number of reasons.
 func reasons(places []place) string {
 	const enough = 3
 	var known, texts []string
@@ -190,7 +188,7 @@ func reasons(places []place) string {
 	return strings.Join(texts, "; ")
 }
 
-// unitsIn returns the records of a cluster out of sorted ones.
+// unitsIn returns the records of one cluster from a sorted slice.
 func unitsIn(units []model.UnitStatus, cluster string) []model.UnitStatus {
 	start, _ := slices.BinarySearchFunc(units, model.UnitStatus{Cluster: cluster}, compareUnits)
 	end := start
@@ -200,12 +198,12 @@ func unitsIn(units []model.UnitStatus, cluster string) []model.UnitStatus {
 	return units[start:end]
 }
 
-// couldServe tells whether a unit was accepted and is not on its way out.
+// couldServe reports whether a unit was accepted and is not being deleted.
 func couldServe(unit model.UnitStatus) bool {
 	return unit.CRMID != "" && unit.Phase != model.UnitPending && unit.Phase != model.UnitDeleting
 }
 
-// isRefused tells whether a cluster refused a unit for good, or a change of it.
+// isRefused reports whether a cluster refused a unit, or a change to it, with a permanent error.
 func isRefused(unit model.UnitStatus) bool {
 	return unit.Phase == model.UnitDown && (unit.CRMID == "" || unit.Runs != "")
 }

@@ -7,29 +7,28 @@ import (
 	"time"
 )
 
-// queue hands out keys to workers: each key at most once at a time, and once
-// more when it was added while it was being worked on. Keys can be added to be
-// due later; all delays share one timer.
+// queue hands out keys to workers. Only one worker has a key at a time. If a key is added while a
+// worker has it, it is handed out again afterward. Keys can be added with a delay; all delays share
+// one timer.
 //
-// Keys that something happened to go before those that are only looked at again
-// in passing, so a resync of everything does not hold up a user's change; but
-// some of the latter are always handed out, so they are not forgotten either.
+// Urgent keys, which had a change, go before routine ("passing") keys, so a full resync does not
+// delay a user's change. Routine keys still get a fixed share, so they do not starve.
 type queue struct {
 	// wake tells the timer goroutine that an earlier delay was added.
 	wake chan struct{}
 
-	// mu guards everything below; ready is signalled under it.
+	// mu guards everything below; ready is signaled under it.
 	mu      sync.Mutex
 	ready   sync.Cond
 	urgent  []string
 	passing []string
-	// queued are the keys in urgent (true) or passing (false). A key moves from
-	// passing to urgent by being in both; the second is then skipped.
+	// queued holds the keys in urgent (true) or passing (false). A key that is promoted to urgent
+	// is in both lists, and its entry in passing is skipped.
 	queued map[string]bool
 	// pops counts the keys handed out, see passingShare.
 	pops   int
 	active map[string]bool
-	// again are active keys to be queued when they are done, with urgency.
+	// again holds the active keys to queue again when they are done, with their urgency.
 	again   map[string]bool
 	delays  delayHeap
 	delayed map[string]*delay
@@ -48,14 +47,14 @@ func newQueue() *queue {
 	return q
 }
 
-// add queues a key that something happened to.
+// add queues a key as urgent.
 func (q *queue) add(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.push(key, true)
 }
 
-// addPassing queues a key to be looked at when nothing else is to be done.
+// addPassing queues a key with low priority.
 func (q *queue) addPassing(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -83,8 +82,8 @@ func (q *queue) push(key string, urgent bool) {
 	q.ready.Signal()
 }
 
-// addAfter queues a key once after has passed. Of several delays of a key the
-// shortest counts; they end when the key is handed out.
+// addAfter queues a key after a delay. If a key has several delays, the shortest applies. Handing
+// out the key cancels them.
 func (q *queue) addAfter(key string, after time.Duration) {
 	if after <= 0 {
 		q.add(key)
@@ -135,7 +134,7 @@ func (q *queue) next() (key string, ok bool) {
 	}
 }
 
-// passingShare: one in so many keys handed out is one in passing.
+// passingShare reserves one in this many keys handed out for low-priority keys.
 const passingShare = 10
 
 func (q *queue) pop() (string, bool) {
@@ -166,7 +165,7 @@ func (q *queue) popPassing() (string, bool) {
 	return "", false
 }
 
-// done ends the work on a key.
+// done marks the work on a key as finished.
 func (q *queue) done(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -177,7 +176,7 @@ func (q *queue) done(key string) {
 	}
 }
 
-// close ends the queue: next returns false to every worker.
+// close shuts down the queue: next returns false to every worker.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -207,7 +206,7 @@ func (q *queue) runTimer(ctx context.Context) {
 	}
 }
 
-// releaseDue queues what is due at now and returns the time until the next.
+// releaseDue queues the keys that are due at now and returns the time until the next one.
 func (q *queue) releaseDue(now time.Time) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()

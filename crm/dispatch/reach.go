@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// reachable tells whether what is recorded of the units can be confirmed.
+// reachable returns the condition that shows whether the recorded state of the units can be
+// confirmed.
 func (o observer) reachable() model.Condition {
 	units := o.wanted
 	if o.w.deleting || o.w.unplanned || o.givenUp() {
@@ -20,7 +21,7 @@ func (o observer) reachable() model.Condition {
 	for _, unit := range units {
 		text, answers := o.hears(unit.Cluster)
 		if unit.CRMID == "" {
-			// Nothing was ever heard of it, so there is nothing to be confirmed.
+			// The cluster never reported on this unit, so there is nothing to confirm.
 			if !answers && !slices.Contains(unheard, text) {
 				unheard = append(unheard, text)
 			}
@@ -45,8 +46,8 @@ func (o observer) reachable() model.Condition {
 		"%d of %d units confirmed; %s", confirmed, accepted, model.NameList(silent))
 }
 
-// hears tells whether a cluster is reachable, and has been for long enough; if not, text says
-// so of it.
+// hears reports whether a cluster has been reachable for long enough. If not, text describes its
+// state.
 func (o observer) hears(cluster string) (text string, answers bool) {
 	silent := o.silence(cluster)
 	switch {
@@ -58,14 +59,14 @@ func (o observer) hears(cluster string) (text string, answers bool) {
 	return cluster + " " + silent.text(o.cfg.CalmPeriod), false
 }
 
-// Reasons for which a cluster is unhealthy by its own word.
+// Reasons that apply when a cluster reports itself as unhealthy.
 const (
 	reasonReportedUnhealthy = "ReportedUnhealthy"
 	reasonNoReadyNodes      = "NoReadyNodes"
 )
 
-// canBeAsked tells whether a cluster answers. The circuit does not count: it opens
-// and closes more often than anybody wants to have written down.
+// canBeAsked reports whether a cluster is reachable. It ignores the circuit, which opens and closes
+// too often to record.
 func canBeAsked(h model.ClusterHealth) bool {
 	switch h.Status {
 	case model.ClusterUnknown:
@@ -76,18 +77,19 @@ func canBeAsked(h model.ClusterHealth) bool {
 	return true
 }
 
-// silence is an outage of a cluster. It lasts until the cluster has answered for a while: each
-// beginning and end is a write for all deployments there, and a cluster may come and go all day.
+// silence is an outage of a cluster. It lasts until the cluster has answered for a while, because
+// each start and end causes a write for every deployment there, and a cluster may flap all day.
 type silence struct {
-	// since is recorded of the cluster; nil when it was never heard of. cause is why it could
-	// not be reached then.
+	// since comes from the cluster's recorded health; it is nil if the cluster never answered.
+	// cause is why the cluster was unreachable at that time.
 	since *time.Time
 	cause string
-	// answering is since when it answers again, by the clock of this process; zero: it does
-	// not. back is the same as it is recorded.
+	// answering is when the cluster started to answer again, by this process's clock, or zero if it
+	// does not answer. back is the same moment as recorded.
 	answering time.Time
 	back      *time.Time
-	// wavers: it was lost again before it had answered for long. From then on the text stays.
+	// wavers means that the cluster was lost again soon after it came back. From then on the text
+	// does not change.
 	wavers bool
 }
 
@@ -95,7 +97,8 @@ func silenceOf(h model.ClusterHealth) *silence {
 	return &silence{since: h.Since, cause: h.Message}
 }
 
-// text says how it is, after the cluster's name. calm is how long it has to answer.
+// text describes the outage; it follows the cluster's name in a message. calm is how long the
+// cluster must answer.
 func (s *silence) text(calm time.Duration) string {
 	at := func(t *time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
@@ -114,7 +117,7 @@ func (s *silence) text(calm time.Duration) string {
 	return text
 }
 
-// silence returns the outage of a cluster; nil: it is reachable.
+// silence returns the outage of a cluster, or nil if it is reachable.
 func (r *run) silence(cluster string) *silence {
 	r.mu.Lock()
 	known := r.silences[cluster]
@@ -128,12 +131,12 @@ func (r *run) silence(cluster string) *silence {
 	return nil
 }
 
-// listen follows whether a cluster is reachable, and tells whether there is news for its
-// deployments. The caller holds mu.
+// listen tracks whether a cluster is reachable, and reports whether its deployments need an update.
+// The caller holds mu.
 func (r *run) listen(c inventory.Change) (news bool) {
 	if c.Before == nil || c.After == nil {
 		delete(r.silences, c.Cluster)
-		return false // its coming and going are news themselves
+		return false // adding or removing a cluster already triggers a reconcile
 	}
 	known := r.silences[c.Cluster]
 	before, now := c.Before.Health, c.After.Health
@@ -156,8 +159,8 @@ func (r *run) listen(c inventory.Change) (news bool) {
 	return !known.wavers
 }
 
-// endSilences ends those of clusters that have answered for a while, and returns
-// these and the time until it may be over for another one.
+// endSilences ends the outages of clusters that have answered for long enough. It returns these
+// clusters, and the time until the next outage may end.
 func (r *run) endSilences() (clusters []string, next time.Duration) {
 	next = time.Hour
 	now := time.Now()

@@ -12,13 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// reconcile looks at one deployment, records what is to be and what was
-// learnt, and then lets the calls begin that are due. It does not wait for
-// them: each one's outcome queues the deployment again. So a hung cluster holds
-// up neither the worker nor what is recorded about the others.
+// reconcile checks one deployment, records the intent and the latest outcomes, and then starts the
+// calls that are due. It does not wait for them: each outcome queues the deployment again. So a
+// hung cluster delays neither the worker nor the records of other clusters.
 //
-// again is the time after which to look anew if nothing happens before; 0 means
-// not until something does.
+// again is the time until the next reconcile if nothing happens earlier; 0 means that only an event
+// triggers one.
 func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, err error) {
 	r.metrics.reconciles.Inc()
 	s, exists, err := r.load(ctx, key)
@@ -30,7 +29,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil
 	}
 	if r.seek(ctx, s) {
-		return 0, nil // what it finds is a reason to look again
+		return 0, nil // the search queues the deployment again when it ends
 	}
 	learnt := r.take(key)
 	q, err := r.question(ctx, s, learnt)
@@ -41,7 +40,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil {
 		return r.backoff(key), err
 	}
-	// What was learnt is kept for the next time when it cannot be recorded.
+	// If recording fails, the outcomes are kept for the next reconcile.
 	if err := r.carryOut(ctx, q, d); err != nil {
 		return r.backoff(key), err
 	}
@@ -56,19 +55,19 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		if err := r.returnTo(ctx, q.s, *d.returnTo); err != nil {
 			return r.backoff(key), err
 		}
-		return 0, nil // the change itself is a reason to look again
+		return 0, nil // the change itself triggers another reconcile
 	}
 	again = sooner(d.again, r.dispatch(ctx, q, d.units))
 	if q.waits {
 		again = sooner(again, formatRetry)
 	}
 	if d.recordsReturn(q) {
-		r.queue.add(key) // the return itself is the next step
+		r.queue.add(key) // the rollback itself is the next step
 	}
 	return sooner(again, r.note(key, q.w, d)), nil
 }
 
-// question collects what a decision depends on.
+// question collects the inputs of a decision.
 func (r *run) question(ctx context.Context, s situation, learnt lesson) (question, error) {
 	now := r.now()
 	units := learnt.apply(s, now)
@@ -92,7 +91,7 @@ func (r *run) question(ctx context.Context, s situation, learnt lesson) (questio
 			return question{}, err
 		}
 		if !raised {
-			q.shardType = "" // for good: it is not changed later
+			q.shardType = "" // permanent: it is not changed later
 		}
 	}
 	q.defaultCluster = r.defaultCluster(s.deployment)
@@ -126,8 +125,8 @@ func (r *run) desire(ctx context.Context, q *question, learnt lesson) error {
 	return nil
 }
 
-// manners are how a cluster's CRM treats its units; those of a cluster that does not
-// exist are nobody's.
+// manners returns how a cluster's CRM handles units, or the zero value if the cluster does not
+// exist.
 func (r *run) manners(cluster string) plan.Manners {
 	view, exists := r.deps.Inventory.Cluster(cluster)
 	if !exists {
@@ -136,8 +135,8 @@ func (r *run) manners(cluster string) plan.Manners {
 	return view.Manners()
 }
 
-// planner returns a function that plans a deployment, or returns the plan that was
-// made before when it would be the same.
+// planner returns a function that plans a deployment. The function returns the cached plan if the
+// inputs have not changed.
 func (r *run) planner(ctx context.Context, s situation, shardType, noVolume string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.pkg == nil || s.deployment.DeletionRequestedAt != nil {
 		return nil, nil
@@ -149,8 +148,8 @@ func (r *run) planner(ctx context.Context, s situation, shardType, noVolume stri
 		kept = nil
 	}
 	if !kept.holds(s, s.deployment.AvoidedClusters, epoch) {
-		// The inventory must know what was committed before what is planned here,
-		// a cluster that the deployment names for instance.
+		// The inventory must include everything committed before this state, such as a cluster that
+		// the deployment names.
 		ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 		defer cancel()
 		if err := r.deps.Inventory.WaitFor(ctx, s.index); err != nil {
@@ -179,7 +178,7 @@ func (r *run) planner(ctx context.Context, s situation, shardType, noVolume stri
 	}, nil
 }
 
-// decide decides, with the revisions if they turn out to be needed.
+// decide makes the decision, and loads the revisions if they turn out to be needed.
 func (r *run) decide(ctx context.Context, q question) (decision, error) {
 	d := decide(q, lookup{})
 	if !d.asksRevisions {
@@ -192,8 +191,8 @@ func (r *run) decide(ctx context.Context, q question) (decision, error) {
 	return decide(q, lookup{loaded: true, revisions: revisions}), nil
 }
 
-// recordsReturn tells whether a decision is the first part of a return, which the
-// second follows at once.
+// recordsReturn reports whether a decision is the first step of a rollback. The second step follows
+// at once.
 func (d decision) recordsReturn(q question) bool {
 	before, now := q.s.deployment.RolloutStatus, d.observed.RolloutStatus
 	return now != nil && now.Phase == model.RolloutRolledBack && !sameRollout(before, now)
@@ -216,13 +215,13 @@ func (r *run) carryOut(ctx context.Context, q question, d decision) error {
 	return nil
 }
 
-// maxRecords bounds the unit records of one command: a log entry has a limit, and
-// a deployment may have more units than fit into one.
+// maxRecords limits the unit records per command. A log entry has a size limit, and a deployment
+// may have more units than fit into one.
 const maxRecords = 500
 
-// split cuts a command into parts of at most maxRecords. The last one says what
-// is true of all together. Being cut off between two parts is like being cut off
-// before the whole: the next reconcile does the rest.
+// split cuts a command into parts of at most maxRecords. The last part carries the status of the
+// whole deployment. An interruption between two parts is as harmless as one before the first: the
+// next reconcile does the rest.
 func split(command storage.RecordUnitStatus) []storage.RecordUnitStatus {
 	var parts []storage.RecordUnitStatus
 	for len(command.Put)+len(command.Remove) > maxRecords {
@@ -236,8 +235,8 @@ func split(command storage.RecordUnitStatus) []storage.RecordUnitStatus {
 	return append(parts, command)
 }
 
-// record commits a command as this leader run. A conflict means that the
-// deployment has changed, or that another leads: look again.
+// record commits a command on behalf of this leader run. A conflict means that the deployment or
+// the leader has changed, so the deployment must be reconciled again.
 func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
@@ -254,9 +253,9 @@ func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) erro
 	return nil
 }
 
-// returnTo puts an earlier document in place of a deployment's. That this is to be
-// done is recorded, so whoever leads next does it if this run does not get to it;
-// and it is not done over what somebody wrote in the meantime.
+// returnTo replaces a deployment's document with an earlier one. The decision is already recorded,
+// so the next leader carries it out if this run does not. It never overwrites a change that a user
+// made in the meantime.
 func (r *run) returnTo(ctx context.Context, s situation, d model.Deployment) error {
 	document, err := model.EncodeDeployment(d)
 	if err != nil {
@@ -278,8 +277,8 @@ func (r *run) returnTo(ctx context.Context, s situation, d model.Deployment) err
 	return nil
 }
 
-// note remembers whether a deployment would use another cluster, and returns when
-// to plan it again without a reason; 0: not.
+// note remembers whether a deployment would use another cluster if it could. It returns when to
+// plan it again even without a change, or 0 for never.
 func (r *run) note(key string, w wish, d decision) time.Duration {
 	another, soon := w.wants(d.observed)
 	r.mu.Lock()
@@ -293,6 +292,6 @@ func (r *run) note(key string, w wish, d decision) time.Duration {
 	if !soon {
 		return 0
 	}
-	k.plan = nil // or it would not be planned again
+	k.plan = nil // otherwise the cached plan would be reused
 	return wait.Jitter(r.cfg.ReplanInterval, 0.2)
 }

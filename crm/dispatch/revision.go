@@ -13,14 +13,13 @@ import (
 // good one.
 const keptRevisions = 10
 
-// lookup is what is known of a deployment's revisions; they are read only when
-// they are needed.
+// lookup holds a deployment's revisions. They are read only when needed.
 type lookup struct {
 	loaded    bool
 	revisions []model.Revision // the oldest first
 }
 
-// good returns the newest revision that ran everywhere, nil when none did.
+// good returns the newest revision that ran in all its clusters, or nil if none did.
 func (l lookup) good() *model.Revision {
 	for i := len(l.revisions) - 1; i >= 0; i-- {
 		if l.revisions[i].GoodSince != nil {
@@ -30,8 +29,8 @@ func (l lookup) good() *model.Revision {
 	return nil
 }
 
-// nextRevision returns the revision that a plan belongs to: the newest one, or a
-// new one when the wish is another.
+// nextRevision returns the revision that a plan belongs to: the newest one, or a new one if the
+// desired state has changed.
 func nextRevision(s situation, p plan.Plan, l lookup, now time.Time) (revision model.Revision, isNew bool) {
 	if s.revision != nil && s.revision.Template == p.Template {
 		return *s.revision, false
@@ -52,8 +51,9 @@ func nextRevision(s situation, p plan.Plan, l lookup, now time.Time) (revision m
 	return revision, true
 }
 
-// senderOf tells who led to a new revision: who changed the deployment or its package last, by
-// what changed. Nobody did where it is only planned anew.
+// senderOf returns the author of a new revision: the last user to change the deployment or its
+// package, depending on which changed. A revision that only comes from planning again has no
+// author.
 func senderOf(s situation, changed string) model.ChangedBy {
 	d := s.deployment
 	switch {
@@ -67,9 +67,8 @@ func senderOf(s situation, changed string) model.ChangedBy {
 	return d.ChangedBy
 }
 
-// causeOf says of a new revision what there was like it before. It is a return
-// only where a rollback asked for it: a person who applies an old document again
-// takes nothing back.
+// causeOf describes how a new revision relates to an identical earlier one. It counts as a rollback
+// only if one was requested, not if a user just applies an old document again.
 func causeOf(s situation, revision model.Revision, l lookup) string {
 	same := uint64(0)
 	for _, earlier := range l.revisions {
@@ -88,8 +87,8 @@ func causeOf(s situation, revision model.Revision, l lookup) string {
 	return fmt.Sprintf("same as revision %d", same)
 }
 
-// changedSince says what a new revision comes of. A generation that has been acted
-// on already is not what changed.
+// changedSince returns which change led to a new revision. A generation that was already acted on
+// does not count as a change.
 func changedSince(s situation, revision model.Revision) string {
 	if s.revision == nil {
 		return ""
@@ -108,7 +107,7 @@ func changedSince(s situation, revision model.Revision) string {
 	return ""
 }
 
-// nameOf names a revision for people, with what it came of.
+// nameOf returns a revision's display name, including the change that led to it.
 func nameOf(revision model.Revision, pkg string) string {
 	switch revision.Changed {
 	case model.RevisionDeployment:
@@ -121,8 +120,8 @@ func nameOf(revision model.Revision, pkg string) string {
 	return fmt.Sprintf("revision %d", revision.Revision)
 }
 
-// proven marks a revision that runs everywhere, and returns whether that is news.
-// The clusters that it now runs in are part of what can be returned to.
+// proven marks a revision that runs everywhere as good, and reports whether this changed it. The
+// revision also stores the clusters that it now runs in, for a later rollback.
 func proven(revision model.Revision, s situation, p plan.Plan, now time.Time) (model.Revision, bool) {
 	if revision.GoodSince != nil && revision.Generation == s.deployment.Generation {
 		return revision, false
@@ -138,9 +137,9 @@ func proven(revision model.Revision, s situation, p plan.Plan, now time.Time) (m
 	return revision, true
 }
 
-// wishOf is the user's document with all that its answer depended on, without
-// what the control plane wrote on it. Whoever returns to it wants it carried out,
-// so it is not paused.
+// wishOf returns the user's document with everything that its plan depended on, and without the
+// fields written by the control plane. It is never paused, because a rollback to it should take
+// effect.
 func wishOf(d model.Deployment, p plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM = p.Functions, p.Grid
@@ -154,7 +153,7 @@ func wishOf(d model.Deployment, p plan.Plan) model.Deployment {
 	return d
 }
 
-// refugeOf finds out what a return would lead to, and the document to return to.
+// refugeOf finds the target of a rollback, and the document to restore.
 func refugeOf(s situation, p plan.Plan, l lookup) (refuge, *model.Deployment) {
 	if !l.loaded {
 		return refugeUnknown, nil

@@ -8,51 +8,51 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// rollout is all that decides how far a rollout may go.
+// rollout holds the inputs that decide how far a rollout may go.
 type rollout struct {
 	spec model.Rollout
-	// before is what is recorded of the rollout that was seen last.
+	// before is the last recorded rollout status.
 	before *model.RolloutStatus
-	// generation and revision that are to run.
+	// generation and revision identify what is being rolled out.
 	generation, revision uint64
-	// name is what the revision is called for people.
+	// name is the revision's display name.
 	name   string
 	places []place
-	// unknown are targets for which there is no place.
+	// unknown lists the targets that have no place.
 	unknown []string
-	// partial: a revision that does not come up everywhere is given up.
+	// partial means that a revision is abandoned unless it comes up everywhere.
 	partial bool
-	// deadline holds when the spec names none.
+	// deadline applies if the spec sets none.
 	deadline time.Duration
-	// refuge is what a return would lead to.
+	// refuge is the target of a rollback.
 	refuge refuge
-	// stood is how long before has been so; now is the time to record.
+	// stood is how long before has been unchanged; now is the time to record.
 	stood time.Duration
 	now   time.Time
 }
 
-// refuge says whether there is a revision to return to.
+// refuge says whether there is a revision to roll back to.
 type refuge int
 
 const (
-	// refugeUnknown: nobody has looked yet.
+	// refugeUnknown: the revisions have not been read yet.
 	refugeUnknown refuge = iota
 	// refugeNone: no revision ever ran everywhere.
 	refugeNone
-	// refugeHere: the last good revision is what is being rolled out.
+	// refugeHere: the last good revision is the one being rolled out.
 	refugeHere
-	// refugeElsewhere: there is another one.
+	// refugeElsewhere: the last good revision is a different one.
 	refugeElsewhere
 )
 
 // progress is how far a rollout may go now.
 type progress struct {
 	status model.RolloutStatus
-	// start are the clusters in which the wanted unit may be made.
+	// start holds the clusters in which the desired unit may be created.
 	start map[string]bool
-	// again is the time until something changes by itself; 0: never.
+	// again is the time until the result may change without an outside event; 0 means never.
 	again time.Duration
-	// asksRefuge: the refuge has to be known to decide.
+	// asksRefuge means that the rollback target must be known before deciding.
 	asksRefuge bool
 }
 
@@ -70,7 +70,7 @@ func (r rollout) advance() progress {
 	case p.status.Updated == p.status.Total:
 		p.status.Phase = model.RolloutComplete
 	case r.carried(model.RolloutComplete) && (r.parallel() || r.count(placeStale) == 0):
-		// Whatever is missing was lost or has moved, and comes back at once.
+		// Any missing unit was lost or has moved, and is restored at once.
 		p.status.Phase = model.RolloutComplete
 		p.startAll(r.places)
 	case r.spec.Paused:
@@ -79,7 +79,7 @@ func (r rollout) advance() progress {
 	default:
 		r.goOn(&p)
 		if p.status.Phase == model.RolloutProgressing && len(p.started(r.places)) > 0 {
-			p.sooner(r.limit()) // nothing may come of it, not even an answer
+			p.sooner(r.limit()) // check at the deadline, in case no response ever arrives
 		}
 	}
 	r.hold(&p)
@@ -87,8 +87,8 @@ func (r rollout) advance() progress {
 	return p
 }
 
-// hold keeps places from beginning that are held, and says so when there is nothing else
-// to wait for: a person decides how it goes on.
+// hold prevents held places from starting. If there is nothing else to wait for, it reports this in
+// the status, and a user must decide how to continue.
 func (r rollout) hold(p *progress) {
 	held := 0
 	for _, place := range r.places {
@@ -105,7 +105,7 @@ func (r rollout) hold(p *progress) {
 	}
 }
 
-// goOn decides about a rollout that is neither over nor paused.
+// goOn advances a rollout that is neither finished nor paused.
 func (r rollout) goOn(p *progress) {
 	p.status.Phase = model.RolloutProgressing
 	failure := r.failure(p)
@@ -132,8 +132,8 @@ func (r rollout) goOn(p *progress) {
 	}
 }
 
-// giveUp turns a failure into a return to what ran before. Returning to what
-// failed just now leads nowhere, so that is a plain failure.
+// giveUp turns a failure into a rollback. If the rollback target is the revision that just failed,
+// the rollout simply fails.
 func (r rollout) giveUp(p *progress, failure string) {
 	switch r.refuge {
 	case refugeUnknown:
@@ -146,10 +146,10 @@ func (r rollout) giveUp(p *progress, failure string) {
 	}
 }
 
-// nextWave begins the next wave, when the last one runs and has soaked.
+// nextWave starts the next wave once the previous one is running and has soaked.
 func (r rollout) nextWave(p *progress) {
 	if r.parallel() || r.count(placeStale) == 0 {
-		// With nothing old about there is nothing to spare.
+		// Without old units there is nothing for waves to protect.
 		p.startAll(r.places)
 		p.status.Message = waitsFor(r.blocked(), r.unknown)
 		return
@@ -173,9 +173,8 @@ func (r rollout) nextWave(p *progress) {
 	}
 }
 
-// pick chooses the places of the next wave: those that can be reached and that
-// serve first, in the order of the plan, then the others. One that serves is left
-// alone while too many do not.
+// pick chooses the places of the next wave, in plan order: reachable, serving places first, then
+// the rest. It skips serving places while too many places are down.
 func (r rollout) pick(p *progress) {
 	total := len(r.places)
 	size := r.spec.Wave.Of(total, 1, 1)
@@ -201,7 +200,7 @@ func (r rollout) pick(p *progress) {
 	}
 }
 
-// date finds out since when the status is what it is.
+// date sets the time since which the status has been unchanged.
 func (r rollout) date(p *progress) {
 	p.status.Since = r.now
 	if r.before == nil || !r.carried(p.status.Phase) {
@@ -214,13 +213,12 @@ func (r rollout) date(p *progress) {
 	}
 }
 
-// carried tells whether the rollout was in a phase when last looked at.
+// carried reports whether the rollout was in the given phase at the last reconcile.
 func (r rollout) carried(phase model.RolloutPhase) bool {
 	return r.before != nil && r.before.Generation == r.generation && r.before.Revision == r.revision && r.before.Phase == phase
 }
 
-// parallel tells whether all clusters change at once: what is said of waves asks
-// for waves.
+// parallel reports whether all clusters change at once. Any wave setting implies waves.
 func (r rollout) parallel() bool {
 	switch r.spec.Strategy {
 	case model.RolloutWaves:
@@ -246,7 +244,7 @@ func (p *progress) startAll(places []place) {
 	}
 }
 
-// started are the clusters that begin now.
+// started returns the clusters that start now.
 func (p *progress) started(places []place) (clusters []string) {
 	for _, place := range places {
 		if p.start[place.cluster] && (place.state == placeEmpty || place.state == placeStale) {
@@ -258,7 +256,7 @@ func (p *progress) started(places []place) (clusters []string) {
 
 func (p *progress) sooner(wait time.Duration) { p.again = sooner(p.again, wait) }
 
-// sooner is the shorter of two waits, of which 0 means for ever.
+// sooner returns the shorter of two waits; 0 means forever.
 func sooner(a, b time.Duration) time.Duration {
 	if a == 0 || b != 0 && b < a {
 		return b

@@ -13,24 +13,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// run is one time of being the leader: what it remembers is forgotten with it.
+// run is one period of leadership. Its in-memory state is dropped when it ends.
 type run struct {
 	*Dispatcher
 	term  uint64
 	queue *queue
-	// resyncNow asks for a look at everything.
+	// resyncNow requests a reconcile of all deployments.
 	resyncNow chan struct{}
 	// clustersNow tells runClusters that clusters changed.
 	clustersNow chan struct{}
-	// remembered is what earlier runs of this process saw; it is not changed.
+	// remembered holds the sightings of earlier runs of this process. It is read-only.
 	remembered map[string]recollection
-	// comparing holds a place for each comparison of data grids that is under way: they may
-	// take seconds, and must hold up no other call.
+	// comparing has one slot for each data grid comparison in progress. Comparisons may take
+	// seconds and must not delay other calls.
 	comparing chan struct{}
 	// wg counts every goroutine of the run, calls included.
 	wg sync.WaitGroup
 
-	// mu guards everything below and all that hangs on it.
+	// mu guards the fields below and everything that they point to.
 	mu          sync.Mutex
 	deployments map[string]*knowledge
 	phases      map[model.UnitPhase]int
@@ -38,18 +38,19 @@ type run struct {
 	// wanting are the deployments that would use another cluster if they could, or
 	// that could not be recorded.
 	wanting map[string]bool
-	// waiting are, by cluster, the deployments that have a call to make there when it may be
+	// waiting holds, by cluster, the deployments that have a call to make once the cluster may be
 	// called again.
 	waiting map[string]map[string]bool
-	// epoch counts the changes of clusters that planning goes by.
+	// epoch counts the cluster changes that affect planning.
 	epoch uint64
-	// changed are the clusters that runClusters has not seen to yet.
+	// changed holds the cluster changes that runClusters has not handled yet.
 	changed map[string]clusterNews
-	// unraised is when some node could not read what this release would write.
+	// unraised is when the format last could not be raised because some node cannot read it.
 	unraised time.Time
-	// notes are those at the units of clusters, as they were read last.
+	// notes caches the notes on the units of each cluster.
 	notes map[string]*clusterNotes
-	// silences are the outages of clusters, until these have answered for a while.
+	// silences holds the outages of clusters. An entry stays until the cluster has answered for a
+	// while.
 	silences map[string]*silence
 }
 
@@ -72,9 +73,8 @@ func (d *Dispatcher) newRun(term uint64) *run {
 	}
 }
 
-// catchUp waits until the inventory knows what was committed before this run, so
-// that no deployment is planned with clusters of the past. It reports false when
-// ctx ended before.
+// catchUp waits until the inventory includes everything committed before this run, so that no
+// deployment is planned with outdated clusters. It returns false if ctx ends first.
 func (r *run) catchUp(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		var info storage.ReadInfo
@@ -86,7 +86,7 @@ func (r *run) catchUp(ctx context.Context) bool {
 			return true
 		}
 		if ctx.Err() == nil {
-			r.deps.Logger.Warn("waiting for the inventory will be repeated", "error", err)
+			r.deps.Logger.Warn("waiting for the inventory failed, will retry", "error", err)
 			wait.For(ctx, r.cfg.BackoffMin)
 		}
 	}
@@ -111,8 +111,7 @@ func (r *run) runWorker(ctx context.Context) {
 	}
 }
 
-// runWatch turns changes into hints. A hint that is lost is made good by a
-// resync.
+// runWatch turns changes into hints. A resync makes up for lost hints.
 func (r *run) runWatch(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := r.watch(ctx)
@@ -121,7 +120,7 @@ func (r *run) runWatch(ctx context.Context) {
 		}
 		var compacted *storage.CompactedError
 		if !errors.As(err, &compacted) {
-			r.deps.Logger.Warn("watch of changes will be repeated", "error", err)
+			r.deps.Logger.Warn("watching changes failed, will retry", "error", err)
 			wait.For(ctx, r.cfg.BackoffMax/10)
 		}
 		// The next watch begins with a resync.
@@ -136,7 +135,7 @@ func (r *run) watch(ctx context.Context) error {
 		return fmt.Errorf("watch deployments and packages: %w", err)
 	}
 	defer watcher.Close()
-	// What changed before the watch began is found by looking at everything.
+	// A resync finds the changes from before the watch began.
 	r.requestResync()
 	for {
 		events, _, err := watcher.Next(ctx)
@@ -149,8 +148,8 @@ func (r *run) watch(ctx context.Context) error {
 	}
 }
 
-// hint queues the deployments that events are about. Those of packages are looked up
-// in one view, for each package once: packages may change by the thousand.
+// hint queues the deployments affected by events. The deployments of changed packages are looked up
+// in one view, once per package, because thousands of packages may change at once.
 func (r *run) hint(ctx context.Context, events []storage.Event) error {
 	packages := map[string]struct{}{}
 	for _, event := range events {
@@ -187,17 +186,16 @@ func (r *run) hint(ctx context.Context, events []storage.Event) error {
 	return nil
 }
 
-// ours tells whether a change is one that this run made itself, or acted on: its
-// last command was accepted with this generation, so it had seen all of what was
-// asked for by then. One index may hold several changes, so the generation counts
-// as well.
+// ours reports whether this run made a change itself or has already acted on it. In both cases its
+// last command was accepted with this generation, so it had seen the full desired state by then.
+// One index may hold several changes, so the generation is compared as well.
 func (r *run) ours(event storage.Event) bool {
 	if event.Type != storage.EventPut {
 		return false
 	}
 	stamp, err := storage.ReadStamp(event.Document)
 	if err != nil {
-		return false // who reads it all will say what is wrong
+		return false // the reconcile decodes the whole document and reports the error
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -220,11 +218,11 @@ func (r *run) list(ctx context.Context, index storage.Index, term string) (names
 func (r *run) requestResync() {
 	select {
 	case r.resyncNow <- struct{}{}:
-	default: // asked for already
+	default: // already requested
 	}
 }
 
-// runResync looks at every deployment when asked to, and from time to time.
+// runResync queues every deployment, on request and periodically.
 func (r *run) runResync(ctx context.Context) {
 	timer := time.NewTimer(wait.Jitter(r.cfg.ResyncInterval, 0.1))
 	defer timer.Stop()
@@ -237,14 +235,14 @@ func (r *run) runResync(ctx context.Context) {
 		case <-r.resyncNow:
 		}
 		if err := r.resync(ctx); err != nil && ctx.Err() == nil {
-			r.deps.Logger.Warn("resync will be repeated", "error", err)
+			r.deps.Logger.Warn("resync failed, will retry", "error", err)
 			wait.For(ctx, r.cfg.BackoffMin)
 			r.requestResync()
 		}
 	}
 }
 
-// resyncPage is the number of keys read in one view, so that none is held long.
+// resyncPage is the number of keys read per view, so that no view stays open long.
 const resyncPage = 1000
 
 // resync queues every deployment.
@@ -273,10 +271,9 @@ func (r *run) resync(ctx context.Context) error {
 	}
 }
 
-// view reads this node's own state. That is up to date enough: a run begins
-// when everything committed before has been applied here, every write of the
-// run returns when it has been applied here, and of others' changes a hint
-// comes when they have.
+// view reads this node's local state, which is recent enough. A run starts only after all earlier
+// commits are applied here. Each write of the run returns only after it is applied here. Changes by
+// other writers send a hint once they are applied.
 func (r *run) view(ctx context.Context, fn func(storage.Reader) error) (index uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()

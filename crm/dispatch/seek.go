@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// search is how far a search is for units of a new deployment that run already.
+// search is the progress of the search for already running units of a new deployment.
 type search int
 
 const (
@@ -24,21 +24,21 @@ const (
 )
 
 const (
-	// probePatience is how long a search waits for clusters that nobody has looked at yet, as
-	// right after the start of a new control plane.
+	// probePatience is how long a search waits for clusters that have not been probed yet, as
+	// happens right after a new control plane starts.
 	probePatience = 10 * time.Second
-	// seekingAtOnce is how many clusters one search asks at once.
+	// seekingAtOnce is how many clusters one search queries concurrently.
 	seekingAtOnce = 8
-	// notesAge is for how long what a cluster says of all its units holds as a sign that there
-	// are none of a deployment. It is asked for all when more than fewAsked deployments came
-	// within that time: for each of many it would take long, and all are long to read.
+	// notesAge is how long a full list of a cluster's notes is trusted to show that a deployment
+	// has no units there. The full list is fetched only if more than fewAsked deployments arrive
+	// within that time: many single queries are slow, but the full list is large.
 	notesAge = 10 * time.Second
 	fewAsked = 8
 )
 
-// seek looks for units of a deployment that is new here, in all clusters whose Kubernetes can
-// be asked. It reports true while that is under way: until then nothing is planned. The end
-// of it has the deployment looked at again.
+// seek looks for units of a new deployment in all clusters with Kubernetes access. It returns true
+// while the search is in progress; nothing is planned until then. When the search ends, it queues
+// the deployment again.
 func (r *run) seek(ctx context.Context, s situation) bool {
 	d := s.deployment
 	if !isNew(d) || len(s.units) > 0 || d.DeletionRequestedAt != nil {
@@ -74,15 +74,15 @@ func (r *run) search(ctx context.Context, s situation, clusters []string) {
 			return nil
 		})
 	}
-	_ = group.Wait() // none of them fails
+	_ = group.Wait() // no goroutine returns an error
 	r.mu.Lock()
 	r.knowledgeOf(d.Key).sought = sought
 	r.mu.Unlock()
 	r.queue.add(d.Key)
 }
 
-// searchIn reports the units of a deployment that a cluster has. One that cannot be asked is
-// asked again before something is deployed there.
+// searchIn reports the units of a deployment that exist in a cluster. An unreachable cluster is
+// searched again before anything is deployed there.
 func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) {
 	for began := time.Now(); time.Since(began) < probePatience; {
 		view, exists := r.deps.Inventory.Cluster(cluster)
@@ -100,7 +100,7 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 	}
 	notes, err := r.notesOf(ctx, cluster, watcher, d.Key, d.PackageName+"."+d.ClassKey)
 	if err != nil {
-		r.deps.Logger.Warn("nobody can tell whether a cluster runs a new deployment already", "cluster", cluster, "deployment", d.Key, "error", err)
+		r.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "error", err)
 		return
 	}
 	for _, note := range notes {
@@ -108,19 +108,20 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 	}
 }
 
-// clusterNotes are the notes at the units of a cluster.
+// clusterNotes caches the notes on the units of a cluster.
 type clusterNotes struct {
-	// reading is held while they are read.
+	// reading is a lock that is held while the notes are read.
 	reading chan struct{}
-	// asked counts the deployments that were asked for by themselves since a time.
+	// asked counts the queries for individual deployments, starting at since.
 	asked int
 	since time.Time
 	read  time.Time
 	notes map[string][]crm.Note // by deployment
 }
 
-// notesOf returns the notes of a deployment's units in a cluster. Where many ask at once one
-// reading answers all who came before it, and for a while those who have none.
+// notesOf returns the notes of a deployment's units in a cluster. Under load, one full read serves
+// all callers that arrived before it began. For a while it also serves later callers whose
+// deployment has no notes in it.
 func (r *run) notesOf(ctx context.Context, cluster string, watcher crm.Watcher, key, class string) ([]crm.Note, error) {
 	came := time.Now()
 	r.mu.Lock()
@@ -148,7 +149,7 @@ func (r *run) notesOf(ctx context.Context, cluster string, watcher crm.Watcher, 
 	began := time.Now()
 	notes, err := watcher.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term), Deployment: key}, class)
 	if failed := (*crm.CallError)(nil); errors.As(err, &failed) && failed.Status == http.StatusForbidden {
-		return nil, nil // as without access
+		return nil, nil // treated like missing access
 	}
 	if err != nil {
 		return nil, err

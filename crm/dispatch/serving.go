@@ -35,7 +35,7 @@ func (o observer) ready() model.Condition {
 	return verdict(kind, model.ConditionTrue, "Running", "%d of %d units run", running, total)
 }
 
-// withServing adds to a text which units run besides those of the plan, and where.
+// withServing appends to a text which units outside the plan are running, and where.
 func (o observer) withServing(text string) string {
 	if serving := o.serving(); serving != "" {
 		return text + "; " + serving
@@ -43,7 +43,7 @@ func (o observer) withServing(text string) string {
 	return text
 }
 
-// serving names the units that run and are not what is wanted, by revision.
+// serving lists the running units that are not part of the plan, by revision.
 func (o observer) serving() string {
 	if len(o.records) == len(o.wanted) {
 		return "" // there are no others
@@ -66,9 +66,9 @@ func (o observer) serving() string {
 	return strings.Join(texts, ", ")
 }
 
-// condition is the one word that existing clients read: the worst of the selected
-// clusters'. DOWN is an alarm: somewhere nothing of the deployment runs. Where
-// something older does while the wanted unit does not, the word is DEPLOYING.
+// condition returns the one-word status that existing clients read: the worst among the selected
+// clusters. DOWN is an alarm: in some cluster no unit of the deployment is running. If an older
+// unit is running but the desired unit is not, the status is DEPLOYING.
 func (o observer) condition() model.DeploymentCondition {
 	switch {
 	case o.w.deleting:
@@ -97,8 +97,9 @@ func (o observer) condition() model.DeploymentCondition {
 	return worst
 }
 
-// conditionIn is the word for one selected cluster; exists: the wanted unit is
-// recorded there, served: something of the deployment runs there or in its stead.
+// conditionIn returns the status for one selected cluster. exists means that the desired unit is
+// recorded there. served means that some unit of the deployment runs there or in the cluster that
+// it replaces.
 func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.DeploymentCondition {
 	switch {
 	case exists && unit.Phase == model.UnitRunning && !o.givenUp():
@@ -106,16 +107,15 @@ func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.
 	case served:
 		return model.DeploymentDeploying
 	case o.givenUp(), !exists && o.progress.Phase == model.RolloutFailed:
-		return model.DeploymentDown // nothing runs, and nothing will come
+		return model.DeploymentDown // nothing is running, and nothing will start
 	case !exists:
 		return model.DeploymentDeploying
 	}
 	return conditionOf(unit.Phase)
 }
 
-// serves tells whether a unit runs in a cluster, or in the one whose place it
-// takes. What is left in an unreachable cluster may well be the reason of
-// the move, so it does not count.
+// serves reports whether a unit is running in a cluster, or in the cluster that it replaces. Units
+// left in an unreachable cluster do not count, since they may well be the reason for the move.
 func (o observer) serves(cluster, replaced string) bool {
 	return runsIn(o.records, cluster) || replaced != "" && o.silence(replaced) == nil && runsIn(o.records, replaced)
 }
@@ -124,9 +124,9 @@ func runsIn(records []model.UnitStatus, cluster string) bool {
 	return slices.ContainsFunc(unitsIn(records, cluster), func(u model.UnitStatus) bool { return u.Phase == model.UnitRunning })
 }
 
-// unplannedCondition is the word as long as there is no plan: nothing changes, so
-// it is about the places there are. What runs in all of them is not DOWN; it is
-// RUNNING when it is what this generation asks for.
+// unplannedCondition returns the status while there is no plan. Nothing changes then, so it
+// describes the existing places. A deployment that runs in all of them is not DOWN; it is RUNNING
+// if the units match this generation.
 func (o observer) unplannedCondition() model.DeploymentCondition {
 	down := model.DeploymentDown
 	if o.w.awaits() {
@@ -154,7 +154,7 @@ func conditionOf(phase model.UnitPhase) model.DeploymentCondition {
 	return model.DeploymentPending
 }
 
-// severity orders conditions as existing clients expect the worst to win.
+// severity ranks conditions, because existing clients expect the worst one to win.
 func severity(c model.DeploymentCondition) int {
 	return slices.Index([]model.DeploymentCondition{
 		model.DeploymentRunning, model.DeploymentPending, model.DeploymentDeploying, model.DeploymentDown,

@@ -7,11 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The legacy package manager chooses a type of shards and does not store it. A unit that is added
-// later must have the same type, or it gets no objects. So the type is read from the ClassRuntime
-// when a unit that was taken over is first seen in Kubernetes.
+// The legacy package manager chooses a shard type and does not store it. A unit that is added later
+// must have the same type, or it gets no objects. So the type is read from the ClassRuntime when an
+// adopted unit is first seen in Kubernetes.
 
-// legacyShardType returns the type that was read; empty: none was, or the deployment has one.
+// legacyShardType returns the shard type that was read. It returns "" if none was read or the
+// deployment already has one.
 func (l lesson) legacyShardType(d *model.Deployment) string {
 	if d.ShardType != "" || d.ODGM != nil && d.ODGM.ShardType != nil {
 		return ""
@@ -24,8 +25,8 @@ func (l lesson) legacyShardType(d *model.Deployment) string {
 	return ""
 }
 
-// reopenAdoption returns the records so that they stand for the units of the next plan. It
-// returns nil unless all are legacy units that run what p wants: no change may be swallowed.
+// reopenAdoption returns the records, reset so that they match the units of the next plan. It
+// returns nil unless all are legacy units that run what p wants, so that no change is lost.
 func reopenAdoption(p *plan.Plan, units []model.UnitStatus) []model.UnitStatus {
 	units = slices.Clone(units)
 	for i := range units {

@@ -27,7 +27,7 @@ const (
 	ReasonObjectsAtStake = model.ReasonObjectsAtStake
 )
 
-// view is what there is to report of a deployment, besides the wish.
+// view holds the inputs of a deployment's status, apart from the desired state.
 type view struct {
 	records  []model.UnitStatus
 	places   []model.PlacedCluster
@@ -35,8 +35,8 @@ type view struct {
 	revision uint64
 }
 
-// observe works out what a deployment reports of itself. It is pure, and stable:
-// while nothing changes it returns what the deployment holds already.
+// observe computes a deployment's status. It is pure and stable: if nothing changed, it returns the
+// status that the deployment already has.
 func (q question) observe(v view) model.DeploymentObserved {
 	o := observer{question: q, view: v, wanted: wantedRecords(q.w, v.records)}
 	d := q.s.deployment
@@ -89,8 +89,7 @@ func wantedRecords(w wish, units []model.UnitStatus) []model.UnitStatus {
 type observer struct {
 	question
 	view
-	// wanted are the records of the plan's units; those that are not begun have
-	// none.
+	// wanted are the records of the plan's units. Units that have not been started have no record.
 	wanted []model.UnitStatus
 }
 
@@ -117,7 +116,7 @@ func (o observer) planned() model.Condition {
 	return verdict(kind, model.ConditionTrue, "Planned", "one unit in each of %s", model.NameList(o.w.selected()))
 }
 
-// staying are the clusters that the deployment should leave and cannot.
+// staying returns the clusters that the deployment should leave but cannot.
 func (w wish) staying() []string {
 	clusters := slices.Concat(w.plan.Stranded, w.stuck)
 	slices.Sort(clusters)
@@ -158,7 +157,7 @@ func (o observer) dispatched() model.Condition {
 	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.w.selected()))
 }
 
-// notBegun are the clusters of the plan that the rollout has not come to.
+// notBegun returns the clusters of the plan that the rollout has not reached.
 func (o observer) notBegun() []string {
 	return slices.DeleteFunc(o.w.selected(), func(cluster string) bool {
 		return slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster })
@@ -192,8 +191,8 @@ func (o observer) progressing() model.Condition {
 	return verdict(kind, model.ConditionFalse, string(o.progress.Phase), "%s", o.progress.Message)
 }
 
-// hurdle is what a cluster says of a unit on its way, as it was recorded: what it says now
-// may tick, and must not be a write each time.
+// hurdle returns a cluster's recorded message about a unit in transition. The live message may
+// change constantly, and must not cause a write each time.
 func (o observer) hurdle() string {
 	for _, unit := range o.wanted {
 		switch {
@@ -219,9 +218,9 @@ func (o observer) summary() *model.DeploymentStatusSummary {
 	}
 }
 
-// objectPlaces is in how many places objects are that a pod's end takes along; 0: there are
-// none. Only units that ran hold some, wanted or not. Whether a data grid in an unreachable
-// cluster still has them is not known.
+// objectPlaces returns how many places hold objects that are lost if a pod stops, or 0 if there are
+// no such objects. Only units that have run hold objects, whether or not they are still wanted. It
+// is unknown whether a data grid in an unreachable cluster still has them.
 func (o observer) objectPlaces() uint32 {
 	if o.manners == nil {
 		return 0
@@ -238,14 +237,14 @@ func (o observer) objectPlaces() uint32 {
 	}
 	for _, place := range o.places {
 		if holds[place.Replaces] {
-			holds[place.Cluster] = true // its node is the former one's
+			holds[place.Cluster] = true // it inherits the data grid node of the place that it replaces
 		}
 	}
 	return o.w.plan.ObjectPlaces(holds)
 }
 
-// availability is what the plan reaches. A figure that moved a little is not
-// worth a write in every deployment each time a cluster's own figure wavers.
+// availability returns the availability that the plan achieves. Small changes are ignored, or every
+// fluctuation of a cluster's availability would cause a write to every deployment.
 func (o observer) availability() *float64 {
 	if o.w.deleting || o.w.unplanned || len(o.w.plan.Units) == 0 {
 		return nil
@@ -260,8 +259,7 @@ func (o observer) availability() *float64 {
 	return &now
 }
 
-// lastError names the first thing that is wrong: the plan, the units, the
-// rollout.
+// lastError returns the first problem, checking the plan, the units and the rollout in this order.
 func (o observer) lastError() string {
 	if !o.w.deleting {
 		if o.w.planErr != nil && !o.w.awaits() {

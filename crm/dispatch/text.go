@@ -13,7 +13,7 @@ func awaitingText(unprobed []string) string {
 	return "waiting for the first look at " + model.NameList(unprobed)
 }
 
-// span words a duration without the parts that are zero: 10m, not 10m0s.
+// span formats a duration without the parts that are zero: 10m, not 10m0s.
 func span(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
@@ -25,7 +25,7 @@ func span(d time.Duration) string {
 	return text
 }
 
-// withReasons adds to a text why units do not run, as far as that is known.
+// withReasons appends to a text why units are not running, if known.
 func withReasons(text string, places []place) string {
 	if why := reasons(places); why != "" {
 		return text + ": " + why

@@ -7,16 +7,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lateCall is how long after a request the calls on its behalf are parts of its trace. Later
-// ones, when a unit was lost for instance, have traces of their own.
+// lateCall is how long after a request the resulting calls still join its trace. Later calls, such
+// as for a lost unit, get their own traces.
 const lateCall = time.Hour
 
 func isLate(d model.Deployment, now time.Time) bool {
 	return d.UpdatedAt != nil && now.Sub(*d.UpdatedAt) > lateCall
 }
 
-// trace begins the span of a call, and has the CRM told of that in place of the request's. It is
-// nil for what is not traced, and for looks at units that run: these never end.
+// trace starts the span of a call, and passes it to the CRM instead of the request's span. It
+// returns nil for calls that are not traced, and for polls of running units, which go on forever.
 func (r *run) trace(t *task) *tracing.Span {
 	if r.deps.Tracer == nil || tracing.IDOf(t.from.TraceParent) == "" {
 		return nil

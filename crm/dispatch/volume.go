@@ -9,12 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A new persistent deployment is planned on a volume. If the cluster turns out to give none
-// before any unit has served, the deployment is planned again, in memory and for good.
+// A new persistent deployment is planned on a volume. If the cluster turns out not to provide one
+// before any unit has served, the deployment is planned again and stays in memory permanently.
 
 func servedOnVolume(u model.UnitStatus) bool { return u.Volume != nil && u.Served }
 
-// claimUsed tells whether some unit has served from the claim of a record.
+// claimUsed reports whether any unit has served from the claim of a record.
 func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 	return record.Volume != nil && slices.ContainsFunc(unitsIn(units, record.Cluster), func(u model.UnitStatus) bool {
 		return servedOnVolume(u) && u.Volume.Claim == record.Volume.Claim
@@ -22,7 +22,7 @@ func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 }
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
-// the new one is placed there. Of several it is the newest.
+// the new one is placed there. If there are several claims, the newest wins.
 func (r *run) searchClaim(ctx context.Context, s situation, cluster string) {
 	d := &s.deployment
 	client, _ := r.deps.Fleet.Client(cluster)
@@ -43,7 +43,7 @@ func (r *run) searchClaim(ctx context.Context, s situation, cluster string) {
 	}
 }
 
-// noVolume says why a deployment falls back to memory; empty: it does not.
+// noVolume returns why a deployment falls back to memory, or "" if it does not.
 func (l lesson) noVolume(d *model.Deployment, units []model.UnitStatus) string {
 	switch {
 	case slices.ContainsFunc(units, servedOnVolume):
@@ -52,7 +52,8 @@ func (l lesson) noVolume(d *model.Deployment, units []model.UnitStatus) string {
 		return plan.StartedInMemory // a unit was found running
 	}
 	for ref, o := range l.outcomes {
-		// No earlier release took odgm.volume, so a deployment with it may wait for its volume.
+		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
+		// volume.
 		if unit, _ := findUnit(units, ref); o.noVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
 			return "cluster " + ref.Cluster + ": " + o.noVolume
 		}
@@ -60,8 +61,8 @@ func (l lesson) noVolume(d *model.Deployment, units []model.UnitStatus) string {
 	return ""
 }
 
-// notUpgraded says why a new deployment gets no volume while an older node could become the
-// leader; empty: none could.
+// notUpgraded returns why a new deployment gets no volume while an older node could become the
+// leader, or "" if there is no such node.
 func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
 	if d.deps.KnowVolumes == nil || !plan.NeverPlaced(deployment) || d.deps.KnowVolumes() == nil {
 		return ""
@@ -69,7 +70,7 @@ func (d *Dispatcher) notUpgraded(deployment *model.Deployment) string {
 	return "volumes need release 0.7 on every node of the control plane"
 }
 
-// volume returns the claim that has the deployment's objects or is to get them, and its cluster.
+// volume returns the claim that holds or will hold the deployment's objects, and its cluster.
 func (o observer) volume() (claim, cluster string) {
 	for _, unit := range o.records {
 		if servedOnVolume(unit) && unit.Phase != model.UnitDeleting {
@@ -82,7 +83,7 @@ func (o observer) volume() (claim, cluster string) {
 	return "", ""
 }
 
-// persistence returns the deployment's claim, and its condition Persistent if it has one.
+// persistence returns the deployment's claim, and its Persistent condition if it has one.
 func (o observer) persistence() (string, []model.Condition) {
 	const kind = model.ConditionPersistent
 	before := slices.DeleteFunc(slices.Clone(o.s.deployment.Conditions), func(c model.Condition) bool { return c.Type != kind })
@@ -98,7 +99,7 @@ func (o observer) persistence() (string, []model.Condition) {
 	case why == "":
 		return "", nil
 	case why == plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:
-		return "", before // it has the first cause
+		return "", before // keep the original cause
 	case o.s.deployment.SeveralClusters():
 		c = verdict(kind, model.ConditionFalse, "SeveralClusters", "objects are in memory: %s", why)
 	default:

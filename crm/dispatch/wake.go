@@ -12,24 +12,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// clusterNews is what happened to a cluster, as far as deployments may have to be
-// looked at.
+// clusterNews describes the changes to a cluster that may require reconciling deployments.
 type clusterNews struct {
-	// came or went: who names it as a target is concerned.
+	// came and went mean that the cluster was added or removed. This affects deployments that
+	// target it.
 	came, went bool
-	// document: what planning goes by changed.
+	// document means that a field used for planning changed.
 	document bool
-	// returned: it may be called, or used, again.
+	// returned means that the cluster may be called or used again.
 	returned bool
-	// probed: it was looked at for the first time.
+	// probed means that the cluster was probed for the first time.
 	probed bool
-	// reach: it was lost, or answers again.
+	// reach means that the cluster became unreachable or reachable.
 	reach bool
 }
 
 func (n clusterNews) none() bool { return n == clusterNews{} }
 
-// newsOf tells what a change of a cluster means.
+// newsOf classifies a change to a cluster.
 func newsOf(c inventory.Change) clusterNews {
 	switch {
 	case c.After == nil:
@@ -37,7 +37,7 @@ func newsOf(c inventory.Change) clusterNews {
 	case c.Before == nil:
 		return clusterNews{came: true, returned: true}
 	case !sameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt):
-		return clusterNews{came: true, went: true, returned: true} // another one has its name
+		return clusterNews{came: true, went: true, returned: true} // a different cluster now has this name
 	}
 	return clusterNews{
 		document: c.Before.Spec.ResourceVersion != c.After.Spec.ResourceVersion,
@@ -49,7 +49,7 @@ func newsOf(c inventory.Change) clusterNews {
 
 func isUnprobed(reason string) bool { return reason == inventory.ReasonNotProbed }
 
-// unprobed returns the clusters that nobody has looked at yet, in order.
+// unprobed returns the clusters that have not been probed yet, in order.
 func unprobed(clusters []plan.Cluster) (names []string) {
 	for _, c := range clusters {
 		if isUnprobed(c.Reason) {
@@ -63,8 +63,7 @@ func usable(h model.ClusterHealth) bool {
 	return h.Status != model.ClusterUnhealthy && h.Circuit != model.CircuitOpen
 }
 
-// clusterChanged takes in a change of a cluster. It is called by the inventory and
-// does not block.
+// clusterChanged receives a change to a cluster. It is called by the inventory and does not block.
 func (r *run) clusterChanged(c inventory.Change) {
 	news := newsOf(c)
 	r.mu.Lock()
@@ -87,11 +86,11 @@ func (r *run) clusterChanged(c inventory.Change) {
 	}
 	select {
 	case r.clustersNow <- struct{}{}:
-	default: // told already
+	default: // already signaled
 	}
 }
 
-// runClusters has the deployments looked at that a change of clusters concerns.
+// runClusters queues the deployments affected by cluster changes.
 func (r *run) runClusters(ctx context.Context) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -120,15 +119,15 @@ func (r *run) runClusters(ctx context.Context) {
 	}
 }
 
-// wakeThere has all deployments with units in a cluster looked at.
+// wakeThere queues all deployments with units in a cluster.
 func (r *run) wakeThere(cluster string) {
 	for _, deployment := range r.deps.Inventory.DeploymentsOn(cluster) {
 		r.queue.addPassing(deployment)
 	}
 }
 
-// wakeFormer has the deployments looked at that had units in a cluster which went. Where it
-// was removed by force, the records of these went with it, so that only this run knows them.
+// wakeFormer queues the deployments that had units in a removed cluster. A forced removal also
+// deletes the unit records, so only this run still knows those deployments.
 func (r *run) wakeFormer(cluster string) {
 	var former []string
 	r.mu.Lock()
@@ -163,7 +162,7 @@ func (r *run) tellOf(ctx context.Context, cluster string, news clusterNews) {
 	}
 	targeting, err := r.list(ctx, storage.ByEnvironment, cluster)
 	if err != nil && ctx.Err() == nil {
-		r.deps.Logger.Warn("deployments of a cluster cannot be listed, all are looked at", "cluster", cluster, "error", err)
+		r.deps.Logger.Warn("cannot list the deployments of a cluster, reconciling all deployments", "cluster", cluster, "error", err)
 		r.requestResync()
 	}
 	for _, deployment := range targeting {
@@ -171,9 +170,9 @@ func (r *run) tellOf(ctx context.Context, cluster string, news clusterNews) {
 	}
 }
 
-// clusterReturned has the deployments looked at that have something to do in a
-// cluster, without the delays that its failures have earned them. Units that run
-// need nothing done: what became of them in the meantime is for drift to find.
+// clusterReturned queues the deployments that have pending work in a cluster, and resets their
+// backoff there. Running units need no work: package drift detects what happened to them in the
+// meantime.
 func (r *run) clusterReturned(cluster string) {
 	deployments := r.deps.Inventory.DeploymentsOn(cluster)
 	r.mu.Lock()
@@ -182,7 +181,7 @@ func (r *run) clusterReturned(cluster string) {
 	for _, deployment := range deployments {
 		k, known := r.deployments[deployment]
 		if !known {
-			continue // not looked at yet by this run
+			continue // not yet reconciled by this run
 		}
 		waits := false
 		for ref, t := range k.units {
@@ -200,8 +199,8 @@ func (r *run) clusterReturned(cluster string) {
 	}
 }
 
-// wakeWanting has the deployments looked at that would use another cluster if
-// they could, or that could not be recorded.
+// wakeWanting queues the deployments that would use another cluster if they could, or that could
+// not be recorded.
 func (r *run) wakeWanting() {
 	r.mu.Lock()
 	wanting := make([]string, 0, len(r.wanting))
@@ -215,8 +214,8 @@ func (r *run) wakeWanting() {
 	}
 }
 
-// wants tells whether a deployment would use another cluster if it could, and
-// whether what is in its way may go without a cluster being changed.
+// wants reports whether a deployment would use another cluster if it could, and whether the
+// obstacle may disappear without a change to a cluster.
 func (w wish) wants(d model.DeploymentObserved) (another, soon bool) {
 	if w.deleting {
 		return false, false

@@ -10,28 +10,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wish is what should be.
+// wish is the desired state of a deployment.
 type wish struct {
-	// deleting: nothing should be.
+	// deleting means that no unit should exist.
 	deleting bool
-	// unplanned: there is no plan, for the reason of planErr, so everything stays
-	// as it is. A plan that does not work out must not tear down what runs.
+	// unplanned means that there is no plan (planErr says why), so everything stays as it is. A
+	// failed plan must not tear down running units.
 	unplanned bool
 	planErr   *plan.Error
 	plan      plan.Plan
-	// avoided is what is to be recorded as the deployment's AvoidedClusters.
+	// avoided is the value to record as the deployment's AvoidedClusters.
 	avoided []model.AvoidedCluster
-	// left are the clusters of avoided that are new, stuck those that the
-	// deployment was asked to leave and cannot.
+	// left holds the new entries of avoided. stuck lists the clusters that the deployment was asked
+	// to leave but cannot.
 	left  []model.AvoidedCluster
 	stuck []string
-	// unprobed are clusters that nobody has looked at yet, when there are too few
-	// others: what they are good for is not known.
+	// unprobed lists the clusters that have not been probed yet and so may still be eligible. It is
+	// set only if there are too few other clusters.
 	unprobed []string
 }
 
-// awaits tells that there is no plan yet, since clusters have to be looked at
-// first.
+// awaits reports whether planning is waiting for clusters to be probed.
 func (w wish) awaits() bool {
 	return w.planErr != nil && w.planErr.Reason == ReasonAwaitingProbes
 }
@@ -45,22 +44,22 @@ func (w wish) selected() []string {
 	return clusters
 }
 
-// wisher works a wish out.
+// wisher computes the desired state.
 type wisher struct {
 	s situation
-	// asked as in knowledge.
+	// asked is the same as knowledge.asked.
 	asked map[string]*request
-	// stuck are those that were to be left and could not, when last asked.
+	// stuck lists the clusters that the deployment could not leave when last asked.
 	stuck []string
 	now   time.Time
-	// make plans s's deployment, with these avoidances.
+	// make plans the deployment of s, avoiding the given clusters.
 	make func(avoided []model.AvoidedCluster) (plan.Plan, error)
-	// unprobed returns the clusters that nobody has looked at yet.
+	// unprobed returns the clusters that have not been probed yet.
 	unprobed func() []string
 }
 
-// wish decides what should be: what is planned, moved by what was asked for. A
-// request to leave a cluster is taken up only if the plan then does without it.
+// wish computes the desired state: the plan, adjusted for pending requests. A request to leave a
+// cluster is accepted only if the new plan does not use that cluster.
 func (i wisher) wish() wish {
 	if i.s.deployment.DeletionRequestedAt != nil {
 		return wish{deleting: true, avoided: i.s.deployment.AvoidedClusters}
@@ -93,7 +92,7 @@ func (i wisher) wish() wish {
 			i.leave(&w, cluster, *wanted)
 		}
 	}
-	// What was asked before and led to nothing is still to be told.
+	// Earlier requests that could not be met must still be reported.
 	for _, cluster := range i.stuck {
 		if _, again := i.asked[cluster]; !again && slices.Contains(w.selected(), cluster) {
 			w.stuck = append(w.stuck, cluster)
@@ -103,7 +102,7 @@ func (i wisher) wish() wish {
 	return w
 }
 
-// tooSoon words that no cluster fits when that is said too soon.
+// tooSoon replaces a NoFit error with AwaitingProbes while some clusters have not been probed yet.
 func (i wisher) tooSoon(w *wish, err *plan.Error) *plan.Error {
 	if err.Reason != plan.ReasonNoFit {
 		return err
@@ -114,11 +113,11 @@ func (i wisher) tooSoon(w *wish, err *plan.Error) *plan.Error {
 	return plan.Errorf(ReasonAwaitingProbes, "%s", awaitingText(w.unprobed))
 }
 
-// leave takes up a request to leave a cluster, if that is possible.
+// leave accepts a request to leave a cluster, if possible.
 func (i wisher) leave(w *wish, cluster string, wanted request) {
 	avoids := slices.ContainsFunc(w.avoided, func(a model.AvoidedCluster) bool { return a.Cluster == cluster })
 	if avoids || !slices.Contains(w.selected(), cluster) {
-		return // it is not there any more, or would not be if it could
+		return // the deployment has already left the cluster, or is already trying to
 	}
 	avoided := model.AvoidedCluster{Cluster: cluster, Reason: wanted.reason, Message: wanted.message, Since: i.now}
 	trial := append(slices.Clone(w.avoided), avoided)
@@ -143,9 +142,9 @@ func asPlanError(err error) *plan.Error {
 	return &plan.Error{Reason: "PlanFailed", Message: err.Error()}
 }
 
-// planClusters shows the planner the clusters. One that is drained is only
-// cordoned to a deployment that is placed there: when it goes is for failover to
-// say, which moves deployments at a bounded rate and not while it brakes.
+// planClusters prepares the clusters for the planner. To a deployment that is placed in a draining
+// cluster, the cluster appears only cordoned. Package failover decides when the deployment leaves:
+// it limits the rate of moves and stops them while the brake is on.
 func planClusters(clusters []plan.Cluster, d model.Deployment) []plan.Cluster {
 	for _, placed := range d.PlacedOn {
 		at := slices.IndexFunc(clusters, func(c plan.Cluster) bool { return c.Draining && c.Name == placed.Cluster })
