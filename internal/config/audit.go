@@ -1,29 +1,29 @@
 package config
 
-// Audit is the record of who did what.
+// Audit configures the audit log, which records who did what.
 type Audit struct {
-	// The folder for it: files of JSON lines, one for each change, denial and backup, with
-	// who, when and what, and never what was sent. Each node needs a folder of its own,
-	// outside data_dir. Empty: nothing is recorded.
+	// The directory of the audit log. Its files hold one JSON line for each change, denial and
+	// backup, with the caller, the time and the action, but never the request body. Each node needs
+	// its own directory, outside data_dir. If empty, nothing is recorded.
 	Dir string `yaml:"dir" default:""`
-	// Requests that only read are recorded, too.
+	// If true, read-only requests are recorded too.
 	Reads bool `yaml:"reads" default:"false"`
-	// A file of this size is followed by another …
+	// When an audit file reaches this size, a new one is started.
 	FileBytes int `yaml:"file_bytes" default:"104857600" must:">=65536" unit:"bytes"`
-	// … and of these so many stay; 0: all.
+	// This many audit files are kept; 0 keeps all.
 	KeepFiles int `yaml:"keep_files" default:"0" must:">=0"`
-	// What happens when the disk takes no more. continue: changes are made, and how many
-	// records are missing is recorded later. refuse: changes are answered with 503 until
-	// they can be recorded; reads go on.
+	// Sets what happens when the disk is full. With continue, changes are still made, and the
+	// number of missing records is recorded later. With refuse, changes fail with 503 until they
+	// can be recorded again; reads still work.
 	OnFull OnFull `yaml:"on_full" default:"continue" must:"continue|refuse"`
 }
 
-// OnFull is what a node does that cannot record changes.
+// OnFull is what a node does when it cannot record changes.
 type OnFull string
 
 const (
-	// AuditContinue makes them.
+	// AuditContinue makes the changes without recording them.
 	AuditContinue OnFull = "continue"
-	// AuditRefuse does not.
+	// AuditRefuse refuses the changes.
 	AuditRefuse OnFull = "refuse"
 )

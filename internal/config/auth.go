@@ -5,21 +5,22 @@ import (
 	"net/netip"
 )
 
-// Auth is who may use the API (docs/security.md).
+// Auth configures access to the API (docs/security.md).
 type Auth struct {
-	// off: everybody may do everything. observe: likewise, but what enforce would refuse is
-	// counted and logged. enforce: a request without the needed role is refused. Each node
-	// has its own mode, so that a running cluster can be secured node by node.
-	Mode AuthMode `yaml:"mode" default:"off" must:"off|observe|enforce" flag:"auth-mode" usage:"off, observe or enforce: who may use the API"`
-	// A file with grants and tokens that the leader keeps as they are written there, such
-	// as those of the first admin. Give it to all nodes.
+	// With off, every request is allowed. With observe, every request is allowed too, but those
+	// that enforce would refuse are counted and logged. With enforce, a request without the
+	// required role is refused. Each node has its own mode, so that you can secure a running
+	// control plane node by node.
+	Mode AuthMode `yaml:"mode" default:"off" must:"off|observe|enforce" flag:"auth-mode" usage:"off, observe or enforce: access control for the API"`
+	// This file lists grants and tokens, such as those of the first admin. The leader keeps them in
+	// sync with the file. Give it to all nodes.
 	GrantsFile string `yaml:"grants_file" default:""`
-	// Others who say who somebody is, by a name of your choice: what they call ann is
-	// NAME:ann here. In the environment OPRC_AUTH_ISSUERS, as JSON, replaces this map.
+	// These are the identity providers, each under a name of your choice: a provider's user ann is
+	// NAME:ann here. The environment variable OPRC_AUTH_ISSUERS (JSON) replaces this map.
 	Issuers map[string]Issuer `yaml:"issuers"`
 }
 
-// AuthMode is what a node does about requests without a right.
+// AuthMode is how a node handles requests that lack the required role.
 type AuthMode string
 
 // The modes.
@@ -29,8 +30,8 @@ const (
 	AuthEnforce AuthMode = "enforce"
 )
 
-// Guarded tells whether strangers are kept from the ports by which nodes talk: whoever
-// reaches them writes as anybody. security is the step of cluster.security.
+// Guarded reports whether the node-to-node ports are protected from outsiders. Anyone who can reach
+// them can write under any identity. security is the value of cluster.security.
 func Guarded(security string, ports ...string) bool {
 	if security == "require" {
 		return true
@@ -43,7 +44,7 @@ func Guarded(security string, ports ...string) bool {
 	return true
 }
 
-// OnLoopback tells whether only this machine reaches an address HOST:PORT.
+// OnLoopback reports whether a HOST:PORT address is reachable only from this machine.
 func OnLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

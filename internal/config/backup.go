@@ -2,76 +2,78 @@ package config
 
 import "time"
 
-// Backup is how backups are made by schedule, and restored.
+// Backup configures scheduled backups and restores.
 type Backup struct {
-	// The leader makes one so long after the newest that is there, reads it back, and
-	// then removes old ones; 0 means never.
+	// When the newest backup is this old, the leader creates a new one, reads it back, and then
+	// removes old ones. 0 turns scheduled backups off.
 	Interval time.Duration `yaml:"interval" default:"0s" must:">=0" reread:"true"`
-	// Which backups of this cluster stay at a destination; 0 is no bound. The newest
-	// always stays.
+	// Retention limits the backups of this control plane that are kept at each destination; 0 means
+	// no limit. The newest backup is always kept.
 	Retention Retention `yaml:"retention"`
-	// Where they go: a directory (shared by the nodes, or each leader fills its own),
-	// S3-compatible storage, or both.
+	// Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
+	// directory; otherwise each leader writes to its own.
 	Directory string `yaml:"directory" default:""`
 	S3        S3     `yaml:"s3"`
-	// At its first start, and never later, the control plane restores the newest intact
-	// backup that is in directory or s3 (not in folders below), whatever its name and
-	// whichever control plane made it. The log says which, and what was passed over.
+	// If true, the control plane restores a backup at its first start, and never later. It picks
+	// the newest intact backup in directory or s3 (not in subdirectories), regardless of its name
+	// and of the control plane that created it. The log shows which backup was restored and which
+	// were skipped.
 	RestoreIfEmpty bool `yaml:"restore_if_empty" default:"false"`
-	// Of a backup that is restored through the API; it is held in memory meanwhile.
+	// This limits the size of a backup that is restored through the API. The backup is held in
+	// memory during the restore.
 	MaxRestoreBytes int `yaml:"max_restore_bytes" default:"268435456" must:">=1048576" unit:"bytes" reread:"true"`
 }
 
-// Retention is which backups of this cluster stay at a destination.
+// Retention limits the backups of this control plane that are kept at a destination.
 type Retention struct {
 	Count int           `yaml:"count" default:"30" must:">=0" reread:"true"`
 	Age   time.Duration `yaml:"age" default:"0s" must:">=0" reread:"true"`
 }
 
-// S3 is a bucket of S3-compatible storage; without an endpoint there is none.
+// S3 is a bucket in S3-compatible storage. Without an endpoint, S3 is not used.
 type S3 struct {
-	// https:// is what turns TLS on.
+	// An endpoint that starts with https:// turns TLS on.
 	Endpoint string `yaml:"endpoint" default:""`
-	// It must exist.
+	// The bucket must already exist.
 	Bucket string `yaml:"bucket" default:""`
 	Prefix string `yaml:"prefix" default:"oprc-pm"`
 	Region string `yaml:"region" default:"us-east-1"`
-	// Keys, and the session token of temporary ones, may be in files instead, which are
-	// read again when they are needed.
+	// The keys, and the session token of temporary keys, can be given in files instead. The files
+	// are reread when they are needed.
 	AccessKey        string `yaml:"access_key" default:""`
 	AccessKeyFile    string `yaml:"access_key_file" default:""`
 	SecretKey        Secret `yaml:"secret_key" default:""`
 	SecretKeyFile    string `yaml:"secret_key_file" default:""`
 	SessionToken     Secret `yaml:"session_token" default:""`
 	SessionTokenFile string `yaml:"session_token_file" default:""`
-	// In place of keys: a role that is assumed with the token in a file (web identity), as
-	// AWS and MinIO give to pods.
+	// Instead of using keys, the node can assume a role with the token in this file (web identity).
+	// AWS and MinIO offer this to pods.
 	WebIdentityTokenFile string `yaml:"web_identity_token_file" default:"" env:"AWS_WEB_IDENTITY_TOKEN_FILE"`
 	RoleARN              string `yaml:"role_arn" default:"" env:"AWS_ROLE_ARN"`
-	// In place of keys: the role of the machine, container or pod that this node is (AWS).
+	// If true, the node uses the AWS role of its machine, container or pod instead of keys.
 	InstanceRole bool `yaml:"instance_role" default:"false"`
-	// Where keys for a role come from; empty: from AWS.
+	// This endpoint issues the keys for a role. If empty, they come from AWS.
 	RoleEndpoint string `yaml:"role_endpoint" default:"" must:"public"`
-	// The bucket in the path of URLs instead of in the host's name. The same as
+	// If true, the bucket name goes in the URL's path instead of the host name. This is the same as
 	// address_style: path.
 	PathStyle bool `yaml:"path_style" default:"false"`
-	// Where the bucket stands in URLs: host, path, or auto: in the host's name where the
-	// store is known to want it there, and else in the path.
+	// Sets where the bucket name goes in URLs: host, path or auto. With auto, it goes in the host
+	// name if the store is known to require that, and otherwise in the path.
 	AddressStyle string `yaml:"address_style" default:"auto" must:"auto|host|path"`
-	// How the store is asked to encrypt: AES256 with its own key, aws:kms with that of
-	// encryption_key_id or its default one, customer with the key in encryption_key_file,
-	// which the store forgets: 32 bytes, as they are or in base64. Without that file such
-	// backups are lost.
+	// Selects server-side encryption. AES256 uses the store's own key. aws:kms uses the key in
+	// encryption_key_id, or the default key. customer uses the key in encryption_key_file (32
+	// bytes, raw or in base64). The store does not keep a customer key: if you lose that file, you
+	// lose the backups.
 	Encryption        string `yaml:"encryption" default:"" must:"AES256|aws:kms|customer|"`
 	EncryptionKeyID   string `yaml:"encryption_key_id" default:""`
 	EncryptionKeyFile string `yaml:"encryption_key_file" default:""`
 	TLS               S3TLS  `yaml:"tls"`
 }
 
-// S3TLS is whom to trust.
+// S3TLS configures how the store's certificate is verified.
 type S3TLS struct {
-	// The authorities to trust; empty means the system's.
+	// This file holds the trusted certificate authorities. If empty, the system's are used.
 	CACertPath string `yaml:"ca_cert_path" also:"ca_cert" default:""`
-	// Trust any certificate.
+	// If true, any certificate is trusted.
 	Insecure bool `yaml:"insecure" default:"false"`
 }

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 )
 
-// checks are the rules that a must tag names for text; in a list they hold for each item.
+// checks are the rules for strings that a must tag can name. In a list they apply to each item.
 var checks = map[string]func(string) error{
 	"address":   checkAddr,
 	"url":       checkURL,
@@ -33,7 +33,7 @@ var checks = map[string]func(string) error{
 	"network":   func(text string) error { _, err := ParseNetwork(text); return err },
 }
 
-// alternatives are the values that the setting may have, where they are listed.
+// alternatives returns the allowed values of the setting, if its tag lists them.
 func (s setting) alternatives() []string {
 	for _, rule := range strings.Fields(s.tag.Get("must")) {
 		if strings.Contains(rule, "|") {
@@ -43,7 +43,7 @@ func (s setting) alternatives() []string {
 	return nil
 }
 
-// check tells what is wrong with the setting's value.
+// check validates the setting's value.
 func (s setting) check() error {
 	var bounds []string
 	broken := false
@@ -89,7 +89,7 @@ func (s setting) checkText(check func(string) error) error {
 	return check(s.value.String())
 }
 
-// compare judges a rule such as >=5ms, and words it.
+// compare evaluates a rule such as >=5ms, and returns the bound in words.
 func (s setting) compare(rule string) (holds bool, bound string) {
 	text := strings.TrimLeft(rule, "<>=")
 	limit := reflect.New(s.value.Type()).Elem()
@@ -107,7 +107,7 @@ func (s setting) compare(rule string) (holds bool, bound string) {
 	case "<":
 		return value < least, "less than " + text
 	}
-	panic(fmt.Sprintf("the rule %q of %s is none", rule, s.key))
+	panic(fmt.Sprintf("the rule %q of %s is invalid", rule, s.key))
 }
 
 func number(v reflect.Value) float64 {
@@ -120,7 +120,7 @@ func number(v reflect.Value) float64 {
 	return v.Float()
 }
 
-// orList words a choice; an empty word is one that need not be given.
+// orList formats a list of choices. An empty word means that the value is optional.
 func orList(words []string) string {
 	words = slices.Clone(words)
 	if i := slices.Index(words, ""); i >= 0 {
@@ -152,7 +152,7 @@ func checkAddr(addr string) error {
 	return checkPort(port)
 }
 
-// checkOptionalAddr accepts nothing, too.
+// checkOptionalAddr is like checkAddr, but also accepts the empty string.
 func checkOptionalAddr(addr string) error {
 	if addr == "" {
 		return nil
@@ -160,19 +160,19 @@ func checkOptionalAddr(addr string) error {
 	return checkAddr(addr)
 }
 
-// ParseNetwork reads a network, or an address that stands for itself.
+// ParseNetwork parses a network, or a single address as a network of one.
 func ParseNetwork(text string) (netip.Prefix, error) {
 	if addr, err := netip.ParseAddr(text); err == nil && addr.Zone() == "" {
 		return netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()), nil
 	}
 	network, err := netip.ParsePrefix(text)
 	if err != nil {
-		return network, fmt.Errorf("%q is no network such as 10.0.0.0/8", text)
+		return network, fmt.Errorf("%q is not a network such as 10.0.0.0/8", text)
 	}
 	return network.Masked(), nil
 }
 
-// checkIP accepts an address without a port, or nothing.
+// checkIP accepts an address without a port, or the empty string.
 func checkIP(text string) error {
 	if text != "" && net.ParseIP(text) == nil {
 		return fmt.Errorf("%q must be an address such as 10.0.0.7", text)
@@ -180,12 +180,12 @@ func checkIP(text string) error {
 	return nil
 }
 
-// checkWord accepts what can be a name or an address, or nothing.
+// checkWord accepts a possible name or address, or the empty string.
 func checkWord(text string) error {
 	if strings.ContainsFunc(text, func(r rune) bool {
 		return r <= ' ' || r == utf8.RuneError || r == '/' || r == '"' || r == '\'' || isAround(r)
 	}) {
-		return fmt.Errorf("%q must hold neither space, quote nor /", text)
+		return fmt.Errorf("%q must not contain spaces, quotes or /", text)
 	}
 	return nil
 }
@@ -211,24 +211,24 @@ func checkASCII(text string) error {
 	return nil
 }
 
-// maxClusterName is the longest name that the model takes.
+// maxClusterName is the length of the longest name that the model accepts.
 const maxClusterName = 63
 
-// checkClusterName accepts what can be part of a URL and of a variable's name.
+// checkClusterName accepts names that can be part of a URL and of a variable name.
 func checkClusterName(name string) error {
 	if name == "" || len(name) > maxClusterName {
-		return fmt.Errorf("%q: a cluster's name is of 1 to %d characters", name, maxClusterName)
+		return fmt.Errorf("%q: a cluster's name must have 1 to %d characters", name, maxClusterName)
 	}
 	for _, c := range name {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		if !letter && c != '-' && c != '_' {
-			return fmt.Errorf("%q: a cluster's name is of letters, digits, - and _", name)
+			return fmt.Errorf("%q: a cluster's name may contain only letters, digits, - and _", name)
 		}
 	}
 	return nil
 }
 
-// checkCertified accepts what can be part of a name in a certificate.
+// checkCertified accepts text that can be part of a name in a certificate.
 func checkCertified(name string) error {
 	if name == "" || len(name) > maxClusterName || strings.ContainsFunc(name, func(c rune) bool {
 		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("-_.", c)
@@ -238,7 +238,7 @@ func checkCertified(name string) error {
 	return nil
 }
 
-// checkPublicURL accepts nothing, too.
+// checkPublicURL is like checkURL, but also accepts the empty string.
 func checkPublicURL(text string) error {
 	if text == "" {
 		return nil
@@ -256,13 +256,13 @@ func checkURL(text string) error {
 	case err != nil:
 		return errors.New("is not a URL")
 	case u.User != nil:
-		return errors.New("must not hold a user or password, use authentication")
+		return errors.New("must not contain a user or password; use authentication")
 	case u.Scheme != "http" && u.Scheme != "https":
 		return errors.New("must begin with http:// or https://")
 	case u.Hostname() == "":
 		return errors.New("names no host")
 	case u.RawQuery != "" || u.Fragment != "":
-		return errors.New("must hold neither ? nor #")
+		return errors.New("must not contain ? or #")
 	}
 	return nil
 }

@@ -2,69 +2,73 @@ package config
 
 import "reflect"
 
-// Config is everything that can be set about a node. The comments of the fields are
-// those of the reference file.
+// Config holds all settings of a node. The field comments become the comments of the reference
+// file.
 type Config struct {
-	// The HTTP API.
+	// This section configures the HTTP API.
 	Server Server `yaml:"server"`
-	// Who may use the API (docs/security.md).
+	// This section controls access to the API (docs/security.md).
 	Auth Auth `yaml:"auth"`
-	// How nodes find and name each other.
+	// This section sets how nodes discover and identify each other.
 	Cluster Cluster `yaml:"cluster"`
-	// The replicated log.
+	// This section configures the replicated log.
 	Raft Raft `yaml:"raft"`
-	// The disk of data_dir. Of a share and a size of free space the lesser counts.
+	// This section applies to the disk that holds data_dir. Where free space is given both as a
+	// percentage and as a size, the smaller one applies.
 	Disk Disk `yaml:"disk"`
-	// Where the documents are.
+	// This section selects where documents are stored.
 	Storage Storage `yaml:"storage"`
-	// The clusters that deployments run in. Those below are registered when this node
-	// leads; further ones can be added through the API while the nodes run.
+	// This section configures the clusters that deployments run in. The clusters listed here are
+	// registered when this node is the leader. You can add more through the API at run time.
 	CRM CRM `yaml:"crm"`
-	// Where web pages find objects.
+	// This section configures the gateway through which web pages reach objects.
 	Gateway Gateway `yaml:"gateway"`
-	// Classes that are written as scripts (docs/takeover.md).
+	// This section configures classes that are written as scripts (docs/takeover.md).
 	Scripts Scripts `yaml:"scripts"`
-	// What may be done to packages.
+	// This section sets the defaults for storing and deleting packages.
 	Packages Packages `yaml:"packages"`
-	// Backups by schedule, and what a new cluster begins with (docs/nodes.md).
+	// This section configures scheduled backups, and the restore at a control plane's first start
+	// (docs/operations.md).
 	Backup Backup `yaml:"backup"`
-	// What a node tells about itself. Metrics are at /metrics of server.http_addr, and of metrics_port.
+	// This section configures logs, metrics and traces. Metrics are served at /metrics, on
+	// server.http_addr and on metrics_port.
 	Observability Observability `yaml:"observability"`
-	// The record of who did what (docs/security.md).
+	// This section configures the audit log, which records who did what (docs/security.md).
 	Audit Audit `yaml:"audit"`
-	// Where events are posted to, by a name of your choice (docs/webhooks.md). Give them to all
-	// nodes: the one that leads sends. In the environment OPRC_WEBHOOKS, as JSON, replaces this map.
+	// Events are posted to these webhooks, each under a name of your choice (docs/webhooks.md).
+	// Configure them on all nodes, because the current leader sends the events. The environment
+	// variable OPRC_WEBHOOKS (JSON) replaces this map.
 	Webhooks map[string]Webhook `yaml:"webhooks" reread:"true"`
-	// The program that this one takes the place of: field is the package manager of the
-	// platform in the field. Functions that say no min_scale then get one of 1, so that
-	// they keep a pod without calls; it changes no unit that runs. And deployments are answered
-	// with what they run and where, unless the request gives a ?view=.
+	// Set this to field if oprc-pm replaces the platform's legacy package manager. Functions
+	// without a min_scale then get a min_scale of 1, so that they keep a pod when idle; running
+	// units are not changed. Responses also show what each deployment runs and where, unless the
+	// request sets ?view=.
 	Compatible Compatible `yaml:"compatible" default:"" must:"field|"`
 
-	// Warnings are what is odd in the environment and does no harm.
+	// Warnings describe harmless oddities in the environment.
 	Warnings []string `yaml:"-"`
-	// Sources tell where a setting that was given comes from, by its key.
+	// Sources maps the key of each setting that was given to where its value came from.
 	Sources map[string]string `yaml:"-"`
 }
 
-// Compatible names the program that this one takes the place of. Where its clients rely
-// on what it does otherwise, this one does the same.
+// Compatible names the program that oprc-pm replaces. Where that program behaves differently and
+// its clients rely on it, oprc-pm imitates it.
 type Compatible string
 
-// CompatibleField is the package manager of the platform in the field.
+// CompatibleField is the platform's legacy package manager.
 const CompatibleField Compatible = "field"
 
-// Packages is what may be done to packages.
+// Packages holds the defaults for storing and deleting packages.
 type Packages struct {
-	// Deleting a package takes its deployments along where the request does not say
-	// (?cascade=false keeps it from it).
+	// If true, deleting a package also deletes its deployments by default. A request can opt out
+	// with ?cascade=false.
 	DeleteCascade bool `yaml:"delete_cascade" default:"false" env:"PACKAGE_DELETE_CASCADE" reread:"true"`
-	// Storing a package makes the deployments inside it where the request does not say
-	// (?apply_deployments=false keeps it from it).
+	// If true, storing a package also creates its embedded deployments by default. A request can
+	// opt out with ?apply_deployments=false.
 	ApplyDeployments bool `yaml:"apply_deployments" default:"false" reread:"true"`
 }
 
-// DefaultConfig returns the settings of a node about which nothing was said.
+// DefaultConfig returns the default settings of a node.
 func DefaultConfig() Config {
 	var c Config
 	setDefaults(reflect.ValueOf(&c).Elem())

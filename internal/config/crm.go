@@ -6,161 +6,163 @@ import (
 	"time"
 )
 
-// CRM is the clusters that deployments run in, and how they are treated.
+// CRM configures the clusters that deployments run in, and how they are managed.
 type CRM struct {
-	// Where new deployments go that do not say where, and what is asked where a
-	// request names no cluster; must be one of `clusters` where there are any. A
-	// variable that names none of them has no effect.
+	// This cluster is used for new deployments and for requests that name no cluster. If `clusters`
+	// is not empty, it must be one of them. An environment variable that names none of them has no
+	// effect.
 	DefaultCluster string `yaml:"default_cluster" default:"" env:"CRM_DEFAULT_CLUSTER"`
-	// How CRMs are spoken to whose cluster below does not say: http, grpc, or auto,
-	// which is http until one turns out to speak gRPC, and gRPC for good from then on.
+	// This protocol is used for clusters that do not set their own: http, grpc or auto. With auto,
+	// a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
 	DefaultProtocol Protocol `yaml:"default_protocol" default:"auto" must:"http|grpc|auto|" env:"CRM_DEFAULT_PROTOCOL"`
-	// The time between two probes of one CRM; one that failed is repeated after a
-	// second.
+	// Each CRM is probed at this interval. A failed probe is retried after a second.
 	HealthCheckInterval time.Duration `yaml:"health_check_interval" default:"3s" must:">0" env:"CRM_HEALTH_CHECK_INTERVAL"`
-	// Accepted, without effect: answers come from the probes.
+	// This setting is accepted but has no effect: health responses come from the probes.
 	HealthCacheTTL time.Duration `yaml:"health_cache_ttl" default:"0s" must:">=0" env:"CRM_HEALTH_CACHE_TTL" ignored:"true"`
 	CircuitBreaker Breaker       `yaml:"circuit_breaker"`
-	// A folder with a folder for each cluster, by its name, with any of the files
-	// token, password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when they
-	// are needed and read again when they change. What `clusters` says comes first;
-	// CRM_<NAME>_TOKEN comes last.
+	// This directory has one subdirectory per cluster, named after it, with any of the files token,
+	// password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when needed and reread when
+	// they change. Settings in `clusters` take precedence over these files, and the files over
+	// CRM_<NAME>_TOKEN.
 	SecretsDir string `yaml:"secrets_dir" default:"" env:"CRM_SECRETS_DIR"`
-	// Where deployments and CRMs do not say.
+	// Planning uses these values where deployments and CRMs give none.
 	Planning Planning `yaml:"planning"`
-	// Deployments that opted in leave a cluster that is lost.
+	// Failover moves deployments that opted in away from a lost cluster.
 	Failover Failover `yaml:"failover"`
-	// What CRMs hold is compared with what is recorded.
+	// Drift detection compares the units in each CRM with the recorded ones.
 	Drift Drift `yaml:"drift"`
-	// How units are brought to clusters.
+	// This section controls how units are deployed to clusters.
 	Deploy Deploy `yaml:"deploy"`
-	// By the name that deployments use in target_envs. In the environment:
+	// Clusters are listed under the names that deployments use in target_envs. These environment
+	// variables also configure them:
 	//   CRM_CLUSTERS_JSON='{"oaas-1":{"url":"http://crm-1:8088"}}' (or an array
-	//     with "name" in each), with the keys below, replaces this map;
-	//   CRM_CLUSTERS=oaas-1,oaas-2 replaces it too, where CRM_CLUSTERS_JSON is not set;
-	//   CRM_CLUSTER_OAAS_1_URL and, for the other keys below, _PROTOCOL, _TIMEOUT,
-	//     _LABELS (zone=a,tier=edge), _TLS_CA_CERT_PATH and so on change oaas-1;
-	//   CRM_OAAS_1_URL and CRM_OAAS_1_TOKEN do, too. Here words may be shortened to
-	//     three letters or more where that fits one cluster only: CRM_PROD_EAST_URL
-	//     is for production-east. A token that is for none of these clusters is for
-	//     one of that very name that is added later;
-	//   CRM_DEFAULT_URL (with CRM_DEFAULT_TIMEOUT and so on) makes one cluster named
-	//     "default" where there is none. Without it, and where nothing else names
-	//     clusters, the variables with a _URL above make them: oaas-1.
+	//     with a "name" in each item) replaces this map, and uses the same keys.
+	//   CRM_CLUSTERS=oaas-1,oaas-2 also replaces it, unless CRM_CLUSTERS_JSON is set.
+	//   CRM_CLUSTER_OAAS_1_URL changes oaas-1. For the other keys, use _PROTOCOL,
+	//     _TIMEOUT, _LABELS (zone=a,tier=edge), _TLS_CA_CERT_PATH and so on.
+	//   CRM_OAAS_1_URL and CRM_OAAS_1_TOKEN also change it. In these two, you can
+	//     shorten words to three or more letters if only one cluster matches:
+	//     CRM_PROD_EAST_URL applies to production-east. A token that matches no
+	//     cluster is kept for a cluster with exactly that name that is added later.
+	//   CRM_DEFAULT_URL (with CRM_DEFAULT_TIMEOUT and so on) creates a cluster named
+	//     "default" if there are no clusters. If it is not set and nothing else names
+	//     clusters, each of the _URL variables above creates one, such as oaas-1.
 	Clusters map[string]CRMCluster `yaml:"clusters"`
-	// Tokens are the CRM_<NAME>_TOKEN of the environment whose NAME is that of
-	// no cluster above, by NAME: for clusters that are added at run time.
+	// Tokens holds, by NAME, the CRM_<NAME>_TOKEN variables that match no configured cluster. They
+	// are for clusters that are added at run time.
 	Tokens map[string]Secret `yaml:"-"`
 }
 
 // Breaker stops calling a CRM that keeps failing.
 type Breaker struct {
-	// So many failures in a row and the CRM is left alone …
+	// After this many consecutive failures, the breaker opens and the CRM is no longer called.
 	FailureThreshold int `yaml:"failure_threshold" default:"5" must:">=1" env:"CRM_CIRCUIT_BREAKER_FAILURE_THRESHOLD"`
-	// … this long, before one call may try again …
+	// The breaker stays open for this long before it allows one trial call.
 	Timeout time.Duration `yaml:"timeout" default:"60s" must:">0" env:"CRM_CIRCUIT_BREAKER_TIMEOUT"`
-	// … and at most this long, however often that fails.
+	// The wait before a trial call never exceeds this, however many trial calls fail.
 	RetryTimeout time.Duration `yaml:"retry_timeout" default:"300s" env:"CRM_CIRCUIT_BREAKER_RETRY_TIMEOUT"`
 }
 
-// Planning is what is assumed where a deployment or a CRM does not say.
+// Planning holds the values that are assumed where a deployment or a CRM gives none.
 type Planning struct {
-	// A deployment is planned to be available this share of the time.
+	// By default, a deployment is planned to be available for this fraction of the time.
 	Availability float64 `yaml:"availability" default:"0.99" must:">0 <1"`
-	// A cluster is taken to be available this share of the time.
+	// By default, a cluster is assumed to be available for this fraction of the time.
 	ClusterAvailability float64 `yaml:"cluster_availability" default:"0.99" must:">0 <1"`
-	// A deployment that names no cluster runs in at most so many.
+	// A deployment that names no cluster runs in at most this many clusters.
 	MaxClusters int `yaml:"max_clusters" default:"50" must:">=1"`
-	// One replica of a function serves so many requests per second.
+	// One replica of a function is assumed to serve this many requests per second.
 	ReplicaThroughput uint32 `yaml:"replica_throughput" default:"100" must:">=1 <=2147483647"`
 }
 
-// Failover is how deployments that opted in leave clusters that are lost.
+// Failover configures how deployments that opted in move away from lost clusters.
 type Failover struct {
-	// So long it must have been unhealthy.
+	// Deployments leave a cluster after it has been unhealthy for this long.
 	Toleration time.Duration `yaml:"toleration" default:"5m" must:">=0"`
-	// No more than so many deployments are moved in a minute.
+	// At most this many deployments are moved per minute.
 	MaxEvictionsPerMinute int `yaml:"max_evictions_per_minute" default:"100" must:">=1"`
-	// So long it must have been healthy before they may come back.
+	// A cluster must be healthy for this long before deployments may return to it.
 	Recovery time.Duration `yaml:"recovery" default:"30s" must:">=0"`
 }
 
-// Drift is how what CRMs hold is compared with what is recorded.
+// Drift configures how the units in each CRM are compared with the recorded ones.
 type Drift struct {
-	// The time between two looks at one cluster.
+	// Each cluster is checked for drift at this interval.
 	Interval time.Duration `yaml:"interval" default:"30s" must:">0"`
-	// Units that nobody asked for: report, adopt (those that are wanted; the
-	// others are reported) or remove (those that are surely ours).
+	// Sets what happens to orphans, which are units that the control plane has no record of:
+	// report, adopt (adopts those that a deployment needs and reports the rest) or remove (removes
+	// those that are certainly ours).
 	OrphanPolicy string `yaml:"orphan_policy" default:"report" must:"report|adopt|remove"`
-	// They are removed when they have been seen for so long.
+	// An orphan is removed only after it has been seen for this long.
 	OrphanGrace time.Duration `yaml:"orphan_grace" default:"1m" must:">=0"`
 }
 
-// Deploy is how units are brought to clusters.
+// Deploy configures how units are deployed to clusters.
 type Deploy struct {
-	// A deployment that cannot be brought up in some of its clusters is given up
-	// in all, where it does not say itself.
+	// If true, a deployment that cannot start in some of its clusters is rolled back in all of
+	// them. A deployment can override this.
 	RollbackOnPartial bool `yaml:"rollback_on_partial" default:"false" env:"DEPLOY_ROLLBACK_ON_PARTIAL"`
-	// Accepted, without effect: calls are repeated until they succeed.
+	// This setting is accepted but has no effect: calls are retried until they succeed.
 	MaxRetries int `yaml:"max_retries" default:"0" must:">=0" env:"DEPLOY_MAX_RETRIES" ignored:"true"`
 }
 
 // CRMCluster is one cluster's CRM.
 type CRMCluster struct {
-	// What the CRM calls itself; empty means the name above.
+	// This is the name that the CRM uses for itself. If empty, it is the cluster's key in this map.
 	ClusterName string `yaml:"cluster_name" default:""`
-	// `url` may be written for `base_url`. https:// is what turns TLS on.
+	// You can write `url` instead of `base_url`. A URL that starts with https:// turns TLS on.
 	BaseURL string `yaml:"base_url" also:"url" default:"" must:"url" example:"https://crm-1:8088"`
-	// http, grpc or auto; left out it is default_protocol, and grpc with kubernetes.
+	// The protocol is http, grpc or auto. If omitted, it is grpc when kubernetes is configured, and
+	// otherwise default_protocol.
 	Protocol Protocol `yaml:"protocol" default:"" must:"http|grpc|auto|" example:"http"`
-	// Of one call; 0 means the default.
+	// This timeout applies to each call; 0 means the default.
 	Timeout time.Duration `yaml:"timeout" default:"10s" must:">0"`
-	// How often a read is tried before it has failed.
+	// A read is attempted this many times before it fails.
 	RetryAttempts int `yaml:"retry_attempts" default:"3" must:">=0 <=100"`
-	// So many calls of the leader at once, and as many of everybody else.
+	// This limits the leader's concurrent calls. All other callers share a second limit of the same
+	// size.
 	MaxConcurrency int `yaml:"max_concurrency" default:"8" must:">=1 <=1024"`
-	// For selectors and spread constraints of deployments.
+	// Deployments use these labels in selectors and spread constraints.
 	Labels map[string]string `yaml:"labels" example:"{zone: a}"`
-	// Further names under which deployments may target it.
+	// Deployments can also target the cluster under these names.
 	Environments []string `yaml:"environments" default:"" must:"name" example:"[edge]"`
-	// A cluster of 200 takes twice as many units as one of 100; one of 0 takes
-	// none that did not ask for it by name.
+	// A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
+	// weight 0 gets only the units of deployments that name it.
 	Weight int `yaml:"weight" default:"100" must:">=0 <=10000"`
-	// No more units than that are placed there; 0 means what the CRM reports, or
-	// no limit.
+	// At most this many units are placed in the cluster. 0 means the capacity that the CRM reports,
+	// or no limit if it reports none.
 	Capacity       int            `yaml:"capacity" default:"0" must:">=0 <=1000000"`
 	Authentication Authentication `yaml:"authentication" also:"auth"`
-	// A token may be given as `api_key` here, in place of authentication.
+	// You can give a token here as `api_key` instead of using authentication.
 	APIKey Secret `yaml:"api_key,omitempty" also:"token" default:""`
-	// Without effect where base_url begins with http://, but that with `enabled`
-	// no credentials are sent there. Files are read again when they change.
+	// If base_url starts with http://, these settings have no effect, except that `enabled` stops
+	// credentials from being sent there. The files are reread when they change.
 	TLS TLS `yaml:"tls"`
-	// The Kubernetes in which a CRM that speaks gRPC makes its units. With it what
-	// runs is changed in place, so that no object is lost; `oprc-pm clusters access`
-	// prints the rights that this needs. Without a kubeconfig it is the one in
-	// `secrets_dir`, else the service account of the pod that this node runs in. Where
-	// `enabled` is false it is used if there is access; with true the cluster is not
-	// called without it.
+	// This gives access to the Kubernetes cluster in which a gRPC CRM creates its units. With that
+	// access, running units are changed in place, so that no objects are lost; `oprc-pm clusters
+	// access` prints the required permissions. If no kubeconfig is set, the node uses the one in
+	// `secrets_dir`, or else the service account of its own pod. If `enabled` is false, the access
+	// is used when it is available. If it is true, the cluster is not called without it.
 	Kubernetes Kubernetes `yaml:"kubernetes"`
 }
 
-// InClear tells that a CRM is spoken to in clear although TLS was wanted. It gets no
-// credentials then: others could read them.
+// InClear reports whether a CRM is called in plaintext although TLS was requested. Such a CRM gets
+// no credentials, because they could be intercepted.
 func (c CRMCluster) InClear() bool {
 	return c.TLS.Enabled && strings.HasPrefix(strings.ToLower(c.BaseURL), "http://")
 }
 
-// Kubernetes is where a CRM makes its units, and who asks there.
+// Kubernetes identifies the cluster in which a CRM creates its units, and the credentials for it.
 type Kubernetes struct {
 	Enabled    bool   `yaml:"enabled" default:"false"`
 	Kubeconfig string `yaml:"kubeconfig" default:""`
-	// Empty means the kubeconfig's current one.
+	// If empty, the kubeconfig's current context is used.
 	Context string `yaml:"context" default:""`
-	// Of the CRM; empty means the context's, or the pod's own.
+	// This is the CRM's namespace. If empty, the context's namespace is used, or the pod's own.
 	Namespace string `yaml:"namespace" default:""`
 }
 
-// Protocol names a way of speaking to a CRM.
+// Protocol is the protocol used to call a CRM.
 type Protocol string
 
 const (
@@ -170,7 +172,7 @@ const (
 	ProtocolAuto Protocol = "auto"
 )
 
-// ProtocolOf is how a cluster's CRM is spoken to. Only with gRPC is there access to Kubernetes.
+// ProtocolOf returns the protocol for a cluster's CRM. Access to Kubernetes requires gRPC.
 func (c *CRM) ProtocolOf(cluster CRMCluster) Protocol {
 	switch {
 	case cluster.Protocol != "":
@@ -183,15 +185,15 @@ func (c *CRM) ProtocolOf(cluster CRMCluster) Protocol {
 	return ProtocolAuto
 }
 
-// Authentication is how this node proves to a CRM who it is.
+// Authentication configures how this node authenticates to a CRM.
 type Authentication struct {
-	// none, bearer (token), basic (username, password) or certificate. Left
-	// out: a token from `secrets_dir` or CRM_<NAME>_TOKEN where there is one.
+	// The type is none, bearer (token), basic (username, password) or certificate. If omitted, the
+	// node sends the token from `secrets_dir` or CRM_<NAME>_TOKEN, if there is one.
 	AuthType AuthType `yaml:"auth_type" default:"" must:"none|bearer|basic|certificate|" example:"bearer"`
 	Token    Secret   `yaml:"token" default:"" example:"${CRM_TOKEN:-}"`
 	Username string   `yaml:"username" default:""`
 	Password Secret   `yaml:"password" default:""`
-	// One file with the certificate and its key; or tls.client_cert_path.
+	// This file holds both the certificate and its key. You can use tls.client_cert_path instead.
 	CertificatePath string `yaml:"certificate_path" default:""`
 }
 
@@ -199,8 +201,8 @@ type Authentication struct {
 type AuthType string
 
 const (
-	// AuthUnset sends a bearer token where crm.secrets_dir or the environment
-	// has one for the cluster, else nothing.
+	// AuthUnset sends a bearer token if crm.secrets_dir or the environment has one for the cluster,
+	// and otherwise nothing.
 	AuthUnset       AuthType = ""
 	AuthNone        AuthType = "none"
 	AuthBearer      AuthType = "bearer"
@@ -208,21 +210,20 @@ const (
 	AuthCertificate AuthType = "certificate"
 )
 
-// DefaultCRMCluster returns the settings of a cluster about which only its URL
-// was said.
+// DefaultCRMCluster returns the default settings of a cluster, which lack only its URL.
 func DefaultCRMCluster() CRMCluster {
 	var c CRMCluster
 	setDefaults(reflect.ValueOf(&c).Elem())
 	return c
 }
 
-// settle brings what was read into its one form.
+// settle normalizes the settings after they have been read.
 func (c *CRMCluster) settle() {
 	if c.APIKey != "" {
 		c.Authentication = Authentication{AuthType: AuthBearer, Token: c.APIKey}
 		c.APIKey = ""
 	}
-	// In existing files and environments 0 means no timeout: there is none without one here.
+	// In existing files and environments, 0 means no timeout. Here every call has a timeout.
 	if c.Timeout == 0 {
 		c.Timeout = DefaultCRMCluster().Timeout
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// applyEnv applies the variables that name clusters. The set of clusters comes from the
-// first of CRM_CLUSTERS_JSON, CRM_CLUSTERS, the file, CRM_DEFAULT_URL, and the single
-// variables that name any. CRM_CLUSTER_<NAME>_URL and so on, CRM_<NAME>_URL and
-// CRM_<NAME>_TOKEN then change single clusters of that set.
+// applyEnv applies the variables that name clusters. The set of clusters comes from the first of
+// these sources that names any: CRM_CLUSTERS_JSON, CRM_CLUSTERS, the file, CRM_DEFAULT_URL, and the
+// per-cluster variables. CRM_CLUSTER_<NAME>_URL and so on, CRM_<NAME>_URL and CRM_<NAME>_TOKEN then
+// change individual clusters in that set.
 func (c *CRM) applyEnv(env environment) []error {
 	var errs []error
 	byName := env.text("CRM_CLUSTERS")
@@ -48,9 +48,9 @@ func (c *CRM) applyEnv(env environment) []error {
 	return errs
 }
 
-// clustersOfVariables makes a cluster of each CRM_CLUSTER_<NAME>_URL and CRM_<NAME>_URL:
-// where nothing else names clusters, they do. Its name is NAME in small letters, or that of
-// the default cluster where NAME fits it.
+// clustersOfVariables creates a cluster for each CRM_CLUSTER_<NAME>_URL and CRM_<NAME>_URL. It is
+// used when nothing else names clusters. A cluster's name is NAME in lower case, or the default
+// cluster's name if NAME matches it.
 func (c *CRM) clustersOfVariables(env environment) map[string]CRMCluster {
 	var clusters map[string]CRMCluster
 	for _, v := range namedVariables(env) {
@@ -71,9 +71,9 @@ func (c *CRM) clustersOfVariables(env environment) map[string]CRMCluster {
 	return clusters
 }
 
-// keepDefaultCluster goes back to the file's where the environment names none of the
-// clusters, as the package manager in the field does. Without configured clusters it may be
-// one that is added at run time.
+// keepDefaultCluster falls back to the file's default cluster if the environment names an unknown
+// one, as the platform's legacy package manager does. If no clusters are configured, the name may
+// refer to one that is added at run time.
 func (c *Config) keepDefaultCluster(fileDefault string) {
 	name, source := c.CRM.DefaultCluster, c.Sources["crm.default_cluster"]
 	if _, known := c.CRM.Clusters[name]; known || len(c.CRM.Clusters) == 0 || name == fileDefault {
@@ -83,7 +83,7 @@ func (c *Config) keepDefaultCluster(fileDefault string) {
 	c.CRM.DefaultCluster = fileDefault
 }
 
-// suffix is a cluster's name as it is written inside a variable's name.
+// suffix returns a cluster's name as it is written in a variable name.
 func suffix(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -116,7 +116,7 @@ func (c *CRM) applyPrefixed(env environment) []error {
 	return errs
 }
 
-// applyEnv reads one cluster: each of its settings has a variable made of its key.
+// applyEnv reads one cluster's settings. Each has a variable that is derived from its key.
 func (c *CRMCluster) applyEnv(prefix string, env environment) []error {
 	var errs []error
 	for _, s := range settingsOf(reflect.ValueOf(c).Elem(), "") {
@@ -133,11 +133,11 @@ func (c *CRMCluster) applyEnv(prefix string, env environment) []error {
 	return errs
 }
 
-// clustersFromJSON reads {"name":{…}} or [{"name":"name",…}], each cluster with the keys
-// that it has in a file. Errors never quote the text: it holds keys.
+// clustersFromJSON reads {"name":{…}} or [{"name":"name",…}]. Each cluster has the same keys as
+// in a file. Errors never quote the text, because it contains secret keys.
 func clustersFromJSON(variable string, env environment) (map[string]CRMCluster, []error) {
 	text := env.text(variable)
-	// In quotes the JSON's own may have been escaped.
+	// If the value was quoted, the quotes inside the JSON may have been escaped.
 	if inner := ""; json.Unmarshal([]byte(`"`+text+`"`), &inner) == nil {
 		text = inner
 	}
@@ -159,7 +159,7 @@ func clustersFromJSON(variable string, env environment) (map[string]CRMCluster, 
 	return clusters, r.errs
 }
 
-// byName turns a list of clusters that hold their names into a section.
+// byName turns a list of clusters, each with its name, into a section.
 func (r *reader) byName(list *model.Tree) *model.Tree {
 	section := &model.Tree{Kind: model.TreeObject}
 	for _, item := range list.Content {

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// This file finds the cluster that CRM_<NAME>_URL and CRM_<NAME>_TOKEN are about.
-// NAME is a cluster's name in upper case with _ for every other character. Where
-// no cluster is written so, NAME may abbreviate the one that it fits: word by
-// word, each the beginning of the cluster's, as in the specification's
-// CRM_PROD_EAST_URL for production-east. What would fit two is an error.
+// This file finds the cluster that CRM_<NAME>_URL and CRM_<NAME>_TOKEN refer to. NAME is a
+// cluster's name in upper case, with _ for every special character. If no cluster matches exactly,
+// NAME may be an abbreviation: each of its words is a prefix of the corresponding word of the
+// cluster's name, as in the specification's CRM_PROD_EAST_URL for production-east. A NAME that
+// matches two clusters is an error.
 
 // namedVariable is a CRM_<NAME>_URL or CRM_<NAME>_TOKEN.
 type namedVariable struct {
@@ -20,13 +20,13 @@ type namedVariable struct {
 	value          string
 }
 
-// applyNamed applies them, and keeps the tokens that are for no cluster: it may
-// be added at run time.
+// applyNamed applies these variables. It keeps tokens that match no cluster, because the cluster
+// may be added at run time.
 func (c *CRM) applyNamed(env environment) []error {
 	var errs []error
 	for _, v := range namedVariables(env) {
 		if strings.HasPrefix(v.name, "CLUSTER_") && env.used[v.variable] {
-			continue // applyPrefixed did it
+			continue // handled by applyPrefixed
 		}
 		names := c.fitting(v.name)
 		env.used[v.variable] = env.used[v.variable] || len(names) > 0 || v.token
@@ -45,8 +45,8 @@ func (c *CRM) applyNamed(env environment) []error {
 	return errs
 }
 
-// namedVariables returns the abbreviating ones first where a cluster is meant by
-// two, so that the one that writes the name out wins; otherwise in order.
+// namedVariables returns the variables in order. If two refer to the same cluster, the abbreviated
+// one comes first, so that the one with the full name wins.
 func namedVariables(env environment) []namedVariable {
 	var found []namedVariable
 	for _, variable := range slices.Sorted(maps.Keys(env.values)) {
@@ -78,7 +78,7 @@ func (v namedVariable) apply(cluster CRMCluster) CRMCluster {
 	return cluster
 }
 
-// fitting returns the clusters that a NAME is for, sorted.
+// fitting returns the clusters that a NAME matches, sorted.
 func (c *CRM) fitting(name string) []string {
 	var exact, abbreviated []string
 	for _, cluster := range slices.Sorted(maps.Keys(c.Clusters)) {
@@ -95,12 +95,11 @@ func (c *CRM) fitting(name string) []string {
 	return abbreviated
 }
 
-// minAbbreviation is the fewest letters that stand for a word: fewer would fit by
-// chance.
+// minAbbreviation is the minimum length of an abbreviated word. Shorter ones would match by chance.
 const minAbbreviation = 3
 
-// abbreviates tells whether each word of name begins the word of full in its
-// place. Words with digits must be the same: EDGE_1 is not EDGE_10.
+// abbreviates reports whether each word of name is a prefix of the corresponding word of full.
+// Words with digits must be equal: EDGE_1 is not EDGE_10.
 func abbreviates(name, full string) bool {
 	short, long := strings.Split(name, "_"), strings.Split(full, "_")
 	if len(short) != len(long) {

@@ -1,36 +1,34 @@
-// Package config holds the settings of a node. Each is declared once, as a field
-// with its tags:
+// Package config holds the settings of a node. Each setting is declared once, as a field with tags:
 //
-//	// Connections served at once; further ones are refused.
+//	// The node serves at most this many connections at once.
 //	MaxConns int `yaml:"max_conns" default:"4096" must:">=1"`
 //
-// That is all there is to do for a new one. It can then be given in a file as
-// server.max_conns, in the environment as OPRC_SERVER_MAX_CONNS, and it is checked,
-// printed and explained: `go test ./internal/config -update` writes the comment into
-// deploy/config/reference.yaml. The part of the program that it is for embeds the
-// section (httpapi.Config has API, cluster.Config has Node and Raft), so nothing is
-// copied. The tags:
+// A new setting needs nothing else. It can then be set in a file as server.max_conns or in the
+// environment as OPRC_SERVER_MAX_CONNS, and it is validated, printed and documented: `go test
+// ./internal/config -update` writes the comment into deploy/config/reference.yaml. The component
+// that uses a section embeds it (httpapi.Config has API, cluster.Config has Node and Raft), so
+// nothing is copied. The tags are:
 //
 //	yaml     the key in the file
 //	also     other keys that existing files use
-//	default  the value when nothing is said, as it would stand in a file
-//	must     what the value must be: >=1 <=9, >0, raft|etcd|memory, or a check by name (check.go)
-//	unit     what a number counts: bytes (8MiB) or percent (15%)
-//	env      further variables that set it, the strongest first
+//	default  the default value, written as in a file
+//	must     the constraint: >=1 <=9, >0, raft|etcd|memory, or the name of a check (check.go)
+//	unit     the unit of a number: bytes (8MiB) or percent (15%)
+//	env      additional variables that set it, highest precedence first
 //	flag     the flag of `oprc-pm server` that sets it, with usage as its help
-//	reread   "true": applies when a running node reads its settings again (SIGHUP)
-//	ignored  accepted for the sake of existing files and environments, without effect
-//	example  what the reference file shows where the default says too little
+//	reread   "true": takes effect when a running node rereads its settings (SIGHUP)
+//	ignored  accepted for compatibility with existing files and environments, but has no effect
+//	example  the value shown in the reference file if the default is not informative
 //
-// A secret is of type Secret, which cannot be printed, logged or marshalled by accident.
-// Rules about several settings together are in validate.go.
+// A secret has the type Secret, which cannot be printed, logged or marshaled by accident. Rules
+// that involve several settings are in validate.go.
 //
-// Sources, the strongest first: flags, environment variables, a file, a profile, defaults. A value
-// is read by the same code wherever it comes from (value.go). Files are strict: a key
-// that nobody reads is an error with its line, because a misspelt setting is one that
-// silently does not hold. ${VAR} and ${VAR:-default} are expanded in the file's values,
-// after parsing, so that a variable's content can never change the file's structure.
+// The sources, highest precedence first, are flags, environment variables, a file, a profile and
+// the defaults. The same code parses a value from any source (value.go). Files are strict: an
+// unknown key is an error, reported with its line, because a misspelled setting would otherwise be
+// ignored silently. ${VAR} and ${VAR:-default} are expanded in the file's values after parsing, so
+// that a variable's content can never change the file's structure.
 //
-// The package reads no environment and opens no file unless its caller hands them in,
-// starts no goroutine and holds no lock. Of this project it imports model only.
+// The package uses only the environment and the files that its caller passes in. It starts no
+// goroutines and holds no locks. The only package of this project that it imports is model.
 package config

@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// parseDocument gives the tree of a file in YAML, JSON or TOML, or nil where nothing stands
-// in it. A name that ends in .toml says what it is; of others it shows, as files may have
-// any name, or none. Each may be in UTF-16, and begin with a byte order mark.
+// parseDocument returns the tree of a YAML, JSON or TOML file, or nil if the file is empty. A name
+// that ends in .toml selects TOML. Otherwise the format is detected from the content, because a
+// file may have any name, or none. The file may be in UTF-16 and may start with a byte order mark.
 func parseDocument(name string, data []byte) (*model.Tree, error) {
 	data, err := model.Text(data)
 	if err != nil {
@@ -24,7 +24,7 @@ func parseDocument(name string, data []byte) (*model.Tree, error) {
 	if strings.EqualFold(filepath.Ext(name), ".toml") {
 		return parseTOML(data)
 	}
-	// YAML does not know all escapes of JSON.
+	// YAML does not support all of JSON's escapes.
 	if first := bytes.TrimSpace(data); len(first) > 0 && first[0] == '{' && json.Valid(first) {
 		return parseJSON(data, func(offset int64) int { return 1 + bytes.Count(data[:offset], []byte{'\n'}) })
 	}
@@ -35,23 +35,23 @@ func parseDocument(name string, data []byte) (*model.Tree, error) {
 		}
 	}
 	if err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "malformed YAML: ")) // as all others, it begins with the line
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "malformed YAML: ")) // start with the line number, like all other errors
 	}
 	return document, nil
 }
 
-// tomlSection finds what begins a section in TOML.
+// tomlSection matches a TOML section header.
 var tomlSection = regexp.MustCompile(`(?m)^\[[^\[\],]+\][ \t\r]*(#.*)?$`)
 
-// parseJSON gives the tree of one JSON value, with everything that is said twice. lineAt
-// tells the line of an offset, or 0 where there are none to speak of.
+// parseJSON returns the tree of one JSON value, including duplicate keys. lineAt returns the line
+// of an offset, or 0 if line numbers make no sense.
 func parseJSON(data []byte, lineAt func(offset int64) int) (*model.Tree, error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	node, err := jsonNode(decoder, lineAt)
 	if err == nil {
 		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("there is more after its end")
+			err = errors.New("there is extra text after its end")
 		}
 	}
 	if err != nil {
@@ -73,7 +73,7 @@ func jsonNode(decoder *json.Decoder, lineAt func(int64) int) (*model.Tree, error
 			node.Kind = model.TreeList
 		}
 		for decoder.More() {
-			// Names are strings, so they come as nodes as well.
+			// Keys are strings, so they are parsed as nodes too.
 			child, err := jsonNode(decoder, lineAt)
 			if err != nil {
 				return nil, err
@@ -87,13 +87,13 @@ func jsonNode(decoder *json.Decoder, lineAt func(int64) int) (*model.Tree, error
 		node.Text = value
 	case nil:
 		node.Null = true
-	default: // a number or a truth value
+	default: // a number or a boolean
 		node.Plain, node.Text = true, fmt.Sprint(value)
 	}
 	return node, nil
 }
 
-// jsonError words the end of the text.
+// jsonError gives an unexpected end of input a readable message.
 func jsonError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errors.New("it ends too early")

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// variables are the names under which the environment may hold the setting, the strongest
-// first: every setting has one made of its key, and some have others that existing
+// variables returns the names of the setting's environment variables, highest precedence first.
+// Every setting has one that is derived from its key, and some have others that existing
 // environments use.
 func (s setting) variables() []string {
 	return append([]string{variableName("OPRC_", s.key)}, splitList(s.tag.Get("env"))...)
@@ -23,13 +23,13 @@ func variableName(prefix, key string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
 }
 
-// environment is what os.Environ gives. An empty variable counts as unset, because a
-// manifest cannot always leave one out.
+// environment holds the variables from os.Environ. An empty variable counts as unset, because a
+// manifest cannot always omit one.
 type environment struct {
 	values map[string]string
-	// used are the variables that somebody asked for.
+	// used marks the variables that have been looked up.
 	used map[string]bool
-	// links are those that Kubernetes sets for services, and nobody reads.
+	// links holds the variables that Kubernetes sets for services. They are not read as settings.
 	links map[string]string
 }
 
@@ -47,54 +47,56 @@ func newEnvironment(environ []string) environment {
 	return env
 }
 
-// Variable gives one variable of an environment, given as os.Environ gives it, without what
-// surrounds its value; "" where there is none.
+// Variable returns one variable from an environment in os.Environ format, with surrounding spaces
+// and quotes removed. It returns "" if the variable is not set.
 func Variable(environ []string, name string) string {
 	env := newEnvironment(environ)
 	if link := env.links[name]; link != "" {
-		return link // who asks for one by its name means it
+		return link // the caller asked for it by name
 	}
 	return env.peek(name)
 }
 
-// serviceLink are the names that Kubernetes makes of a service's name and ports, whatever
-// their values are.
+// serviceLink matches the variable names that Kubernetes derives from a service's name and ports,
+// regardless of their values.
 var serviceLink = regexp.MustCompile(`_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$|_PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$`)
 
-// isServiceLink finds what Kubernetes sets for each service of a namespace: one that is named
-// server gives SERVER_PORT=tcp://10.0.0.1:80, SERVER_SERVICE_HOST=10.0.0.1 and others.
+// isServiceLink reports whether Kubernetes set the variable for a service in the namespace. For
+// example, a service named server produces SERVER_PORT=tcp://10.0.0.1:80,
+// SERVER_SERVICE_HOST=10.0.0.1 and more.
 func isServiceLink(name, value string) bool {
 	return isPortLink(name, value) || serviceLink.MatchString(name)
 }
 
-// isPortLink finds the one among them whose name a setting may have.
+// isPortLink recognizes the one kind of service link whose name can collide with a setting's
+// variable.
 func isPortLink(name, value string) bool {
 	return strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
-// warnOfLinks tells of settings that a service has taken the variable of.
+// warnOfLinks warns about settings whose variable was set by a service link.
 func (c *Config) warnOfLinks(env environment) {
 	for _, name := range slices.Sorted(maps.Keys(env.links)) {
 		if env.used[name] {
-			c.warn("%s=%s is what Kubernetes sets for a Service named %s, and is ignored; enableServiceLinks: false in the pod keeps it away",
+			c.warn("%s=%s is what Kubernetes sets for a Service named %s, and is ignored; set enableServiceLinks: false in the pod to prevent this",
 				name, env.links[name], strings.ToLower(strings.ReplaceAll(strings.TrimSuffix(name, "_PORT"), "_", "-")))
 		}
 	}
 }
 
-// text gives a variable without what surrounds its value.
+// text returns a variable's value without surrounding spaces and quotes.
 func (env environment) text(name string) string {
 	env.used[name] = true
 	return env.peek(name)
 }
 
-// peek is text that does not count as use.
+// peek is like text, but does not mark the variable as used.
 func (env environment) peek(name string) string {
 	text, _ := unquote(env.values[name])
 	return text
 }
 
-// has tells whether a variable begins so.
+// has reports whether any variable starts with prefix.
 func (env environment) has(prefix string) bool {
 	for name := range env.values {
 		if strings.HasPrefix(name, prefix) {
@@ -104,7 +106,7 @@ func (env environment) has(prefix string) bool {
 	return false
 }
 
-// apply sets s from the first of the variables that is given, and returns its name.
+// apply sets s from the first of the variables that is set, and returns its name.
 func (env environment) apply(s setting, variables ...string) (string, error) {
 	found := ""
 	for _, name := range variables {
@@ -127,7 +129,7 @@ func (env environment) apply(s setting, variables ...string) (string, error) {
 	return found, nil
 }
 
-// unquoteFor also takes a list whose items are quoted one by one. The quotes of JSON stay.
+// unquoteFor also accepts a list whose items are quoted individually. It keeps the quotes of JSON.
 func unquoteFor(s setting, raw string) (string, error) {
 	text, err := unquote(raw)
 	if kind := s.value.Kind(); kind != reflect.Slice && kind != reflect.Map || !strings.ContainsAny(text, `"'`) || strings.HasPrefix(text, "{") {
@@ -142,8 +144,8 @@ func unquoteFor(s setting, raw string) (string, error) {
 	return strings.Join(items, ","), nil
 }
 
-// ApplyEnv applies the environment, given as os.Environ gives it, over c. All errors are
-// reported together, each with its variable.
+// ApplyEnv applies the environment, in os.Environ format, on top of c. All errors are reported
+// together, each with its variable.
 func (c *Config) ApplyEnv(environ []string) error {
 	env := newEnvironment(environ)
 	errs := c.applyAddress(env)
@@ -171,8 +173,8 @@ func (c *Config) ApplyEnv(environ []string) error {
 	return errors.Join(errs...)
 }
 
-// applyNamed reads sections by names from a variable that holds them as JSON. Errors never
-// quote the text: it may hold secrets.
+// applyNamed reads named sections from a variable that holds them as JSON. Errors never quote the
+// text, because it may contain secrets.
 func (c *Config) applyNamed(s setting, env environment) []error {
 	variable := s.variables()[0]
 	text := env.text(variable)
@@ -190,8 +192,8 @@ func (c *Config) applyNamed(s setting, env environment) []error {
 	return r.errs
 }
 
-// applyAddress reads the two halves of server.http_addr, which are weaker than its own
-// variables.
+// applyAddress reads the variables for the host and the port of server.http_addr. The setting's own
+// variables take precedence over them.
 func (c *Config) applyAddress(env environment) []error {
 	var errs []error
 	for name, set := range map[string]func(*string, string) error{"SERVER_HOST": setHost, "SERVER_PORT": setPort} {

@@ -9,11 +9,10 @@ import (
 // LookupFunc finds an environment variable, as os.LookupEnv does.
 type LookupFunc func(name string) (value string, ok bool)
 
-// expand replaces ${NAME} and ${NAME:-default} in text. A default stands in for
-// a variable that is unset or empty, as in a shell; a variable that is not set
-// and has no default is an error, because a forgotten token must not become an
-// empty one. $${ gives a literal ${. Errors show nothing of the text but names of
-// variables: it may be a secret.
+// expand replaces ${NAME} and ${NAME:-default} in text. As in a shell, the default is used if the
+// variable is unset or empty. An unset variable without a default is an error, because a forgotten
+// token must not become an empty one. $${ produces a literal ${. Errors show only variable names,
+// because the text may be a secret.
 func expand(text string, lookup LookupFunc) (string, error) {
 	var out strings.Builder
 	for {
@@ -29,7 +28,7 @@ func expand(text string, lookup LookupFunc) (string, error) {
 		}
 		length := strings.IndexByte(text[start:], '}')
 		if length < 0 {
-			return "", errors.New("a ${ has no closing brace (write $${ for one that is meant so)")
+			return "", errors.New("a ${ has no closing brace (write $${ for a literal one)")
 		}
 		value, err := expandOne(text[start+2:start+length], lookup)
 		if err != nil {
@@ -40,15 +39,15 @@ func expand(text string, lookup LookupFunc) (string, error) {
 	}
 }
 
-// expandOne resolves what stands between the braces.
+// expandOne resolves the text between the braces.
 func expandOne(reference string, lookup LookupFunc) (string, error) {
 	name, fallback, hasDefault := strings.Cut(reference, ":-")
 	if !validVariable(name) {
-		return "", errors.New("what a ${ begins is not the name of an environment variable (write $${ for one that is meant so)")
+		return "", errors.New("the text after ${ is not the name of an environment variable (write $${ for a literal one)")
 	}
 	value, ok := lookup(name)
 	switch {
-	case ok && hasDefault && isPortLink(name, value): // of a service that has the name by chance
+	case ok && hasDefault && isPortLink(name, value): // set for a service that happens to have this name
 		return fallback, nil
 	case ok && (value != "" || !hasDefault):
 		return value, nil

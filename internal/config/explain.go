@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// HowToSet names the ways to set the setting of a key, for messages that ask for it.
+// HowToSet lists the ways to set a key, for use in messages that ask the user to set it.
 func HowToSet(key string) string {
 	var c Config
 	for _, s := range c.settings() {
@@ -24,24 +24,23 @@ func HowToSet(key string) string {
 	return key
 }
 
-// listenHints say what to do about an address that cannot be listened on.
+// listenHints tell the user what to do when listening on an address fails.
 var listenHints = []struct {
 	err  error
 	hint string
 }{
-	{syscall.EADDRINUSE, "end the process that has it, or give another address"},
-	{syscall.EADDRNOTAVAIL, "this machine has no such address: give one that it has, or 0.0.0.0 for all"},
-	{syscall.EACCES, "this user may not have that port: give one from 1024 on"},
+	{syscall.EADDRINUSE, "stop the process that uses it, or give another address"},
+	{syscall.EADDRNOTAVAIL, "this machine has no such address: give one of its addresses, or 0.0.0.0 for all"},
+	{syscall.EACCES, "this user may not listen on that port: use 1024 or higher"},
 }
 
-// ListenError says what to do about an address, which the setting of a key names, that
-// cannot be listened on.
+// ListenError adds advice to an error from listening on the address in the setting key.
 func ListenError(key string, err error) error {
 	if err == nil {
 		return nil
 	}
 	for _, known := range listenHints {
-		// Some libraries keep the text of the error only.
+		// Some libraries keep only the text of the error.
 		if errors.Is(err, known.err) || strings.Contains(err.Error(), known.err.Error()) {
 			return fmt.Errorf("%w: %s (%s)", err, known.hint, HowToSet(key))
 		}

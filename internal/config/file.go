@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Decode reads a file over c: what the file does not name keeps its value. name is the
-// file's, for errors; lookup resolves ${VAR}. All errors are reported together, each with
-// its line; c is not to be used after one.
+// Decode reads a file on top of c: settings that the file omits keep their values. name is the
+// file's name, for errors; lookup resolves ${VAR}. All errors are reported together, each with its
+// line. After an error, c must not be used.
 func (c *Config) Decode(name string, data []byte, lookup LookupFunc) error {
 	document, err := parseDocument(name, data)
 	if err != nil {
@@ -35,16 +35,16 @@ func (c *Config) note(key, source string) {
 	c.Sources[key] = source
 }
 
-// A reader walks a document beside the settings that it is to become.
+// A reader walks a document and the settings that it fills in parallel.
 type reader struct {
-	// name is the document's, for errors.
+	// name is the document's name, for errors.
 	name   string
 	lookup LookupFunc
 	note   func(key, source string)
-	// warn, if not nil, tells what is odd and does no harm.
+	// warn, if not nil, reports harmless oddities.
 	warn func(format string, args ...any)
 	errs []error
-	// open are the nodes that are being read: one that holds itself has no end.
+	// open marks the nodes that are being read, to detect a node that contains itself.
 	open map[*model.Tree]bool
 }
 
@@ -62,7 +62,7 @@ func (r *reader) report(n *model.Tree, path, message string) {
 	r.errs = append(r.errs, fmt.Errorf("%s: %s", r.at(n), message))
 }
 
-// read gives one setting its value. null leaves what is there.
+// read sets the value of one setting. null keeps the current value.
 func (r *reader) read(n *model.Tree, s setting) {
 	switch {
 	case r.open[n]:
@@ -70,7 +70,7 @@ func (r *reader) read(n *model.Tree, s setting) {
 		return
 	case n.Kind == model.TreeScalar && n.Null:
 		if strings.HasPrefix(n.Text, "#") && s.value.Kind() == reflect.String && r.warn != nil {
-			r.warn("%s: %s: a # begins a comment, so nothing is set: put the value in quotes if it is one", r.at(n), s.key)
+			r.warn("%s: %s: a # begins a comment, so nothing is set: if it is part of the value, put the value in quotes", r.at(n), s.key)
 		}
 		return
 	}
@@ -89,18 +89,18 @@ func (r *reader) read(n *model.Tree, s setting) {
 	case n.Kind == model.TreeScalar && !s.named():
 		r.scalar(n, s)
 	case kind == reflect.Map:
-		r.report(n, s.key, "wants a section (names below it)")
+		r.report(n, s.key, "must be a section (names below it)")
 	case kind == reflect.Slice:
-		r.report(n, s.key, "wants a list")
+		r.report(n, s.key, "must be a list")
 	default:
-		r.report(n, s.key, "wants a single value")
+		r.report(n, s.key, "must be a single value")
 	}
 }
 
 func (r *reader) scalar(n *model.Tree, s setting) {
 	text, ok := r.text(n, s.key)
 	if !ok || text == "" && n.Plain {
-		return // a plain ${PORT:-} that is empty says nothing
+		return // an unquoted ${PORT:-} that expands to nothing sets nothing
 	}
 	if err := s.set(text); err != nil {
 		r.report(n, s.key, err.Error())
@@ -109,7 +109,7 @@ func (r *reader) scalar(n *model.Tree, s setting) {
 	r.note(s.key, r.at(n))
 }
 
-// text is the content of a scalar with its variables expanded.
+// text returns the content of a scalar with its variables expanded.
 func (r *reader) text(n *model.Tree, path string) (string, bool) {
 	text, err := expand(n.Text, r.lookup)
 	if err != nil {
@@ -118,11 +118,11 @@ func (r *reader) text(n *model.Tree, path string) (string, bool) {
 	return text, err == nil
 }
 
-// entry is one key of a section and what stands there.
+// entry is one key of a section and its value.
 type entry struct{ key, value *model.Tree }
 
-// entries gives what stands in a section, each name once. What is merged in (<<) comes
-// first, so that the section's own words are stronger.
+// entries returns the entries of a section, each name once. Merged entries (<<) come first, so that
+// the section's own entries override them.
 func (r *reader) entries(n *model.Tree, path string) []entry {
 	var merged, own []entry
 	lines := map[string]int{}
@@ -146,7 +146,8 @@ func (r *reader) entries(n *model.Tree, path string) []entry {
 	return append(merged, own...)
 }
 
-// merged gives the entries of one section, or of a list of them, the first the strongest.
+// merged returns the entries of one section or of a list of sections. In a list, the first section
+// takes precedence.
 func (r *reader) merged(n *model.Tree, path string) []entry {
 	if r.open[n] {
 		r.report(n, path, "refers to itself")
@@ -164,20 +165,20 @@ func (r *reader) merged(n *model.Tree, path string) []entry {
 		}
 		return found
 	}
-	r.report(n, path, "<< wants a section")
+	r.report(n, path, "<< requires a section")
 	return nil
 }
 
-// section reads what stands below a section. prefix is put before its keys: existing files
-// have sections, as metrics with port, for what is one setting here.
+// section reads the entries of a section. prefix is prepended to its keys, because existing files
+// use a section, such as metrics with port, for what is a single setting here.
 func (r *reader) section(n *model.Tree, section reflect.Value, path, prefix string) {
 	if n.Kind != model.TreeObject {
-		r.report(n, path, "wants a section (keys below it)")
+		r.report(n, path, "must be a section (keys below it)")
 		return
 	}
 	known := members(section, path)
 	given := map[string]string{}
-	var address *model.Tree // the key host or port, where there is one
+	var address *model.Tree // the key host or port, if present
 	for _, e := range r.entries(n, path) {
 		key := prefix + e.key.Text
 		s, found := bySpelling(known, key)
@@ -240,7 +241,7 @@ func (r *reader) suggest(section reflect.Value, known []setting, key string) str
 func (r *reader) hostOrPort(e entry, server *Server, path string) {
 	key := join(path, e.key.Text)
 	if e.value.Kind != model.TreeScalar {
-		r.report(e.value, key, "wants a single value")
+		r.report(e.value, key, "must be a single value")
 		return
 	}
 	text, ok := r.text(e.value, key)
@@ -280,11 +281,11 @@ func setPort(addr *string, port string) error {
 	return nil
 }
 
-// table reads names that the file chooses: clusters, issuers, and labels. What a weaker file says
-// about others stays.
+// table reads a map whose names the file chooses: clusters, issuers and labels. Other names that an
+// earlier file set are kept.
 func (r *reader) table(n *model.Tree, s setting) {
 	if n.Kind != model.TreeObject {
-		r.report(n, s.key, "wants a section (names below it)")
+		r.report(n, s.key, "must be a section (names below it)")
 		return
 	}
 	table := reflect.MakeMap(s.value.Type())
@@ -310,7 +311,7 @@ func (r *reader) table(n *model.Tree, s setting) {
 	r.note(s.key, r.at(n))
 }
 
-// sections reads a list of them.
+// sections reads a list of sections.
 func (r *reader) sections(n *model.Tree, s setting) {
 	list := reflect.MakeSlice(s.value.Type(), len(n.Content), len(n.Content))
 	for i, item := range n.Content {
@@ -319,14 +320,14 @@ func (r *reader) sections(n *model.Tree, s setting) {
 	s.value.Set(list)
 }
 
-// list reads a sequence; one comma-separated value, which is what a variable can hold, is
-// read by scalar.
+// list reads a sequence. A single comma-separated value, as a variable can hold it, is read by
+// scalar instead.
 func (r *reader) list(n *model.Tree, s setting) {
 	items := []string{}
 	for i, item := range n.Content {
 		path := fmt.Sprintf("%s[%d]", s.key, i)
 		if item.Kind != model.TreeScalar || item.Null {
-			r.report(item, path, "wants a single value")
+			r.report(item, path, "must be a single value")
 			continue
 		}
 		if text, ok := r.text(item, path); ok {

@@ -7,18 +7,18 @@ import (
 	"unicode"
 )
 
-// A Flag is the flag of a setting. It is what the command line's library calls a Value.
+// A Flag is the command-line flag of a setting. It implements the flag library's Value.
 type Flag struct {
 	Name, Usage string
-	// Choices are the values that it may have, where they are listed.
+	// Choices are the allowed values, if the setting lists them.
 	Choices []string
 
-	// setting holds the flag's value from the first Set on, the default before.
+	// setting holds the default until the first call of Set, and then the flag's value.
 	setting setting
 	given   bool
 }
 
-// Flags gives a flag for each setting that has one, each with its help.
+// Flags returns a flag, with its help, for each setting that has one.
 func Flags() []*Flag {
 	var flags []*Flag
 	defaults := DefaultConfig()
@@ -30,9 +30,9 @@ func Flags() []*Flag {
 	return flags
 }
 
-// usage is the help of the setting's flag: with the placeholder, which is its first word
-// where that has no small letters, in the quotes that the library wants, and with the
-// variables that set it.
+// usage returns the help of the setting's flag. If the first word has no lower-case letters, it is
+// the placeholder, and is quoted as the flag library requires. The variables that set the setting
+// are appended.
 func (s setting) usage() string {
 	text := s.tag.Get("usage")
 	placeholder, rest, _ := strings.Cut(text, " ")
@@ -45,7 +45,7 @@ func (s setting) usage() string {
 	return text
 }
 
-// String is what help shows as the default.
+// String returns the default that the help shows.
 func (f *Flag) String() string {
 	if f.setting.value.Kind() == reflect.Slice {
 		return strings.Join(f.setting.value.Interface().([]string), ",")
@@ -53,7 +53,7 @@ func (f *Flag) String() string {
 	return fmt.Sprint(f.setting.value.Interface())
 }
 
-// Set takes the flag's value; a list may be given in several parts.
+// Set sets the flag's value. A list may be given in several parts.
 func (f *Flag) Set(text string) error {
 	if f.given && f.setting.value.Kind() == reflect.Slice {
 		text = f.String() + "," + text
@@ -62,10 +62,10 @@ func (f *Flag) Set(text string) error {
 	return f.setting.set(text)
 }
 
-// Type is what help shows where the usage names no placeholder.
+// Type returns the placeholder that the help shows if the usage has none.
 func (f *Flag) Type() string { return f.setting.value.Kind().String() }
 
-// apply puts the value into c where the flag was given.
+// apply copies the value into c if the flag was given.
 func (f *Flag) apply(c *Config) {
 	if !f.given {
 		return

@@ -11,20 +11,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GrantsFile is what auth.grants_file holds.
+// GrantsFile is the content of auth.grants_file.
 type GrantsFile struct {
 	Grants []FileGrant `yaml:"grants,omitempty"`
 	Tokens []FileToken `yaml:"tokens,omitempty"`
 }
 
-// FileGrant gives a role to somebody.
+// FileGrant gives a role to a principal.
 type FileGrant struct {
 	Principal string `yaml:"principal,omitempty"`
 	Group     string `yaml:"group,omitempty"`
 	Role      string `yaml:"role"`
 }
 
-// FileToken is a token, by the SHA-256 of it.
+// FileToken is a token, identified by its SHA-256 hash.
 type FileToken struct {
 	ID        string    `yaml:"id"`
 	Name      string    `yaml:"name,omitempty"`
@@ -32,9 +32,9 @@ type FileToken struct {
 	ExpiresAt time.Time `yaml:"expires_at"`
 }
 
-// ReadGrants reads the content of auth.grants_file, in any form that settings may have. A key
-// that nobody reads is an error with its line, and so is a file that says nothing: there was no
-// room for it, perhaps, and nobody means to take all roles back by that.
+// ReadGrants parses the content of auth.grants_file, in any format that settings support. An
+// unknown key is an error, reported with its line. An empty file is an error too: the disk may have
+// been full, and that must not revoke all roles.
 func ReadGrants(data []byte) (GrantsFile, error) {
 	var f GrantsFile
 	const name = "read grants"
@@ -43,7 +43,7 @@ func ReadGrants(data []byte) (GrantsFile, error) {
 		return f, fmt.Errorf("%s: %w", name, err)
 	}
 	if document == nil {
-		return f, fmt.Errorf("%s: it is empty; to take all back, write grants: []", name)
+		return f, fmt.Errorf("%s: it is empty; to revoke all grants, write grants: []", name)
 	}
 	r := reader{name: name, open: map[*model.Tree]bool{}, lookup: lookupIn(nil), note: func(string, string) {}}
 	r.section(document, reflect.ValueOf(&f).Elem(), "", "")

@@ -10,70 +10,72 @@ import (
 	"strings"
 )
 
-// Issuer is an OpenID provider, or a Kubernetes cluster: it signs tokens that say who somebody is.
+// Issuer is an OpenID provider or a Kubernetes cluster. It signs tokens that identify users and
+// programs.
 type Issuer struct {
-	// What its tokens say they are from (iss), to the letter.
+	// This must match the issuer (iss) in its tokens exactly.
 	URL string `yaml:"url" default:"" must:"url" example:"https://login.example.com"`
-	// People sign in as this client of it. In the console, which the issuer sends them back
-	// to at https://NODE/api/v1/login/NAME/callback; and with `oprc-pm login`, at
-	// http://127.0.0.1/callback and any port. Empty: none do.
+	// People sign in through this client of the issuer. The redirect URL is
+	// https://NODE/api/v1/login/NAME/callback for the console, and http://127.0.0.1/callback with
+	// any port for `oprc-pm login`. If empty, people cannot sign in.
 	ClientID string `yaml:"client_id" default:""`
-	// The secret that the issuer wants from that client, if any.
+	// This is the secret of that client, if the issuer requires one.
 	ClientSecret Secret `yaml:"client_secret" default:""`
-	// With a secret: another client, without one, for `oprc-pm login`.
+	// If client_id has a secret, `oprc-pm login` uses this second client, which has none.
 	CLIClientID string `yaml:"cli_client_id" default:""`
-	// The secret of that other client, where the issuer wants one even from desktop programs,
-	// as Google does. Nodes tell it to everybody.
+	// This is the secret of cli_client_id, for issuers such as Google that require one even from
+	// desktop programs. Nodes disclose it to anyone.
 	CLIClientSecret Secret `yaml:"cli_client_secret" default:""`
-	// What is asked for besides openid when somebody signs in: some issuers tell groups only
-	// then.
+	// These scopes are requested at sign-in, in addition to openid. Some issuers report groups only
+	// if a scope asks for them.
 	Scopes []string `yaml:"scopes" default:""`
-	// Programs, such as CI jobs and the service accounts of Kubernetes, may show tokens that
-	// are for one of these (aud). Empty: none may.
+	// Programs, such as CI jobs and Kubernetes service accounts, may present tokens for one of
+	// these audiences (aud). If empty, no such tokens are accepted.
 	Audiences []string `yaml:"audiences" default:"" example:"[oprc-pm]"`
-	// The claim that names the groups of somebody, in the token or at UserInfo.
+	// This claim, in the token or from UserInfo, lists a user's groups.
 	GroupsClaim string `yaml:"groups_claim" default:"groups"`
-	// Where its keys are; empty: where it announces them, below url.
+	// The issuer's keys are fetched from this URL. If empty, it is discovered from url.
 	JWKSURL string `yaml:"jwks_url" default:"" must:"public"`
-	// A file with the token to show there, if one is wanted. Kubernetes wants that of a
-	// pod: /var/run/secrets/kubernetes.io/serviceaccount/token
+	// This file holds the token for jwks_url, if one is required. Kubernetes requires a pod's
+	// token: /var/run/secrets/kubernetes.io/serviceaccount/token
 	JWKSTokenFile string `yaml:"jwks_token_file" default:""`
-	// A file with its keys, where nobody can be asked for them. It is read again when it
-	// changes.
+	// This file holds the issuer's keys, for cases where they cannot be fetched. It is reread when
+	// it changes.
 	JWKSFile string `yaml:"jwks_file" default:""`
-	// The authorities of its certificate; empty: the system's.
+	// This file holds the authorities for the issuer's certificate. If empty, the system's are
+	// used.
 	CAFile string `yaml:"ca_file" default:""`
 }
 
-// DefaultIssuer returns the settings of an issuer about which nothing was said.
+// DefaultIssuer returns the default settings of an issuer.
 func DefaultIssuer() Issuer {
 	var i Issuer
 	setDefaults(reflect.ValueOf(&i).Elem())
 	return i
 }
 
-// ownPrincipals begin the names of those whom the nodes know themselves.
+// ownPrincipals are the name prefixes of the principals that the nodes authenticate themselves.
 var ownPrincipals = []string{"token", "local", "cert", "node"}
 
-// issuers checks those who are believed.
+// issuers validates the trusted issuers.
 func (v *validator) issuers(issuers map[string]Issuer) {
 	names := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(issuers)) {
 		issuer, key := issuers[name], "auth.issuers."+name
 		v.wrap(key, checkCertified(name))
-		v.check(!slices.Contains(ownPrincipals, name), key, "%q is what the nodes call others themselves: choose another name", name)
+		v.check(!slices.Contains(ownPrincipals, name), key, "%q is reserved for built-in principals: choose another name", name)
 		for _, s := range settingsOf(reflect.ValueOf(&issuer).Elem(), key) {
 			v.wrap(s.key, s.check())
 		}
 		other, twice := names[issuer.URL]
-		v.check(!twice, key+".url", "is that of %s, too: each issuer has one name", other)
+		v.check(!twice, key+".url", "is also the url of %s: each issuer has one name", other)
 		names[issuer.URL] = name
 		v.check(len(issuer.Audiences) > 0 || issuer.ClientID != "", key, "needs audiences, for programs, or client_id, for people, or both")
-		v.check(issuer.ClientID != "" || issuer.ClientSecret == "" && issuer.CLIClientID == "" && len(issuer.Scopes) == 0, key+".client_id", "must be given when people are to sign in")
+		v.check(issuer.ClientID != "" || issuer.ClientSecret == "" && issuer.CLIClientID == "" && len(issuer.Scopes) == 0, key+".client_id", "must be given for people to sign in")
 		v.check(issuer.CLIClientSecret == "" || issuer.CLIClientID != "" && issuer.CLIClientSecret != issuer.ClientSecret, key+".cli_client_secret",
-			"is told to everybody: it needs a client of its own, in cli_client_id, and must differ from client_secret")
-		v.check(issuer.JWKSFile == "" || issuer.JWKSURL == "", key+".jwks_file", "jwks_url says where the keys are, too: give one of them")
-		v.check(issuer.JWKSTokenFile == "" || issuer.JWKSURL != "", key+".jwks_token_file", "jwks_url must say to whom it is shown")
+			"is public: it needs a client of its own, in cli_client_id, and must differ from client_secret")
+		v.check(issuer.JWKSFile == "" || issuer.JWKSURL == "", key+".jwks_file", "jwks_url is set too: give one of them")
+		v.check(issuer.JWKSTokenFile == "" || issuer.JWKSURL != "", key+".jwks_token_file", "requires jwks_url, where the token is sent")
 		if issuer.JWKSFile == "" {
 			v.wrap(key, checkPrivate(orText(issuer.JWKSURL, issuer.URL)))
 		}
@@ -87,12 +89,12 @@ func orText(text, other string) string {
 	return text
 }
 
-// checkPrivate refuses a URL whose answers others could write: who gives the keys can be
-// anybody.
+// checkPrivate refuses a URL whose responses could be forged. Anyone who supplies the keys can
+// assume any identity.
 func checkPrivate(text string) error {
 	u, err := url.Parse(text)
 	if err == nil && strings.EqualFold(u.Scheme, "http") && !OnLoopback(net.JoinHostPort(u.Hostname(), "0")) {
-		return fmt.Errorf("keys that come from %s over plain HTTP could be anybody's: use https://, or jwks_file", u.Host)
+		return fmt.Errorf("keys that come from %s over plain HTTP could be forged: use https://, or jwks_file", u.Host)
 	}
-	return nil // what is no URL was told already
+	return nil // an invalid URL has already been reported
 }

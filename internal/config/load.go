@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// A File is one with settings.
+// A File is a configuration file.
 type File struct {
 	// Name is for errors.
 	Name string
 	Data []byte
 }
 
-// Load gives the defaults, overlaid with the file's content (nil for none), with the
-// environment, given as os.Environ gives it, and with the flags that were given. name is
-// the file's, for errors. The caller calls Validate.
+// Load returns the defaults, overlaid with the file's content (nil for none), the environment in
+// os.Environ format, and the flags that were given. name is the file's name, for errors. The caller
+// must call Validate.
 func Load(name string, file []byte, environ []string, flags ...*Flag) (Config, error) {
 	return LoadFiles([]File{{name, file}}, environ, flags...)
 }
 
-// LoadFiles is Load for several files, the strongest last.
+// LoadFiles is Load for several files. Later files take precedence.
 func LoadFiles(files []File, environ []string, flags ...*Flag) (Config, error) {
 	c := DefaultConfig()
 	var errs []error
@@ -35,7 +35,8 @@ func LoadFiles(files []File, environ []string, flags ...*Flag) (Config, error) {
 	return c, nil
 }
 
-// lookupIn finds variables for ${VAR}, without what surrounds their values.
+// lookupIn looks up variables for ${VAR}, and removes surrounding spaces and quotes from their
+// values.
 func lookupIn(environ []string) LookupFunc {
 	env := make(map[string]string, len(environ))
 	for _, entry := range environ {

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// shortestMasked is how long a secret is at least that is looked for in texts: what is shorter
-// is a part of too many words.
+// shortestMasked is the minimum length of a secret that is masked in texts. A shorter one would
+// match parts of too many words.
 const shortestMasked = 6
 
-// Masker hides all secrets of the settings in a text, whatever it is, and passwords in URLs.
+// Masker returns a function that hides all configured secrets, and passwords in URLs, in any text.
 func (c Config) Masker() func(text string) string {
 	var secrets []string
 	collectSecrets(reflect.ValueOf(c), &secrets)
 	if key := c.Backup.S3.AccessKey; len(key) >= shortestMasked { // half of a credential
 		secrets = append(secrets, key)
 	}
-	// The longest first: one may be a part of another.
+	// Mask the longest first, because one secret may contain another.
 	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
 	pairs := make([]string, 0, 2*len(secrets))
 	for _, secret := range secrets {
@@ -33,7 +33,7 @@ func (c Config) Masker() func(text string) string {
 	}
 }
 
-// collectSecrets finds the secrets below a value.
+// collectSecrets collects the secrets in a value, recursively.
 func collectSecrets(v reflect.Value, found *[]string) {
 	switch v.Kind() {
 	case reflect.String:

@@ -2,9 +2,9 @@ package config
 
 import "strings"
 
-// MaskURLs hides users' passwords in the URLs of a text that is to be shown: in messages,
-// help and logs there may be some that nobody thought of. A password that is not escaped may
-// hold what ends a URL elsewhere; where that is in doubt, rather more is hidden than less.
+// MaskURLs hides the passwords in the URLs of a text before it is shown. Messages, help and logs
+// may contain such URLs unexpectedly. An unescaped password may contain characters that normally
+// end a URL; in case of doubt, MaskURLs hides too much rather than too little.
 func MaskURLs(text string) string {
 	const separator = "://"
 	if !strings.Contains(text, separator) {
@@ -27,8 +27,8 @@ func MaskURLs(text string) string {
 	}
 }
 
-// endOfURL finds where a URL ends whose scheme ends at colon: at the quotation mark that
-// closes the one before it, or else at a space.
+// endOfURL finds the end of the URL whose scheme ends at colon: the closing quotation mark if the
+// URL is quoted, and otherwise the next space.
 func endOfURL(text string, colon, start int) int {
 	before := strings.TrimRight(text[:colon], "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.-")
 	if before != "" {
@@ -36,7 +36,7 @@ func endOfURL(text string, colon, start int) int {
 			for i := start; i < len(text); i++ {
 				switch text[i] {
 				case '\\':
-					i++ // what follows is escaped
+					i++ // the next character is escaped
 				case mark:
 					return i
 				}
@@ -49,8 +49,8 @@ func endOfURL(text string, colon, start int) int {
 	return len(text)
 }
 
-// passwordIn finds the password, or the only word before "@", in the URL that is the first
-// end bytes of text, without its scheme. It is empty where there is none.
+// passwordIn finds the password, or the only word before "@", in the URL text[:end], which has no
+// scheme. The range is empty if there is none.
 func passwordIn(text string, end int) (from, to int) {
 	url := text[:end]
 	if next := strings.Index(url, "://"); next >= 0 {
@@ -62,7 +62,7 @@ func passwordIn(text string, end int) (from, to int) {
 	if !isHost && !strings.Contains(host, "@") {
 		host = url // a password with a slash
 		if !strings.Contains(host, "@") {
-			host, _, _ = strings.Cut(text, "\n") // or with anything
+			host, _, _ = strings.Cut(text, "\n") // or with any other character
 		}
 	}
 	at := strings.LastIndexByte(host, '@')
@@ -70,12 +70,12 @@ func passwordIn(text string, end int) (from, to int) {
 	case at >= 0:
 		return strings.IndexByte(host[:at], ':') + 1, at
 	case !isHost:
-		return port, end // the begin of one: a list was parted within it
+		return port, end // the start of a password: a list was split inside it
 	}
 	return 0, 0
 }
 
-// portOf is where the port of a host begins, or the host's end.
+// portOf returns the index at which a host's port starts, or the end of the host.
 func portOf(host string) int {
 	address := 0
 	if strings.HasPrefix(host, "[") {
@@ -89,8 +89,8 @@ func portOf(host string) int {
 	return len(host)
 }
 
-// isPort tells whether a text begins with a port, or with none, and not with a word. Messages
-// say HOST:PORT.
+// isPort reports whether a text starts with a port, or with nothing, rather than with a word.
+// Messages contain the literal HOST:PORT.
 func isPort(text string) bool {
 	rest := strings.TrimLeft(strings.Replace(text, "PORT", "0", 1), "0123456789")
 	return rest == "" || rest != text && strings.IndexByte(":;,.)]}>", rest[0]) >= 0

@@ -7,42 +7,43 @@ import (
 	"strings"
 )
 
-// Observability is what a node tells about itself.
+// Observability configures a node's logs, metrics and traces.
 type Observability struct {
-	// debug, info, warn or error. RUST_LOG counts with its bare level only.
+	// The level is debug, info, warn or error. From RUST_LOG, only the global level is used.
 	LogLevel LogLevel `yaml:"log_level" default:"info" must:"debug|info|warn|error" env:"LOG_LEVEL,RUST_LOG" reread:"true"`
-	// text or json.
+	// The format is text or json.
 	LogFormat LogFormat `yaml:"log_format" also:"structured_logging" default:"text" must:"text|json" env:"LOG_FORMAT"`
-	// A further port, on all addresses, for /metrics, /livez and /readyz alone. It answers
-	// from the first moment of a start on, and however busy the API is. 0: there is none.
+	// This additional port serves only /metrics, /livez and /readyz, on all addresses. It responds
+	// from the very start of the process, however busy the API is. 0 turns it off.
 	MetricsPort int `yaml:"metrics_port" also:"metrics.port" default:"0" must:">=0 <=65535" env:"METRICS_PORT"`
-	// The collector that gets traces by OTLP over HTTP, as http://collector:4318. Port 4317,
-	// where collectors take gRPC, stands for 4318 of the same host. Empty: nothing is traced.
-	// OTEL_EXPORTER_OTLP_ENDPOINT, and further variables of OpenTelemetry (docs/operations.md).
+	// Traces are sent to this collector with OTLP over HTTP, for example http://collector:4318.
+	// Port 4317, the gRPC port of collectors, is replaced by 4318 on the same host. If empty,
+	// nothing is traced. OTEL_EXPORTER_OTLP_ENDPOINT and other OpenTelemetry variables also apply
+	// (docs/operations.md).
 	OTLPEndpoint string `yaml:"otlp_endpoint" default:"" must:"public"`
-	// The share of requests that are traced, of those that come without a trace context. One
-	// that has it says itself whether it is. OTEL_TRACES_SAMPLER and its _ARG.
+	// This fraction of the requests without a trace context is traced. For other requests, the
+	// trace context decides. OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG also set it.
 	TraceRatio float64 `yaml:"trace_ratio" default:"0.01" must:">=0 <=1" reread:"true"`
-	// A Jaeger, where otlp_endpoint is empty: traces go to port 4318 of its host.
+	// If otlp_endpoint is empty, traces go to port 4318 on the host of this Jaeger endpoint.
 	JaegerEndpoint string `yaml:"jaeger_endpoint" also:"jaeger.endpoint" default:""`
-	// false: nothing is traced, whatever stands above.
+	// If false, nothing is traced, regardless of the other settings.
 	TracingEnabled bool `yaml:"tracing_enabled" also:"jaeger.enabled" default:"true"`
-	// Accepted, without effect: there are always metrics.
+	// This setting is accepted but has no effect: metrics are always on.
 	MetricsEnabled bool `yaml:"metrics_enabled" also:"metrics.enabled" default:"true" ignored:"true"`
 }
 
 const (
-	// portOTLP is where collectors take OTLP over HTTP, and portOTLPGRPC over gRPC.
+	// portOTLP is the port on which collectors accept OTLP over HTTP, and portOTLPGRPC over gRPC.
 	portOTLP, portOTLPGRPC = "4318", "4317"
-	// pathOTLP is where they take traces.
+	// pathOTLP is the path at which collectors accept traces.
 	pathOTLP = "/v1/traces"
 )
 
-// tracesPath matches paths that name an API for traces, as /v1/traces and /v2/trace/otlp. Others,
-// as /otlp, are the base for all signals.
+// tracesPath matches paths of an API for traces, such as /v1/traces and /v2/trace/otlp. Other
+// paths, such as /otlp, are the base for all signals.
 var tracesPath = regexp.MustCompile(`/v\d+/traces?(/|$)`)
 
-// Collector is the URL that traces are sent to; empty: nothing is traced.
+// Collector returns the URL that traces are sent to, or "" if tracing is off.
 func (c Config) Collector() string {
 	o := c.Observability
 	text, jaeger := o.OTLPEndpoint, false
@@ -57,7 +58,7 @@ func (c Config) Collector() string {
 		return ""
 	}
 	if jaeger {
-		u.Path = "" // that of its own protocol
+		u.Path = "" // the path is for Jaeger's own protocol
 	}
 	if jaeger || u.Port() == portOTLPGRPC {
 		u.Host = net.JoinHostPort(u.Hostname(), portOTLP)
@@ -72,8 +73,8 @@ func (c Config) Collector() string {
 // LogLevel is the least important level that is logged.
 type LogLevel string
 
-// UnmarshalText accepts any case, warning for warn, trace for debug, and of directives as
-// in hyper=info,warn the one that is for everything: the others name what is not here.
+// UnmarshalText accepts any case, warning for warn, and trace for debug. From directives such as
+// hyper=info,warn it uses the global level, because the others name modules that do not exist here.
 func (l *LogLevel) UnmarshalText(text []byte) error {
 	for _, directive := range splitList(string(text)) {
 		if strings.Contains(directive, "=") {
@@ -91,7 +92,7 @@ func (l *LogLevel) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// LogFormat is the form of a log line.
+// LogFormat is the format of a log line.
 type LogFormat string
 
 const (
@@ -99,8 +100,7 @@ const (
 	LogJSON LogFormat = "json"
 )
 
-// UnmarshalText accepts any case, plain for text, and the answer to whether logs are
-// structured.
+// UnmarshalText accepts any case, plain for text, and a boolean that selects structured logging.
 func (f *LogFormat) UnmarshalText(text []byte) error {
 	switch format := strings.ToLower(string(text)); format {
 	case "plain", "false":

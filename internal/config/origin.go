@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Words that server.cors_allow_origin may hold beside origins.
+// Keywords that server.cors_allow_origin accepts in addition to origins.
 const (
 	// AnyOrigin: pages of any origin may read and write.
 	AnyOrigin = "*"
@@ -20,14 +20,14 @@ const opaqueOrigin = "null"
 
 // Origin is where a web page came from.
 type Origin struct {
-	// Text is what a browser writes into the header Origin.
+	// Text is the origin as a browser sends it in the Origin header.
 	Text string
-	// Host and Port are empty for pages that have no origin; Port is that of the scheme
-	// where Text has none.
+	// Host and Port are empty for pages that have no origin. If Text has no port, Port is the
+	// scheme's default.
 	Host, Port string
 }
 
-// DefaultPorts are those that a URL need not name.
+// DefaultPorts are the ports that a URL can omit.
 var DefaultPorts = map[string]string{"http": "80", "https": "443"}
 
 // ParseOrigin reads SCHEME://HOST[:PORT], or null.
@@ -42,7 +42,7 @@ func ParseOrigin(text string) (Origin, bool) {
 	}
 	host, port := SplitHost(rest)
 	if usual := DefaultPorts[scheme]; port == "" || port == usual {
-		port, text = usual, scheme+"://"+host // browsers leave the usual port out
+		port, text = usual, scheme+"://"+host // browsers omit the default port
 	}
 	return Origin{Text: text, Host: host, Port: port}, host != ""
 }
@@ -55,8 +55,8 @@ func SplitHost(text string) (host, port string) {
 	return text, ""
 }
 
-// Local reports a page that the browser's own machine serves: a user interface under
-// development, or one that comes through a forwarded port.
+// Local reports whether the page is served from the browser's own machine, such as a user interface
+// under development or one behind a forwarded port.
 func (o Origin) Local() bool {
 	if name := strings.TrimSuffix(o.Host, "."); name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
@@ -65,7 +65,7 @@ func (o Origin) Local() bool {
 	return err == nil && (addr.Unmap().IsLoopback() || addr.IsUnspecified())
 }
 
-// Numeric reports that the page came from an address, not from a name.
+// Numeric reports whether the origin's host is an IP address rather than a name.
 func (o Origin) Numeric() bool {
 	_, err := netip.ParseAddr(strings.Trim(o.Host, "[]"))
 	return err == nil
@@ -82,7 +82,7 @@ func OriginWords(setting string) iter.Seq[string] {
 	}
 }
 
-// checkOrigins accepts a list of origins and the words above, or nothing.
+// checkOrigins accepts a list of origins and the keywords above, or the empty string.
 func checkOrigins(setting string) error {
 	for word := range OriginWords(setting) {
 		if _, ok := ParseOrigin(word); !ok && word != AnyOrigin && word != ReadsFromAny {

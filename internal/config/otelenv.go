@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// tracesEndpoint is the variable that holds the whole URL for traces, not its base.
+// tracesEndpoint is the variable that holds the full URL for traces, not its base.
 const tracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
 
-// applyOTel reads the variables of OpenTelemetry that existing environments have. They are
-// weaker than our own, and what is wrong with them keeps no node from starting. Others of
-// them, as for headers and certificates, are read by the library that sends.
+// applyOTel reads the OpenTelemetry variables that existing environments have. Our own variables
+// take precedence, and an invalid value never stops a node from starting. The exporter library
+// reads the remaining ones, such as those for headers and certificates.
 func (c *Config) applyOTel(env environment) {
 	o := &c.Observability
 	for _, name := range []string{"OTEL_EXPORTER_OTLP_ENDPOINT", tracesEndpoint} {
@@ -41,8 +41,8 @@ func (c *Config) applyOTel(env environment) {
 	c.applySampler(env)
 }
 
-// applySampler reads how much is traced. Whether the sender of a request decides is not asked:
-// he always does.
+// applySampler reads the sampling ratio. It ignores whether the sampler is parent-based, because
+// the caller's sampling decision always applies.
 func (c *Config) applySampler(env environment) {
 	const name, argument = "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG"
 	sampler, share := strings.ToLower(env.text(name)), env.text(argument)
@@ -59,7 +59,7 @@ func (c *Config) applySampler(env environment) {
 		}
 		given, err := strconv.ParseFloat(share, 64)
 		if err != nil || !(given >= 0 && given <= 1) {
-			c.warn("%s has no effect: %q is no share from 0 to 1, so all requests are traced", argument, share)
+			c.warn("%s has no effect: %q is not a ratio from 0 to 1, so all requests are traced", argument, share)
 			break
 		}
 		ratio = given

@@ -11,8 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// YAML renders the settings as a file that gives the same settings again, but
-// for the secrets, which are masked.
+// YAML renders the settings as a file that reproduces them, except that secrets are masked.
 func (c Config) YAML() ([]byte, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
@@ -26,9 +25,8 @@ func (c Config) YAML() ([]byte, error) {
 	return []byte(MaskURLs(out.String())), nil
 }
 
-// Ineffective names the settings that were given, are accepted for the sake of
-// existing files and environments, and have no effect. A program that starts
-// with them should say so.
+// Ineffective lists the settings that were given but have no effect. They are accepted for
+// compatibility with existing files and environments. The program should report them at startup.
 func (c Config) Ineffective() []string {
 	var keys []string
 	for _, s := range c.settings() {
@@ -38,13 +36,13 @@ func (c Config) Ineffective() []string {
 			keys = append(keys, s.key)
 		}
 		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && c.Collector() == "" {
-			keys = append(keys, s.key) // it is no URL
+			keys = append(keys, s.key) // not a URL
 		}
 		if s.key != "crm.clusters" {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(c.CRM.Clusters)) {
-			// https:// in the URL is what turns TLS on.
+			// Only https:// in the URL turns TLS on.
 			if cluster := c.CRM.Clusters[name]; cluster.TLS != (TLS{}) && strings.HasPrefix(cluster.BaseURL, "http://") {
 				keys = append(keys, s.key+"."+name+".tls")
 				if cluster.InClear() && cluster.Authentication != (Authentication{}) && cluster.Authentication.AuthType != AuthNone {

@@ -5,10 +5,10 @@ import (
 	"reflect"
 )
 
-// changes tells whether the setting applies when a running node reads its settings again.
+// changes reports whether the setting takes effect when a running node rereads its settings.
 func (s setting) changes() bool { return s.tag.Get("reread") != "" }
 
-// Rereadable names the settings that apply when a running node reads its settings again.
+// Rereadable lists the settings that take effect when a running node rereads its settings.
 func Rereadable() []string {
 	var keys []string
 	var c Config
@@ -20,9 +20,9 @@ func Rereadable() []string {
 	return keys
 }
 
-// Reread gives the settings of a node that ran with c and has read fresh: those of fresh
-// which can change meanwhile, and of c all others. changed names the first that are others
-// than before, and waiting those of fresh that hold only after a restart.
+// Reread returns the settings of a node that was running with c and has just read fresh. Settings
+// that can change at run time come from fresh, and all others from c. changed lists the settings
+// that now have a new value, and waiting lists those whose new value requires a restart.
 func (c Config) Reread(fresh Config) (now Config, changed, waiting []string) {
 	now = c
 	now.Sources = maps.Clone(c.Sources)

@@ -5,12 +5,12 @@ import (
 	"log/slog"
 )
 
-// mask stands for a secret wherever it would be shown. Its length is constant,
-// so it does not tell the length of what it hides.
+// mask replaces a secret wherever it would be shown. Its length is constant, so it does not reveal
+// the length of the secret.
 const mask = "********"
 
-// Secret is text that must not be shown: a token or a password. Every way of
-// formatting, logging or marshalling it gives a mask (or nothing, when empty).
+// Secret is text that must not be shown, such as a token or a password. Formatting, logging or
+// marshaling it always produces a mask (or nothing, if it is empty).
 type Secret string
 
 // Reveal returns the secret itself, for the one place that sends it.

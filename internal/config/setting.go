@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// A setting is a field with a key, or a section of them.
+// A setting is a field with a key, or a section of such fields.
 type setting struct {
-	// key is its full one, as server.max_conns.
+	// key is the full key, such as server.max_conns.
 	key   string
 	tag   reflect.StructTag
 	value reflect.Value
 }
 
-// members gives what stands directly below a section, with the fields of embedded structs.
+// members returns the direct children of a section, including the fields of embedded structs.
 func members(section reflect.Value, path string) []setting {
 	var found []setting
 	for field, value := range section.Fields() {
@@ -30,7 +30,7 @@ func members(section reflect.Value, path string) []setting {
 	return found
 }
 
-// settingsOf gives all single settings below a section.
+// settingsOf returns all individual settings in a section, recursively.
 func settingsOf(section reflect.Value, path string) []setting {
 	var found []setting
 	for _, s := range members(section, path) {
@@ -43,12 +43,12 @@ func settingsOf(section reflect.Value, path string) []setting {
 	return found
 }
 
-// named tells whether the setting is sections by names that whoever sets them chooses.
+// named reports whether the setting is a map of sections with user-chosen names.
 func (s setting) named() bool {
 	return s.value.Kind() == reflect.Map && s.value.Type().Elem().Kind() == reflect.Struct
 }
 
-// settings gives those of a node; its clusters are one of them.
+// settings returns all settings of a node. The map of clusters counts as one setting.
 func (c *Config) settings() []setting { return settingsOf(reflect.ValueOf(c).Elem(), "") }
 
 func join(path, key string) string {
@@ -58,7 +58,7 @@ func join(path, key string) string {
 	return path + "." + key
 }
 
-// spellings are the keys, within its section, that mean the setting: its own first.
+// spellings returns the keys that refer to the setting within its section, its own key first.
 func (s setting) spellings() []string {
 	own := s.key[strings.LastIndexByte(s.key, '.')+1:]
 	return append([]string{own}, splitList(s.tag.Get("also"))...)
@@ -71,7 +71,7 @@ func (s setting) set(text string) error {
 	}
 	if s.value.Kind() == reflect.String {
 		for _, word := range s.alternatives() {
-			// Helm, Ansible and other readers of YAML 1.1 pass off on as false.
+			// Helm, Ansible and other YAML 1.1 parsers turn "off" into false.
 			if strings.EqualFold(word, text) || word == "off" && strings.EqualFold(text, "false") {
 				text = word
 			}
@@ -80,8 +80,8 @@ func (s setting) set(text string) error {
 	return parse(s.value, text, s.tag.Get("unit"))
 }
 
-// setDefaults sets what has a default. It panics where one cannot be read: every start
-// and every test would show that.
+// setDefaults sets every field that has a default. It panics if a default cannot be parsed, which
+// any start and any test would reveal.
 func setDefaults(section reflect.Value) {
 	for _, s := range settingsOf(section, "") {
 		text, given := s.tag.Lookup("default")

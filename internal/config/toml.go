@@ -13,15 +13,15 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 )
 
-// parseTOML gives the tree of a TOML file. The library's decoder finds all that is wrong,
-// also what is said twice; its parser then tells where everything stands.
+// parseTOML returns the tree of a TOML file. The library's decoder finds all errors, including
+// duplicate keys. Its parser then provides the positions.
 func parseTOML(data []byte) (*model.Tree, error) {
 	if err := toml.Unmarshal(data, new(map[string]any)); err != nil {
 		text := strings.TrimPrefix(err.Error(), "toml: ")
 		if located := new(toml.DecodeError); errors.As(err, &located) {
 			line, column := located.Position()
 			if c := foreignAt(data, line, column); c != 0 {
-				text = fmt.Sprintf("%q (%U) stands where TOML knows spaces, names and straight quotes only", c, c)
+				text = fmt.Sprintf("%q (%U) stands where TOML allows only spaces, names and straight quotes", c, c)
 			}
 			return nil, fmt.Errorf("line %d: %s", line, text)
 		}
@@ -48,8 +48,8 @@ func parseTOML(data []byte) (*model.Tree, error) {
 	return root, p.Error()
 }
 
-// foreignAt is the character at a place, if it is none of ASCII: the library names its first
-// byte. Such spaces and quotes come with text that was copied from a page.
+// foreignAt returns the character at a position if it is not ASCII; the library reports only its
+// first byte. Such spaces and quotes come from text that was copied from a web page.
 func foreignAt(data []byte, line, column int) rune {
 	for ; line > 1; line-- {
 		_, data, _ = bytes.Cut(data, []byte{'\n'})
@@ -66,12 +66,12 @@ func (t tomlTree) section(n *model.Tree, keys unstable.Iterator) *model.Tree {
 	return t.child(n, keys, model.TreeObject)
 }
 
-// child finds or makes what stands below n at a dotted key; the last part becomes a node of
-// the given kind, those on the way sections.
+// child finds or creates the node at a dotted key below n. The last part becomes a node of the
+// given kind, and the parts before it become sections.
 func (t tomlTree) child(n *model.Tree, keys unstable.Iterator, kind model.TreeKind) *model.Tree {
 	for keys.Next() {
 		if n.Kind == model.TreeList {
-			n = n.Content[len(n.Content)-1] // a section of the newest item
+			n = n.Content[len(n.Content)-1] // a section of the last item
 		}
 		key, next := keys.Node(), (*model.Tree)(nil)
 		for i := 0; i < len(n.Content); i += 2 {

@@ -9,15 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unused are variables of the field's package manager that are not read here, each with the
-// value that asks for what happens anyway.
+// unused lists the variables of the platform's legacy package manager that are not read here, each
+// with the value that matches what oprc-pm does anyway.
 var unused = map[string]string{
 	"OBSERVABILITY_ENABLED": "true", "METRICS_ENABLED": "true",
 	"TRACING_ENABLED": "false", "TRACING_ENDPOINT": "",
 	"OTEL_LOGS_ENABLED": "false",
 }
 
-// warnOfUnused tells of such variables once, all together.
+// warnOfUnused reports all such variables in a single warning.
 func (c *Config) warnOfUnused(env environment) {
 	var set []string
 	for _, name := range slices.Sorted(maps.Keys(unused)) {
@@ -30,8 +30,8 @@ func (c *Config) warnOfUnused(env environment) {
 	}
 }
 
-// warnOfUnknown tells of variables that look like ours and are none: they are misspelt, or
-// for a cluster that is not there. Whoever set them believes that they hold.
+// warnOfUnknown warns about variables that look like ours but are unknown: they are misspelled, or
+// refer to a cluster that does not exist. The user who set them expects them to work.
 func (c *Config) warnOfUnknown(env environment) {
 	known := slices.Sorted(maps.Keys(env.used))
 	var names []string
@@ -54,8 +54,8 @@ func (c *Config) warnOfUnknown(env environment) {
 	}
 }
 
-// others are variables of ours that are no settings: of the verbs that call a node, and of the
-// choice of a profile.
+// others lists our variables that are not settings: those of the commands that call a node, and the
+// one that selects a profile.
 var others = []string{
 	"OPRC_SERVER", "OPRC_PROFILE", "OPRC_COMMAND", "OPRC_CA_FILE", "OPRC_CERT_FILE", "OPRC_KEY_FILE", "OPRC_TOKEN", "OPRC_TOKEN_FILE",
 }

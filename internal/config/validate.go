@@ -11,13 +11,12 @@ import (
 	"time"
 )
 
-// Validate reports everything that is wrong, each with the key it is about and where its
-// value comes from. What a single setting must be stands at its declaration; here are the
-// rules about several together.
+// Validate reports all errors, each with its key and the source of the value. The rules for a
+// single setting are in its tags; the rules that involve several settings are here.
 func (c *Config) Validate() error {
 	v := validator{sources: c.Sources}
 	for _, s := range c.settings() {
-		// What is read only with etcd is checked only then.
+		// The etcd settings are checked only if etcd is used.
 		if c.Storage.Type == StorageEtcd || !strings.HasPrefix(s.key, "storage.etcd.") {
 			v.wrap(s.key, s.check())
 		}
@@ -39,8 +38,8 @@ func (c *Config) Validate() error {
 	return errors.Join(v.errs...)
 }
 
-// Check reports what is wrong with the single settings of a section, a pointer to a
-// struct, whose key is path.
+// Check validates the individual settings of a section. section is a pointer to a struct, and path
+// is its key.
 func Check(path string, section any) error {
 	var v validator
 	for _, s := range settingsOf(reflect.ValueOf(section).Elem(), path) {
@@ -85,10 +84,11 @@ func (v *validator) cluster(c *Config) {
 	v.check(expect <= 1 || len(c.Cluster.Join) > 0, "cluster.join", "must name a node when bootstrap_expect is %d", expect)
 }
 
-// auth refuses to guard the front door beside an open one. security is how nodes talk.
+// auth refuses to enforce access control on the API while the node-to-node ports are unprotected.
+// security is the value of cluster.security.
 func (v *validator) auth(c *Config, security string) {
 	v.check(c.Auth.Mode != AuthEnforce || c.Storage.Type != StorageRaft || Guarded(security, c.Cluster.ClusterAddr, c.Cluster.GossipAddr), "auth.mode",
-		"enforce guards nothing while strangers can reach the ports of the nodes and write there as anybody: "+
+		"enforce protects nothing while outsiders can reach the ports of the nodes and write there under any identity: "+
 			"keep cluster.cluster_addr (%s) and cluster.gossip_addr (%s) on loopback, or encrypt them", c.Cluster.ClusterAddr, c.Cluster.GossipAddr)
 }
 
@@ -119,7 +119,7 @@ func (v *validator) etcd(e Etcd) {
 func (v *validator) crm(c *Config) {
 	breaker := c.CRM.CircuitBreaker
 	v.check(breaker.RetryTimeout >= breaker.Timeout, "crm.circuit_breaker.retry_timeout", "must be at least timeout (%v), is %v", breaker.Timeout, breaker.RetryTimeout)
-	// Without configured clusters it may be one that is added at run time.
+	// If no clusters are configured, the name may refer to one that is added at run time.
 	if name := c.CRM.DefaultCluster; name != "" && len(c.CRM.Clusters) > 0 {
 		_, ok := c.CRM.Clusters[name]
 		v.check(ok, "crm.default_cluster", "%q is not among crm.clusters", name)
@@ -131,7 +131,8 @@ func (v *validator) crm(c *Config) {
 	}
 }
 
-// crmCluster checks one cluster. secrets: what it lacks may be in a folder.
+// crmCluster validates one cluster. If secrets is true, missing credentials may be in the secrets
+// directory.
 func (v *validator) crmCluster(key, name string, cluster CRMCluster, secrets bool) {
 	v.wrap(key, checkClusterName(name))
 	for _, s := range settingsOf(reflect.ValueOf(&cluster).Elem(), key) {
@@ -140,7 +141,7 @@ func (v *validator) crmCluster(key, name string, cluster CRMCluster, secrets boo
 	_, labelled := cluster.Labels[""]
 	v.check(!labelled, key+".labels", "a label's name must not be empty")
 	_, host, _ := strings.Cut(cluster.BaseURL, "://")
-	v.check(cluster.Protocol != ProtocolGRPC || !strings.Contains(strings.Trim(host, "/"), "/"), key+".base_url", "must hold no path when protocol is grpc")
+	v.check(cluster.Protocol != ProtocolGRPC || !strings.Contains(strings.Trim(host, "/"), "/"), key+".base_url", "must not have a path when protocol is grpc")
 	v.crmAuthentication(key, cluster, secrets)
 }
 
@@ -161,7 +162,7 @@ func (v *validator) crmAuthentication(key string, cluster CRMCluster, secrets bo
 	v.check(cluster.TLS.ClientKeyPath == "" || certificate, key+".tls", "client_cert_path and client_key_path belong together, one of them is missing")
 }
 
-// audit keeps the record out of the data directory, which is moved, copied and emptied.
+// audit keeps the audit log out of the data directory, which gets moved, copied and emptied.
 func (v *validator) audit(c *Config) {
 	if c.Audit.Dir == "" || c.Storage.Type != StorageRaft {
 		return
@@ -169,7 +170,7 @@ func (v *validator) audit(c *Config) {
 	data, err := filepath.Abs(c.Cluster.DataDir)
 	dir, failed := filepath.Abs(c.Audit.Dir)
 	if err != nil || failed != nil {
-		return // without a working directory nothing starts
+		return // the node cannot start without a working directory anyway
 	}
 	below, err := filepath.Rel(data, dir)
 	v.check(err != nil || !filepath.IsLocal(below), "audit.dir", "must not be in cluster.data_dir (%s), is %s", c.Cluster.DataDir, c.Audit.Dir)
@@ -191,7 +192,7 @@ func (v *validator) backup(b Backup) {
 func (v *validator) s3(s S3) {
 	_, host, _ := strings.Cut(s.Endpoint, "://")
 	v.wrap("backup.s3.endpoint", checkURL(s.Endpoint))
-	v.check(!strings.Contains(strings.TrimSuffix(host, "/"), "/"), "backup.s3.endpoint", "must hold no path; use bucket and prefix")
+	v.check(!strings.Contains(strings.TrimSuffix(host, "/"), "/"), "backup.s3.endpoint", "must not have a path; use bucket and prefix")
 	v.check(s.Bucket != "", "backup.s3.bucket", "must be given")
 	key := s.AccessKey != "" || s.AccessKeyFile != ""
 	v.check(s.AccessKey == "" || s.AccessKeyFile == "", "backup.s3.access_key_file", "must not be given together with access_key")
@@ -200,6 +201,6 @@ func (v *validator) s3(s S3) {
 	v.check(key == (s.SecretKey != "" || s.SecretKeyFile != ""), "backup.s3.access_key", "access key and secret key belong together, one of them is missing")
 	v.check(!key || !s.InstanceRole, "backup.s3.instance_role", "must not be given together with access_key")
 	v.check(s.EncryptionKeyID == "" || s.Encryption == "aws:kms", "backup.s3.encryption_key_id", "needs encryption: aws:kms")
-	v.check((s.EncryptionKeyFile != "") == (s.Encryption == "customer"), "backup.s3.encryption_key_file", "belongs to encryption: customer, one of them is missing")
+	v.check((s.EncryptionKeyFile != "") == (s.Encryption == "customer"), "backup.s3.encryption_key_file", "and encryption: customer belong together, one of them is missing")
 	v.check(s.Encryption != "customer" || strings.HasPrefix(s.Endpoint, "https://"), "backup.s3.encryption", "customer sends the key to the store, and needs an endpoint with https://")
 }

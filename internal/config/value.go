@@ -13,8 +13,8 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// parse reads a value of any type that a setting may have. It is the only way from text to
-// a setting, so what is understood does not depend on where a value comes from.
+// parse parses a value of any type that a setting can have. All text goes through it, so every
+// source accepts the same syntax.
 func parse(v reflect.Value, text, unit string) error {
 	switch field := v.Addr().Interface().(type) {
 	case *time.Duration:
@@ -50,8 +50,8 @@ func parse(v reflect.Value, text, unit string) error {
 	return nil
 }
 
-// setNumber refuses what the type does not hold. Whole numbers are exact as float64 up to 9
-// petabytes; of more the first digits count.
+// setNumber refuses values that do not fit the type. A float64 holds whole numbers exactly up to 9
+// petabytes; above that, only the leading digits are kept.
 func setNumber(v reflect.Value, value float64) error {
 	switch whole := value == math.Trunc(value) && math.Abs(value) < 1<<63; {
 	case v.CanFloat():
@@ -70,7 +70,7 @@ func setNumber(v reflect.Value, value float64) error {
 	return nil
 }
 
-// parseNumber reads a decimal number, also 80.0, 1e3 and 0500, and its unit where it has one.
+// parseNumber parses a decimal number, including 80.0, 1e3 and 0500, and its unit if it has one.
 func parseNumber(text, unit string) (float64, error) {
 	if unit == "percent" {
 		text = strings.TrimSpace(strings.TrimSuffix(text, "%"))
@@ -88,7 +88,7 @@ func parseNumber(text, unit string) (float64, error) {
 	return 0, fmt.Errorf("%q is not a valid number", text)
 }
 
-// parseTruth accepts the words of existing files and environments.
+// parseTruth parses a boolean, in any spelling that existing files and environments use.
 func parseTruth(text string) (bool, error) {
 	switch strings.ToLower(text) {
 	case "1", "t", "true", "y", "yes", "on":
@@ -96,7 +96,7 @@ func parseTruth(text string) (bool, error) {
 	case "0", "f", "false", "n", "no", "off":
 		return false, nil
 	}
-	return false, fmt.Errorf("%q is not a valid truth value (true or false)", text)
+	return false, fmt.Errorf("%q is not a valid boolean (true or false)", text)
 }
 
 // ParseDuration reads a Go duration (1m30s), days (7d) or a number of seconds (90).
@@ -124,7 +124,7 @@ func parseLabels(text string) (map[string]string, error) {
 	var labels map[string]string
 	if strings.HasPrefix(text, "{") {
 		if err := json.Unmarshal([]byte(text), &labels); err != nil {
-			return nil, fmt.Errorf("is not a JSON object of texts: %w", err)
+			return nil, fmt.Errorf("is not a JSON object of strings: %w", err)
 		}
 		return labels, nil
 	}
@@ -141,7 +141,7 @@ func parseLabels(text string) (map[string]string, error) {
 	return labels, nil
 }
 
-// splitList splits at commas and drops what is empty.
+// splitList splits at commas and drops empty items.
 func splitList(text string) []string {
 	var parts []string
 	for part := range strings.SplitSeq(text, ",") {
@@ -154,12 +154,12 @@ func splitList(text string) []string {
 
 var (
 	errOpenQuote = errors.New("has a quote at one end only")
-	errComment   = errors.New("has a # after a space, where some readers of such files end the value and others don't: take the comment away, or put the value in quotes")
+	errComment   = errors.New("has a # after a space, which some tools treat as a comment and others don't: remove the comment, or put the value in quotes")
 )
 
-// unquote takes off what surrounds a value in the environment without belonging to it:
-// spaces, the end of a line, and quotes, which `docker run --env-file` and others leave on.
-// A value that has to keep any of them is put into one more pair of quotes.
+// unquote strips what surrounds the value of an environment variable: spaces, line endings, and the
+// quotes that `docker run --env-file` and other tools leave in place. To keep any of these, wrap
+// the value in another pair of quotes.
 func unquote(text string) (string, error) {
 	text = strings.TrimFunc(text, isAround)
 	if text == "" {
@@ -181,7 +181,7 @@ func unquote(text string) (string, error) {
 
 func isQuote(c byte) bool { return c == '"' || c == '\'' }
 
-// isAround accepts the spaces of Unicode, and marks that show as nothing.
+// isAround reports whether r is a Unicode space or an invisible mark.
 func isAround(r rune) bool {
 	return strings.ContainsRune(" \t\r\n\v\f\u0085\u00a0\u200b\ufeff\x00", r)
 }

@@ -12,39 +12,42 @@ import (
 	"time"
 )
 
-// Webhook is an address that events are posted to.
+// Webhook is a URL that events are posted to.
 type Webhook struct {
-	// It may hold a token, so it is shown nowhere but for its host.
+	// The URL may contain a token, so only its host is ever shown.
 	URL Secret `yaml:"url" default:"" must:"target" example:"https://hooks.example.com/oprc"`
-	// A file with the secret that signs what is sent: whsec_ and 24 to 64 bytes in base64. It
-	// is read again when it changes. Several, each in a line, sign all: so one can be replaced.
+	// This file holds the secret that signs each delivery: whsec_ followed by 24 to 64 bytes in
+	// base64. It is reread when it changes. If it has several secrets, one per line, each of them
+	// signs, so that you can rotate them.
 	SecretFile string `yaml:"secret_file" default:"" example:"/etc/oprc-pm/webhook.secret"`
-	// Which events are sent: of any of these types (Normal, Warning, Alarm) …
+	// Only events of these types (Normal, Warning, Alarm) are sent. If empty, all types are sent.
 	Types []string `yaml:"types" default:"" must:"severity" example:"[Warning, Alarm]"`
-	// … with any of these reasons, such as FailoverBraked; in all of them * stands for any text …
+	// Only events with one of these reasons, such as FailoverBraked, are sent; * matches any text.
+	// If empty, all reasons are sent.
 	Reasons []string `yaml:"reasons" default:"" must:"pattern"`
-	// … about any of these: deployment/shop-*, cluster/edge-1, package/*, node/*. Empty: all.
+	// Only events about one of these objects are sent, such as deployment/shop-*, cluster/edge-1,
+	// package/* or node/*. If empty, events about all objects are sent.
 	Objects []string `yaml:"objects" default:"" must:"object"`
-	// Networks of this machine, of the site or of the link where the receiver may be, such as
-	// 10.0.0.0/8. Elsewhere than there and in the Internet nothing is sent, whatever a name
-	// resolves to.
+	// The receiver may be in these loopback, private or link-local networks, such as 10.0.0.0/8.
+	// Events are sent only to these networks and to public addresses, whatever a name resolves to.
 	Networks []string `yaml:"networks" default:"" must:"network"`
-	// Send to an http:// address, too, where others can read what is sent.
+	// If true, an http:// URL is allowed, although the events can then be intercepted.
 	AllowHTTP bool `yaml:"allow_http" default:"false"`
-	// The authorities of its certificate; empty: the system's.
+	// This file holds the authorities for the receiver's certificate. If empty, the system's are
+	// used.
 	CAFile string `yaml:"ca_file" default:""`
-	// How long an answer is waited for.
+	// The node waits this long for a response.
 	Timeout time.Duration `yaml:"timeout" default:"10s" must:">=100ms <=2m"`
 }
 
-// DefaultWebhook returns the settings of a webhook about which nothing was said.
+// DefaultWebhook returns the default settings of a webhook.
 func DefaultWebhook() Webhook {
 	var w Webhook
 	setDefaults(reflect.ValueOf(&w).Elem())
 	return w
 }
 
-// webhooks checks where events are sent to.
+// webhooks validates the webhooks.
 func (v *validator) webhooks(webhooks map[string]Webhook) {
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
 		webhook, key := webhooks[name], "webhooks."+name
@@ -71,9 +74,9 @@ func checkTarget(text string) error {
 	case u.Hostname() == "":
 		return errors.New("names no host")
 	case u.User != nil:
-		return errors.New("must not hold a user or password: what is sent is signed")
+		return errors.New("must not contain a user or password: deliveries are signed instead")
 	case u.Fragment != "":
-		return errors.New("must not hold #")
+		return errors.New("must not contain #")
 	}
 	return nil
 }
@@ -85,10 +88,10 @@ func checkSeverity(text string) error {
 	return nil
 }
 
-// checkPattern accepts text with * for any.
+// checkPattern accepts a pattern in which * matches any text.
 func checkPattern(text string) error {
 	if _, err := path.Match(text, ""); err != nil || text == "" {
-		return fmt.Errorf("%q is no text with * for any part of it", text)
+		return fmt.Errorf("%q is not a valid pattern (* matches any text)", text)
 	}
 	return nil
 }
