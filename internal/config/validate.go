@@ -201,6 +201,6 @@ func (v *validator) s3(s S3) {
 	v.check(key == (s.SecretKey != "" || s.SecretKeyFile != ""), "backup.s3.access_key", "access key and secret key belong together, one of them is missing")
 	v.check(!key || !s.InstanceRole, "backup.s3.instance_role", "must not be given together with access_key")
 	v.check(s.EncryptionKeyID == "" || s.Encryption == "aws:kms", "backup.s3.encryption_key_id", "needs encryption: aws:kms")
-	v.check((s.EncryptionKeyFile != "") == (s.Encryption == "customer"), "backup.s3.encryption_key_file", "and encryption: customer belong together, one of them is missing")
+	v.check((s.EncryptionKeyFile != "") == (s.Encryption == "customer"), "backup.s3.encryption_key_file", "belongs together with encryption: customer, one of them is missing")
 	v.check(s.Encryption != "customer" || strings.HasPrefix(s.Endpoint, "https://"), "backup.s3.encryption", "customer sends the key to the store, and needs an endpoint with https://")
 }
