@@ -9,30 +9,31 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// addrBook knows where the other servers are. What was heard last wins: a gossip
-// event or the address a peer gave when it connected. Below that come the
-// addresses remembered from the last run, and what the Raft configuration says.
+// addrBook holds the addresses of the other servers. The most recent address wins, whether it came
+// from a gossip event or from a peer that connected. The fallbacks are the addresses saved by the
+// last run, and the Raft configuration.
 type addrBook struct {
 	files  datadir.Files
 	path   string
 	logger *slog.Logger
 	dirty  chan struct{}
-	// moved, if any, is told when somebody is elsewhere than before; left, when he gossips
-	// from elsewhere than from ip, though his address may be the same name.
+	// moved, if set, is called when a server's address changes. left is called when a server no
+	// longer gossips from ip, even if its address is still the same host name.
 	moved func(id, addr string)
 	left  func(id, ip string)
 
 	mu    sync.RWMutex // guards addrs, ips, last
 	addrs map[string]string
-	// ips are where those are that gossip now, see mux.connect; last is where each was last.
+	// ips holds the IP addresses of the servers that gossip now, see mux.connect. last holds the
+	// last known IP address of each server.
 	ips, last map[string]string
 }
 
 // maxKnown keeps a hostile peer from filling memory and disk with ids.
 const maxKnown = 1024
 
-// openAddrBook reads the addresses of the last run. A damaged file is only a
-// hint lost.
+// openAddrBook reads the addresses of the last run. They are only hints, so a damaged file does no
+// harm.
 func openAddrBook(path string, logger *slog.Logger) *addrBook {
 	b := &addrBook{path: path, logger: logger, dirty: make(chan struct{}, 1), addrs: make(map[string]string),
 		ips: make(map[string]string), last: make(map[string]string)}
@@ -45,7 +46,7 @@ func openAddrBook(path string, logger *slog.Logger) *addrBook {
 	return b
 }
 
-// learn records that the server id was heard of at addr just now.
+// learn records that the server id was just seen at addr.
 func (b *addrBook) learn(id, addr string) {
 	if id == "" || addr == "" {
 		return
@@ -76,7 +77,7 @@ func (b *addrBook) lookup(id string) string {
 	return b.addrs[id]
 }
 
-// gossips records from which address the server id gossips; "": it no longer does.
+// gossips records the address that the server id gossips from; "" means that it has stopped.
 func (b *addrBook) gossips(id, ip string) {
 	b.mu.Lock()
 	if ip == "" {

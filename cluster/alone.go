@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// mayFoundAlone says whom a node waits for that is to be the first of a cluster on its own.
-// With seeds it waits to be added, unless every one of them is this node itself: so one
-// replica with the settings of several founds its cluster.
+// mayFoundAlone returns nil if this node may bootstrap a cluster alone, and otherwise an error that
+// explains what it waits for. A node with seeds waits to be added, unless every seed is the node
+// itself. That lets a single replica bootstrap with settings that are meant for several.
 func (n *Node) mayFoundAlone(ctx context.Context) error {
 	if len(n.cfg.Join) == 0 {
 		return nil
@@ -33,7 +33,7 @@ func (n *Node) mayFoundAlone(ctx context.Context) error {
 		}
 	}
 	if n.cfg.Follower {
-		return fmt.Errorf("waiting to be added to a cluster: by its name %s is not the first of its set, and the others are not there; without cluster.join it would found one", n.cfg.NodeName)
+		return fmt.Errorf("waiting to be added to a cluster: %s is not the first replica of its set, judging by its name, and no other replica was found; without cluster.join it would bootstrap a new cluster", n.cfg.NodeName)
 	}
 	return nil
 }
@@ -61,8 +61,8 @@ func resolveSeed(ctx context.Context, seed string) ([]netip.AddrPort, error) {
 	return addrs, nil
 }
 
-// ownAddr tells which addresses are those of this node's gossip: the advertised one and, where
-// it listens on all, those of its machine.
+// ownAddr returns a test for this node's own gossip addresses: the advertised address and, if the
+// node listens on all interfaces, every address of the machine.
 func ownAddr(listened, advertised string) func(netip.AddrPort) bool {
 	at, err := netip.ParseAddrPort(advertised)
 	if err != nil {
@@ -73,7 +73,7 @@ func ownAddr(listened, advertised string) func(netip.AddrPort) bool {
 	ip := net.ParseIP(host)
 	everywhere := err == nil && (host == "" || ip != nil && ip.IsUnspecified())
 	if everywhere {
-		interfaces, _ := net.InterfaceAddrs() // without them, fewer are known
+		interfaces, _ := net.InterfaceAddrs() // on error, fewer addresses are recognized
 		for _, a := range interfaces {
 			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
 				own[prefix.Addr().Unmap().WithZone("")] = true

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// Pause between attempts to find a leader that takes a command; a change of
-	// leader ends it early.
+	// Backoff between attempts to find a leader that accepts a command. A change of leader cuts it
+	// short.
 	retryMin = 5 * time.Millisecond
 	retryMax = 250 * time.Millisecond
 )
 
-// stamper gives proposals the time. It never goes back on one node, whatever
-// the wall clock does.
+// stamper provides the timestamps of proposals. On one node they never decrease, even if the wall
+// clock does.
 type stamper struct {
 	mu   sync.Mutex // guards last
 	last time.Time
@@ -50,7 +50,7 @@ func (n *Node) encode(req storage.Request) ([]byte, error) {
 	proposal := storage.Proposal{Request: req, At: n.stamp.now()}
 	if req.ID == "" {
 		proposal.ID = randomID()
-		// Nobody else can send another command under this id, so no hash has to tell them apart.
+		// No other command can be sent with this id, so there is no need for a hash.
 		proposal.Fingerprint = 1
 	}
 	data, err := fsm.EncodeProposal(proposal)
@@ -76,8 +76,8 @@ func (n *Node) Apply(ctx context.Context, req storage.Request) (storage.Result, 
 		return storage.Result{}, err
 	}
 	data = n.forAll(data)
-	// Thousands of writers wait here at once: they derive no contexts, but for one that
-	// came without a deadline.
+	// Thousands of writers wait here at once, so derive a context only if the caller's has no
+	// deadline.
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.cfg.DefaultTimeout)
@@ -99,13 +99,13 @@ func (n *Node) Apply(ctx context.Context, req storage.Request) (storage.Result, 
 	return result, result.Err()
 }
 
-// propose tries until some leader decided on the command, ctx ends or the node closes.
-// Sending it again is safe after any failure, because the bytes carry the request id.
+// propose retries until a leader has decided on the command, ctx is done or the node closes. A
+// retry is safe after any failure, because data contains the request id.
 func (n *Node) propose(ctx context.Context, data []byte) (storage.Result, error) {
 	return n.proposeBy(ctx, data, n.attempt)
 }
 
-// attemptFunc proposes once. hint is who leads, as the node says that refused last.
+// attemptFunc proposes once. hint is the leader according to the last node that refused.
 type attemptFunc func(ctx context.Context, data []byte, hint string) (storage.Result, error)
 
 func (n *Node) proposeBy(ctx context.Context, data []byte, attempt attemptFunc) (storage.Result, error) {
@@ -143,8 +143,8 @@ func (n *Node) proposeBy(ctx context.Context, data []byte, attempt attemptFunc) 
 	}
 }
 
-// refused is the end by a refusal that no other attempt can change: too large,
-// malformed. It says nothing about an earlier attempt that may have reached a log.
+// refused returns the error for a refusal that no retry can change, such as too large or malformed.
+// The refusal proves nothing about an earlier attempt that may have reached a log.
 func (n *Node) refused(proposed bool, err error) error {
 	if proposed {
 		return n.giveUp(true, err)
@@ -152,8 +152,8 @@ func (n *Node) refused(proposed bool, err error) error {
 	return err
 }
 
-// giveUp words the end of all attempts. It says unknown_outcome exactly when
-// some attempt may have reached a log.
+// giveUp returns the error after the last attempt. Its code is unknown_outcome if and only if some
+// attempt may have reached a log.
 func (n *Node) giveUp(proposed bool, last error) error {
 	if proposed {
 		n.metrics.unknownOutcomes.Inc()
@@ -169,8 +169,8 @@ func (n *Node) giveUp(proposed bool, last error) error {
 	return unavailable(last, "there is no leader; nothing was changed")
 }
 
-// attempt proposes once, here or at the leader. A hint from the node that
-// refused last is better than what this node believes.
+// attempt proposes once, locally or at the leader. A hint from the last node that refused overrides
+// this node's own idea of the leader.
 func (n *Node) attempt(ctx context.Context, data []byte, hint string) (storage.Result, error) {
 	if n.raft.State() == raft.Leader {
 		if err := n.admissible(data); err != nil {
@@ -181,7 +181,7 @@ func (n *Node) attempt(ctx context.Context, data []byte, hint string) (storage.R
 	return n.tryLeader(ctx, framePropose, data, hint)
 }
 
-// tryLeader proposes once at the node that leads, if that is another one.
+// tryLeader proposes once at the leader, if that is another node.
 func (n *Node) tryLeader(ctx context.Context, kind frameType, data []byte, hint string) (storage.Result, error) {
 	leader := hint
 	if leader == "" || leader == n.id.serverID {
@@ -204,8 +204,8 @@ type outcome struct {
 	err    error
 }
 
-// tryLocal proposes on this node and waits for the outcome. data is known to be a
-// proposal, of a size that an entry can have.
+// tryLocal proposes on this node and waits for the outcome. The caller has checked that data is a
+// proposal and fits into an entry.
 func (n *Node) tryLocal(ctx context.Context, data []byte) (storage.Result, error) {
 	done := make(chan outcome, 1)
 	pr := &proposal{data: data, key: fsm.PeekKey(data), done: func(r storage.Result, err error) { done <- outcome{r, err} }}
@@ -222,7 +222,7 @@ func (n *Node) tryLocal(ctx context.Context, data []byte) (storage.Result, error
 	}
 }
 
-// tryForward sends the command to the leader. The receiver never sends it on.
+// tryForward sends the command to the leader. The receiver never forwards it again.
 func (n *Node) tryForward(ctx context.Context, leader string, kind frameType, data []byte) (storage.Result, error) {
 	n.metrics.forwarded.Inc()
 	var span *tracing.Span
@@ -251,9 +251,8 @@ func (n *Node) tryForward(ctx context.Context, leader string, kind frameType, da
 
 var errLeaderMoved = errors.New("another node became the leader")
 
-// callLeader waits for the answer of the leader no longer than until another one
-// is known: the one that was asked may have gone without a word, and with the
-// same request id it is safe to ask the next.
+// callLeader calls the leader, and stops waiting for the response once another leader is known. The
+// old leader may have died silently, and the request id makes it safe to retry with the new one.
 func (n *Node) callLeader(ctx context.Context, leader string, kind frameType, data []byte) ([]byte, error) {
 	before := n.leaderID()
 	c := n.client.start(leader, laneBulk, kind, data, nil)
@@ -278,7 +277,7 @@ func (n *Node) callLeader(ctx context.Context, leader string, kind frameType, da
 	}
 }
 
-// servePropose takes a forwarded command: here or not at all.
+// servePropose handles a forwarded command. It proposes the command locally or refuses it.
 func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respond respond) {
 	// gofail: var forwardBeforeProposal struct{}
 	if n.raft.State() != raft.Leader {
@@ -305,7 +304,7 @@ func (n *Node) servePropose(ctx context.Context, _ string, payload []byte, respo
 	}
 }
 
-// admissible is the error of a command that this leader must not take now, or nil.
+// admissible returns an error if this leader must not accept the command now.
 func (n *Node) admissible(data []byte) error {
 	if err := n.writable(); err != nil {
 		return err
@@ -313,7 +312,7 @@ func (n *Node) admissible(data []byte) error {
 	return n.understood(data)
 }
 
-// withHint adds who leads to a refusal.
+// withHint adds the current leader to a refusal.
 func (n *Node) withHint(err error) error {
 	var failed *attemptError
 	if errors.As(err, &failed) && !failed.proposed && failed.hint == "" {
@@ -322,8 +321,7 @@ func (n *Node) withHint(err error) error {
 	return err
 }
 
-// bounded gives ctx the default deadline if it has none, and ends it when the
-// node closes.
+// bounded gives ctx the default deadline if it has none, and cancels it when the node closes.
 func (n *Node) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancelTimeout context.CancelFunc

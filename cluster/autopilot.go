@@ -14,12 +14,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/liblog"
 )
 
-// AutopilotConfig says when a server becomes a voter and when a dead one goes.
+// AutopilotConfig controls when a server becomes a voter and when a dead server is removed.
 type AutopilotConfig struct {
-	// Autopilot is what can be set, see internal/config. Servers that were replaced go
-	// whatever is set there.
+	// Autopilot holds the user's settings, see internal/config. Replaced servers are removed
+	// regardless of them.
 	config.Autopilot
-	// Interval is how often the servers are asked.
+	// Interval is how often the servers are polled.
 	Interval time.Duration
 }
 
@@ -28,20 +28,19 @@ func DefaultAutopilotConfig() AutopilotConfig {
 	return AutopilotConfig{Autopilot: config.DefaultConfig().Cluster.Autopilot, Interval: 2 * time.Second}
 }
 
-// pilot is the autopilot of one leader run. The library computes the servers'
-// health, promotes and prunes; the pilot tells it what this node knows and
-// vetoes what would be unsafe.
+// pilot is the autopilot of one leader run. The library computes the servers' health, and promotes
+// and removes servers. The pilot feeds it what this node knows, and vetoes unsafe changes.
 type pilot struct {
 	n     *Node
 	cfg   AutopilotConfig
 	begun time.Time
 
 	mu sync.Mutex // guards the fields below
-	// answers are the last answers of the servers, and when they came.
+	// answers holds each server's last response and its time.
 	answers map[raft.ServerID]statusAnswer
 	state   *autopilot.State
 	last    uint64 // the leader's last index when state was computed
-	// updated is poked by every new state.
+	// updated is signaled on every new state.
 	updated signal
 }
 
@@ -50,7 +49,7 @@ type statusAnswer struct {
 	peerStatus
 }
 
-// runAutopilot looks after the servers for one leader run.
+// runAutopilot manages the servers during one leader run.
 func (n *Node) runAutopilot(ctx context.Context, _ uint64) {
 	p := &pilot{n: n, cfg: n.cfg.Autopilot, begun: time.Now(), answers: make(map[raft.ServerID]statusAnswer)}
 	lib := autopilot.New(pilotRaft{n.raft, n}, p,
@@ -67,8 +66,8 @@ func (n *Node) runAutopilot(ctx context.Context, _ uint64) {
 // AutopilotConfig implements autopilot.ApplicationIntegration.
 func (p *pilot) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{
-		// Who goes, and how many must stay, is the promoter's decision: a server
-		// that was replaced goes in any case.
+		// The promoter decides which servers are removed and how many must stay. A replaced server
+		// is always removed.
 		CleanupDeadServers:      true,
 		MinQuorum:               1,
 		LastContactThreshold:    p.cfg.LastContactThreshold,
@@ -77,7 +76,7 @@ func (p *pilot) AutopilotConfig() *autopilot.Config {
 	}
 }
 
-// minQuorum is the number of voters below which none is removed by itself.
+// minQuorum is the number of voters below which no voter is removed automatically.
 func (p *pilot) minQuorum(voters int) int {
 	if p.cfg.MinQuorum > 0 {
 		return p.cfg.MinQuorum
@@ -100,9 +99,9 @@ func (p *pilot) NotifyState(state *autopilot.State) {
 	p.updated.broadcast()
 }
 
-// FetchServerStats implements autopilot.ApplicationIntegration: it asks every
-// server. One that does not answer gets the stats of a server without contact:
-// the library would keep its last ones otherwise.
+// FetchServerStats implements autopilot.ApplicationIntegration by polling every server. A server
+// that does not respond is reported as out of contact, because the library would otherwise keep its
+// previous stats.
 func (p *pilot) FetchServerStats(ctx context.Context, servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
 	out := make(map[raft.ServerID]*autopilot.ServerStats, len(servers))
 	var mu sync.Mutex // guards out
@@ -141,8 +140,8 @@ func (p *pilot) heard(id raft.ServerID, st peerStatus) {
 	p.mu.Unlock()
 }
 
-// logPosition is where a server's log ends. One that does not tell has at least
-// what it applied.
+// logPosition returns where a server's log ends. If the server does not report that, its applied
+// index serves as a lower bound.
 func (s peerStatus) logPosition() (index, term uint64) {
 	if s.LastLogIndex == 0 {
 		return s.AppliedIndex, s.Term
@@ -167,8 +166,8 @@ func (n *Node) lastLog() (index, term uint64) {
 	return index, term
 }
 
-// silence is the time since a server answered, or since this leader began to
-// ask: a new leader gives everybody the whole time again.
+// silence is the time since a server last responded, or since this leader began to poll. So a new
+// leader restarts the timeout of every server.
 func (p *pilot) silence(id raft.ServerID) time.Duration {
 	p.mu.Lock()
 	last, ok := p.answers[id]
@@ -179,8 +178,8 @@ func (p *pilot) silence(id raft.ServerID) time.Duration {
 	return time.Since(last.at)
 }
 
-// KnownServers implements autopilot.ApplicationIntegration: the servers of the
-// configuration, and nobody else.
+// KnownServers implements autopilot.ApplicationIntegration. It returns only the servers of the Raft
+// configuration.
 func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 	servers := p.servers()
 	out := make(map[raft.ServerID]*autopilot.Server, len(servers))
@@ -189,7 +188,7 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 			ID: s.ID, Name: p.n.serverName(string(s.ID)), Address: s.Address, RaftVersion: 3,
 			NodeStatus: autopilot.NodeAlive, IsLeader: string(s.ID) == p.n.id.serverID,
 		}
-		// Only who votes counts where the library asks how many voters would stay.
+		// When the library checks how many voters would remain, only actual voters must count.
 		if s.Suffrage == raft.Voter {
 			known.NodeType = autopilot.NodeVoter
 		}
@@ -205,8 +204,8 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 // metaSuccessor names, in a dead server's Meta, the voter that replaced it.
 const metaSuccessor = "successor"
 
-// gone says why a server is not coming back, or "". Gossip alone never makes it
-// so, and while gossip holds it alive it is not.
+// gone returns the reason why a server is not expected back, or "". Gossip alone never proves that
+// a server is gone, but a server that gossip reports alive is never gone.
 func (p *pilot) gone(servers []raft.Server, s raft.Server) string {
 	id := string(s.ID)
 	if _, alive := p.n.gossip.member(id); alive || id == p.n.id.serverID {
@@ -221,8 +220,8 @@ func (p *pilot) gone(servers []raft.Server, s raft.Server) string {
 	case silent >= p.cfg.ServerStabilizationTime && p.successor(servers, s) != "":
 		return "replaced by " + p.successor(servers, s)
 	case s.Suffrage != raft.Voter && silent >= p.cfg.ServerStabilizationTime:
-		// It left or was removed, and only an earlier leader knew, or it never got a vote. If it
-		// lives, it is added again.
+		// Either it left or was removed and only an earlier leader knew that, or it never became a
+		// voter. If it is alive, it is added again.
 		return "it has no vote and does not answer"
 	case p.cfg.CleanupDeadServers && silent >= p.cfg.DeadServerThreshold:
 		return "silent for " + silent.Round(time.Second).String()
@@ -230,10 +229,10 @@ func (p *pilot) gone(servers []raft.Server, s raft.Server) string {
 	return ""
 }
 
-// successor finds the voter that took a silent server's name, or "": the node
-// came back with an empty disk. Two voters that answered in one round are two nodes, though
-// each may have done so with a third that is gone; a non-voter was never let in beside a node
-// of its name for good.
+// successor returns the voter that took over a silent server's name, or "". That happens when a
+// node comes back with an empty disk. Two voters that responded in the same round are different
+// nodes, though each of them may have done so with a third that is gone. A non-voter was never
+// admitted permanently next to a node of the same name.
 func (p *pilot) successor(servers []raft.Server, old raft.Server) string {
 	name := p.n.serverName(string(old.ID))
 	if name == "" {
@@ -251,8 +250,8 @@ func (p *pilot) successor(servers []raft.Server, old raft.Server) string {
 	return ""
 }
 
-// RemoveFailedServer implements autopilot.ApplicationIntegration. It runs on the
-// library's own goroutine, which has nothing better to do meanwhile.
+// RemoveFailedServer implements autopilot.ApplicationIntegration. It runs on the library's own
+// goroutine, which it may block.
 func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
 	servers := p.servers()
 	why := ""
@@ -262,7 +261,7 @@ func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
 		}
 	}
 	if why == "" {
-		return // it came back, or went by other hands
+		return // it came back, or was already removed
 	}
 	if err := p.n.removeServer(string(s.ID)); err != nil {
 		p.n.logger.Warn("dead server was not removed", "server", s.ID, "name", s.Name, "err", err)
@@ -273,8 +272,8 @@ func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
 	p.n.recordNodeEvent(p.n.ctx, s.Name, string(s.ID), reasonServerRemoved, "server "+string(s.ID)+" was removed from the cluster: "+why)
 }
 
-// pilotRaft is Raft as the library may change it: every change goes the way that
-// all others go.
+// pilotRaft is the Raft interface given to the library. It routes the library's changes through the
+// same path as all other configuration changes.
 type pilotRaft struct {
 	*raft.Raft
 	n *Node
@@ -290,8 +289,8 @@ func (r pilotRaft) RemoveServer(id raft.ServerID, _ uint64, _ time.Duration) raf
 	return r.n.change(configChange{what: "remove server", id: string(id), remove: true})
 }
 
-// LeadershipTransferToServer implements autopilot.Raft. The promoter names no
-// leader, so it is not called; a transfer must end the leader run first.
+// LeadershipTransferToServer implements autopilot.Raft. It is never called, because the promoter
+// names no leader. A transfer must stop the leader run first.
 func (r pilotRaft) LeadershipTransferToServer(raft.ServerID, raft.ServerAddress) raft.Future {
 	return madeChange{err: errors.ErrUnsupported}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// heardAtStart is what the others told this node when it presented itself: how far they
-// have heard of it, and who of them leads the cluster without it.
+// heardAtStart collects the peers' responses when this node announced its start: how much of the
+// log they saw it acknowledge, and which of them leads the cluster without it.
 type heardAtStart struct {
 	mark   progressMark
-	leader string // its server id
-	// silent: not all of them answered.
+	leader string // the leader's server id
+	// silent is true if some peer did not respond.
 	silent bool
 }
 
@@ -22,23 +22,23 @@ func (n *Node) heardOf(id string) (heard progressMark, leads bool) {
 	return n.progress.heardOf(id), n.established() != 0
 }
 
-// behindError is why a node does not go on with the directory that it has.
+// behindError explains why a node cannot continue with its data directory.
 type behindError struct {
 	why string
-	// led: the others can do without it.
+	// led is true if the other nodes have a leader without this node.
 	led bool
 }
 
 func (e *behindError) Error() string { return e.why }
 
 const (
-	// behindPause is between two looks whether the others have a leader.
+	// behindPause is the interval between checks whether the other nodes have a leader.
 	behindPause = 250 * time.Millisecond
 )
 
-// trusted reports why this node must not vote with what its directory holds: it was more
-// that it acknowledged. Where the others have no leader yet it waits for one, as only they
-// can give back what is missing.
+// trusted returns an error if the data directory holds less than this node has acknowledged,
+// because the node must not vote then. If the other nodes have no leader yet, it waits for one:
+// only they can supply the missing entries.
 func (n *Node) trusted(ctx context.Context, heard heardAtStart) (err error) {
 	if heard.silent { // they may have been started at the same time
 		now, taken := n.presentTo(n.lastPeers())
@@ -57,7 +57,7 @@ func (n *Node) trusted(ctx context.Context, heard heardAtStart) (err error) {
 		return nil
 	}
 	behind := &behindError{why: fmt.Sprintf("the data directory is older than what the cluster has heard of this node: it ends in term %d at index %d, and the node acknowledged index %d in term %d; "+
-		"a vote of it could undo what was acknowledged", own.Term, own.Index, heard.mark.Index, heard.mark.Term)}
+		"its vote could undo acknowledged writes", own.Term, own.Index, heard.mark.Index, heard.mark.Term)}
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DefaultTimeout)
 	defer cancel()
 	for heard.leader == "" {
@@ -76,18 +76,18 @@ func (n *Node) trusted(ctx context.Context, heard heardAtStart) (err error) {
 	return behind
 }
 
-// startAnew is the end of an Open that failed with err, when everything is closed. A
-// directory that is behind is moved aside where the others can give back what it lacks:
-// the next start is that of a new node, which learns before it votes.
+// startAnew finishes an Open that failed with err, after everything is closed. If the data
+// directory is behind and the other nodes can supply what it lacks, it is moved aside. The node
+// then starts as a new node next time, and catches up before it votes.
 func (n *Node) startAnew(err, closing error) error {
 	var behind *behindError
 	if !errors.As(err, &behind) || closing != nil {
 		return errors.Join(err, closing)
 	}
 	if !behind.led {
-		return fmt.Errorf("%w; without it the others have no leader: start more of them, or see oprc-pm cluster recover", err)
+		return fmt.Errorf("%w; the other nodes have no leader without this one: start more of them, or see oprc-pm cluster recover", err)
 	}
-	if len(n.cfg.Join) == 0 { // it would not find them
+	if len(n.cfg.Join) == 0 { // a new node could not find the other nodes
 		return &datadir.DamageError{File: n.cfg.DataDir, Err: err, Remedy: n.dir.RejoinRemedy()}
 	}
 	aside, aerr := datadir.Rejoin(n.cfg.DataDir, false)
@@ -98,14 +98,14 @@ func (n *Node) startAnew(err, closing error) error {
 	return fmt.Errorf("%w; it was moved aside to %s, and the next start joins the cluster anew", err, aside.To)
 }
 
-// keepApplied refuses to delete entries that are applied. A leader asks for that only if a majority
-// has forgotten them, because its volumes were put back.
+// keepApplied refuses to delete applied entries. A leader only asks for that if a majority has lost
+// them because their volumes were rolled back.
 func (n *Node) keepApplied(from uint64) error {
 	if from > n.fsm.AppliedIndex() {
 		return nil
 	}
 	err := &datadir.DamageError{File: n.cfg.DataDir, Remedy: n.dir.RejoinRemedy(), Err: fmt.Errorf(
-		"this node has applied another entry at index %d than the cluster has: its volume is from another moment than the others", from)}
+		"the entry that this node applied at index %d differs from the cluster's: its volume is from a different point in time than the other nodes' volumes", from)}
 	n.onFault(err)
 	return err
 }

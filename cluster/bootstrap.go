@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// promiseAnswer grants (or, for a query, confirms) or says why not.
+// promiseAnswer grants a promise (or confirms it, for a query), or gives the reason for refusing.
 type promiseAnswer struct {
 	Granted bool   `json:"granted"`
 	Reason  string `json:"reason,omitempty"`
@@ -24,8 +24,8 @@ type promiseAnswer struct {
 	Addr string `json:"addr,omitempty"`
 }
 
-// runBootstrap founds or waits for a cluster, until this node has Raft state and
-// knows which cluster's.
+// runBootstrap bootstraps a cluster or waits for one, until this node has Raft state and knows its
+// cluster id.
 func (n *Node) runBootstrap(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.MembershipInterval)
 	defer tick.Stop()
@@ -41,7 +41,7 @@ func (n *Node) runBootstrap(ctx context.Context) {
 				said = err.Error()
 				level := slog.LevelInfo
 				var refused *bolt.DiskError
-				if errors.As(err, &refused) { // nothing that time mends
+				if errors.As(err, &refused) { // retrying will not help
 					level = slog.LevelError
 				}
 				n.logger.Log(ctx, level, "not bootstrapping", "reason", said)
@@ -62,11 +62,11 @@ func (n *Node) hasState() bool {
 	return n.raft.LastIndex() > 0 || n.raft.CurrentTerm() > 0
 }
 
-// settle is called when this node has Raft state: what was promised is now a
-// fact, or void. It reports whether nothing is left to find out.
+// settle is called once this node has Raft state, which either fulfills or voids its promise. It
+// reports whether the bootstrap is finished.
 func (n *Node) settle() bool {
-	// First what the promise says must be in node.json: it could not be told after
-	// a restart otherwise.
+	// Save the promised cluster id in node.json first. Otherwise it would be unknown after a
+	// restart.
 	if own := n.id.clusterID(); own != "" {
 		if err := n.id.adopt(own); err != nil {
 			if n.mux.quiet.allow("settle") {
@@ -92,7 +92,7 @@ func (n *Node) settle() bool {
 	return true
 }
 
-// resume takes up a founding that was interrupted between Raft's own files and
+// resume completes a bootstrap that was interrupted after writing Raft's files and before writing
 // node.json.
 func (n *Node) resume() error {
 	held := n.promises.Held()
@@ -102,7 +102,7 @@ func (n *Node) resume() error {
 	return n.id.adopt(held.ClusterID)
 }
 
-// tryBootstrap makes one attempt. The error says what stands in the way.
+// tryBootstrap makes one attempt. The error explains what blocks the bootstrap.
 func (n *Node) tryBootstrap(ctx context.Context) error {
 	expect := n.cfg.BootstrapExpect
 	if n.id.clusterID() != "" {
@@ -134,10 +134,10 @@ func (n *Node) tryBootstrap(ctx context.Context) error {
 	return n.found(request, addrs)
 }
 
-// founders returns the sorted ids of the nodes that may found a cluster: as many
-// as expected, all fresh, all of the same mind. Of more nodes than expected the
-// lowest ids found it and add the others; each of those must see the same set,
-// so two sets can come about only where two groups do not know of each other.
+// founders returns the sorted ids of the nodes that may bootstrap a cluster. There must be as many
+// as expected, all fresh, and all expecting the same number. If there are more, the lowest ids
+// bootstrap and then add the rest. Each founder must see the same set, so two sets can only form if
+// two groups do not know of each other.
 func (n *Node) founders() ([]string, error) {
 	alive := n.gossip.alive()
 	for _, id := range slices.Sorted(maps.Keys(alive)) {
@@ -203,8 +203,8 @@ func (n *Node) askPromise(ctx context.Context, id string, payload []byte) (promi
 	return answer, nil
 }
 
-// dropProposal forgets this node's own proposal, so that those who promised can
-// be told that it is off.
+// dropProposal withdraws this node's own proposal, so that the nodes that promised can learn that
+// it is canceled.
 func (n *Node) dropProposal(request datadir.Promise) error {
 	n.promising.Lock()
 	defer n.promising.Unlock()
@@ -214,16 +214,15 @@ func (n *Node) dropProposal(request datadir.Promise) error {
 	return n.promises.Clear()
 }
 
-// found writes the first configuration. While it does so this node grants no
-// promise, and it stops when it has granted another one since: then the promises
-// it collected are void. From the moment that Raft has state this node says that
-// it belongs to the new cluster, so that it is told apart from any other that
-// its founders may form without it.
+// found writes the first Raft configuration. Meanwhile this node grants no promise. If it has
+// granted another promise since it collected these, they are void and found fails. As soon as Raft
+// has state, this node reports that it belongs to the new cluster. That distinguishes the cluster
+// from any other that the remaining founders may form without this node.
 func (n *Node) found(request datadir.Promise, addrs map[string]string) error {
 	n.promising.Lock()
 	defer n.promising.Unlock()
 	if held := n.promises.Held(); held == nil || held.ClusterID != request.ClusterID {
-		return errors.New("this node took part in another founding")
+		return errors.New("this node took part in another bootstrap")
 	}
 	var configuration raft.Configuration
 	for _, id := range request.Servers {

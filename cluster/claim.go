@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// claimDial bounds the wait for a peer that may be gone. Nobody's Raft is heard for as
-	// long at the default settings, see raftStream.notBefore.
+	// claimDial is the timeout for a peer that may be gone. With the default settings, incoming
+	// Raft traffic is ignored for at least as long, see raftStream.notBefore.
 	claimDial = 400 * time.Millisecond
 )
 
-// claim presents this start of the node to the other servers, before it takes part in
-// anything, and returns how far they have heard of it. The error says who is this server
-// already.
+// claim announces this start of the node to the other servers before the node takes part in
+// anything. It returns how much of the log they saw it acknowledge. If another node already has
+// this identity, the error names it.
 func (n *Node) claim(ctx context.Context) (heard heardAtStart, err error) {
 	n.mux.answer()
 	heard, taken := n.presentTo(n.lastPeers())
@@ -34,15 +34,15 @@ func (n *Node) claim(ctx context.Context) (heard heardAtStart, err error) {
 	return heard, ctx.Err()
 }
 
-// lastPeers are the addresses at which other servers were heard of last.
+// lastPeers returns the last known addresses of the other servers.
 func (n *Node) lastPeers() []string {
 	addrs := slices.Sorted(maps.Values(n.book.all()))
 	return slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == n.id.advertise })
 }
 
-// presentTo presents this node to whoever is at addrs. taken is why one of them refuses it
-// as such, or nil. Who cannot be reached, or is of a release that knows no starts, refuses
-// nobody.
+// presentTo announces this node to the peers at addrs. If one of them rejects its identity, taken
+// gives the reason. A peer that is unreachable, or whose release does not track starts, rejects
+// nothing.
 func (n *Node) presentTo(addrs []string) (heard heardAtStart, taken *takenError) {
 	var mu sync.Mutex // guards the results
 	var wg sync.WaitGroup
@@ -71,14 +71,14 @@ func (n *Node) presentTo(addrs []string) (heard heardAtStart, taken *takenError)
 	return heard, taken
 }
 
-// isTaken looks whether somebody else is where a refusal says.
+// isTaken checks whether another node really runs at the address that a refusal names.
 func (n *Node) isTaken(why *takenError) bool {
 	a, err := n.mux.ask(protocolWho, "", why.at, takenPatience, takenPatience)
 	return err != nil || a.start != n.id.start
 }
 
-// onTaken is told that this node is refused as such: while it starts by the one that is
-// who it says it is, later by anybody.
+// onTaken is called when this node's identity is rejected: during startup by the node that already
+// has that identity, later by any peer.
 func (n *Node) onTaken(why *takenError) {
 	if !n.mux.serving() {
 		n.rival.Store(why)
@@ -94,8 +94,8 @@ func (n *Node) onTaken(why *takenError) {
 	}
 }
 
-// runGreetings presents this node to those whom gossip finds: who was never a member
-// knows nobody when it starts.
+// runGreetings announces this node to the peers that gossip finds, because a node that was never a
+// member knows no peers at startup.
 func (n *Node) runGreetings(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.MembershipInterval)
 	defer tick.Stop()
@@ -109,14 +109,14 @@ func (n *Node) runGreetings(ctx context.Context) {
 				delete(greeted, id)
 			}
 		}
-		// Who has no vote and hears of no leader may have been removed, and is told why when it
-		// asks. Voters have an election to win, and better things to do.
+		// A non-voter that knows no leader may have been removed, and learns why by greeting again.
+		// Voters skip this: they have an election to win.
 		if !n.votes() && n.leaderID() == "" && time.Since(anew) > 5*n.cfg.MembershipInterval {
 			anew = time.Now()
 			clear(greeted)
 		}
 		for id, m := range alive {
-			// Who does not answer is greeted again.
+			// A peer that does not respond is greeted again.
 			if greeted[id] != m.ClusterAddr && ctx.Err() == nil && n.greet(m.ClusterAddr) {
 				greeted[id] = m.ClusterAddr
 			}
@@ -132,13 +132,13 @@ func (n *Node) runGreetings(ctx context.Context) {
 	}
 }
 
-// votes tells whether this node has a vote, as far as it knows.
+// votes reports whether this node is a voter, as far as it knows.
 func (n *Node) votes() bool {
 	s, member := n.configured(n.id.serverID)
 	return member && s.Suffrage == raft.Voter
 }
 
-// greet presents this node to whoever is at addr, and reports whether somebody answers.
+// greet announces this node to the peer at addr, and reports whether it responded.
 func (n *Node) greet(addr string) bool {
 	_, taken, answers := n.presentAt(addr)
 	if taken != nil {
@@ -155,9 +155,9 @@ func (n *Node) presentAt(addr string) (a answer, taken *takenError, answers bool
 	return a, taken, err == nil
 }
 
-// nameTaken refuses a node that would become a member under the name of another one. Who
-// is a member already keeps its name, whoever else has it. Of a node that has been one the
-// leader alone knows whether it still is.
+// nameTaken rejects a node that wants to join under another node's name. An existing member keeps
+// its name even if another node has it too. Only the leader knows whether a node that once was a
+// member still is one.
 func (n *Node) nameTaken(p preamble) error {
 	if !n.mux.serving() || p.clusterID != "" && n.raft.State() != raft.Leader {
 		return nil
@@ -178,8 +178,8 @@ func namesake(name, first, second string) *takenError {
 	return &takenError{at: first, message: fmt.Sprintf("the node at %s is named %s already; the one at %s needs a name of its own (--node-name)", first, name, second)}
 }
 
-// livesAs is where another server than id, a member, answers whose name is name; "": none
-// does. One that came back with an empty disk has a new id, and its former self is gone.
+// livesAs returns the address of a responding member that has this name but a different id, or "".
+// A node that came back with an empty disk has a new id, but its old identity no longer responds.
 func (n *Node) livesAs(id, name string) string {
 	if name == "" {
 		return ""

@@ -23,8 +23,8 @@ func (n *Node) onFault(err error) {
 	})
 }
 
-// stopRaft tells Raft to stop and returns what to wait on. The library gives a
-// future that really waits only to the first who asks, so that one is kept.
+// stopRaft asks Raft to stop and returns the future to wait on. Only the first call to the library
+// returns a future that really waits, so that future is kept.
 func (n *Node) stopRaft() raft.Future {
 	r := n.raftRef.Load()
 	if r == nil {
@@ -34,10 +34,9 @@ func (n *Node) stopRaft() raft.Future {
 	return n.down
 }
 
-// Shutdown leaves the cluster's service in good order: it hands leadership over,
-// says goodbye to gossip, and closes. ctx bounds the handing over, and what is done
-// only so that the next start is quick. The node stays a member: it is expected to
-// come back.
+// Shutdown stops the node gracefully: it hands over leadership, leaves gossip, and closes. ctx
+// limits the handover, and the work that only speeds up the next start. The node remains a member,
+// because it is expected back.
 func (n *Node) Shutdown(ctx context.Context) error {
 	if n.opened.Load() && n.Err() == nil {
 		if n.raft.State() == raft.Leader && n.otherVoters() > 0 {
@@ -58,9 +57,8 @@ func (n *Node) otherVoters() int {
 	}))
 }
 
-// Close stops the node at once and waits for everything it started. What is in
-// flight is decided first, as far as a majority can be reached. It may be called
-// more than once.
+// Close stops the node at once and waits for everything it started. Writes in flight are decided
+// first, if a majority is reachable. Close may be called more than once.
 func (n *Node) Close() error { return n.closeWithin(context.Background()) }
 
 func (n *Node) closeWithin(ctx context.Context) error {
@@ -81,7 +79,7 @@ func (n *Node) closeLocked(ctx context.Context) error {
 	return n.closeErr
 }
 
-// Closing says what the close of this node waits for.
+// Closing returns what Close is currently waiting for.
 func (n *Node) Closing() string {
 	what, _ := n.closing.Load().(string)
 	return what
@@ -92,7 +90,7 @@ func (n *Node) waits(what string) {
 	n.logger.Debug("closing", "waits_for", what)
 }
 
-// close goes from the outside in: first whoever asks, then Raft, then the files.
+// close works from the outside in: first the callers, then Raft, then the files.
 func (n *Node) close(ctx context.Context) error {
 	var errs []error
 	n.waits("gossip")
@@ -114,7 +112,7 @@ func (n *Node) close(ctx context.Context) error {
 		// Without a majority Raft steps down after the lease and answers then.
 		patience := 2*n.cfg.LeaderLeaseTimeout + n.cfg.IOTimeout
 		if n.Err() != nil {
-			patience = time.Second // Raft is down, what it has not answered it never will
+			patience = time.Second // Raft is down, so pending futures will never complete
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		errs = append(errs, n.proposer.stop(ctx))
@@ -160,7 +158,7 @@ func (n *Node) closeFiles(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// part is a context for one part in so many of the time that ctx still has.
+// part returns a context that gets 1/of of the time remaining in ctx.
 func part(ctx context.Context, of int) (context.Context, context.CancelFunc) {
 	until, bounded := ctx.Deadline()
 	if !bounded {

@@ -9,8 +9,9 @@ import (
 )
 
 // A follower learns of a commit from the leader's next message. If no entry follows, the library
-// sends that only after CommitTimeout, and a short CommitTimeout would keep an idle cluster busy.
-// So the leader sends the same message itself, once a follower has got nothing for commitQuiet.
+// sends that message only after CommitTimeout, and a short CommitTimeout would keep an idle cluster
+// busy. So the leader sends the same message itself once a follower has received nothing for
+// commitQuiet.
 
 // commitMark is a leader's term and commit index. The entry at that index is of that term.
 type commitMark struct{ term, index uint64 }
@@ -35,29 +36,29 @@ func commitMessage(term, index uint64, leader raft.ServerID, addr raft.ServerAdd
 
 const (
 	commitQuiet = 2 * time.Millisecond
-	// commitTries bounds how often a commit is looked for that does not come about.
+	// commitTries limits the checks for a commit that does not happen.
 	commitTries = 50
 )
 
-// progress is how far the followers are, as the messages show that this node sends
-// as the leader.
+// progress tracks how far the followers are, based on the messages that this node sends as the
+// leader.
 type progress struct {
 	kick chan struct{}
 
 	mu    sync.Mutex // guards the fields below
 	term  uint64
 	peers map[raft.ServerID]*peerProgress
-	// heard is what is known from earlier terms, and from others, see heard.go.
+	// heard holds the progress known from earlier terms and from other nodes, see heard.go.
 	heard     map[raft.ServerID]progressMark
 	namesakes map[raft.ServerID]bool
 }
 
-// peerProgress is one follower's.
+// peerProgress is the progress of one follower.
 type peerProgress struct {
-	// matched is the last index at which its log is known to be the leader's,
-	// told the commit index that it has been told of.
+	// matched is the last index at which the follower's log is known to match the leader's. told is
+	// the commit index last sent to it.
 	matched, told uint64
-	// busy counts the messages under way, quiet is when the last one ended.
+	// busy counts the messages in flight; quiet is when the last one finished.
 	busy  int
 	quiet time.Time
 }
@@ -68,7 +69,7 @@ func newProgress() *progress {
 	}
 }
 
-// begin notes that a message leaves, and returns what notes how it ended.
+// begin records that a message is being sent, and returns a function that records the outcome.
 func (p *progress) begin(id raft.ServerID, a *raft.AppendEntriesRequest) func(taken bool) {
 	last := a.PrevLogEntry
 	if k := len(a.Entries); k > 0 {
@@ -97,7 +98,7 @@ func (p *progress) begin(id raft.ServerID, a *raft.AppendEntriesRequest) func(ta
 	}
 }
 
-// wake has runCommitNews look for followers that can be told of a commit.
+// wake makes runCommitNews check for followers to notify of a commit.
 func (p *progress) wake() {
 	select {
 	case p.kick <- struct{}{}:
@@ -127,8 +128,8 @@ func (p *progress) enter(id raft.ServerID, term uint64) *peerProgress {
 	return peer
 }
 
-// matched is the last index at which a follower's log is known to be that of the leader
-// of term; 0: not known.
+// matched returns the last index at which a follower's log is known to match the log of the leader
+// of term, or 0 if that is unknown.
 func (p *progress) matched(id raft.ServerID, term uint64) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -138,8 +139,8 @@ func (p *progress) matched(id raft.ServerID, term uint64) uint64 {
 	return 0
 }
 
-// behind lists the followers that have what is committed, do not know that it is,
-// and are sent nothing. wait says that there may be more in a moment.
+// behind lists the idle followers that have the committed entries but do not know that they are
+// committed. wait reports that there may be more such followers shortly.
 func (p *progress) behind(m commitMark, now time.Time) (ids []raft.ServerID, wait bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,7 +151,7 @@ func (p *progress) behind(m commitMark, now time.Time) (ids []raft.ServerID, wai
 		switch {
 		case peer.busy > 0 || peer.matched <= peer.told:
 		case now.Sub(peer.quiet) < commitQuiet || peer.told >= m.index:
-			wait = true // to be quiet, or for the commit of what it has
+			wait = true // until it is idle, or until its entries are committed
 		case peer.matched >= m.index:
 			ids = append(ids, id)
 		}
@@ -158,7 +159,7 @@ func (p *progress) behind(m commitMark, now time.Time) (ids []raft.ServerID, wai
 	return ids, wait
 }
 
-// runCommitNews tells followers of commits until ctx ends.
+// runCommitNews notifies followers of commits until ctx is done.
 func (n *Node) runCommitNews(ctx context.Context) {
 	timer := time.NewTimer(commitQuiet)
 	defer timer.Stop()
@@ -182,7 +183,7 @@ func (n *Node) runCommitNews(ctx context.Context) {
 	}
 }
 
-// tellCommit tells whoever can be told now, and reports whether to look again.
+// tellCommit notifies the followers that are ready, and reports whether to check again.
 func (n *Node) tellCommit() (again bool) {
 	m := n.mark()
 	if m.term == 0 {
@@ -190,8 +191,8 @@ func (n *Node) tellCommit() (again bool) {
 	}
 	ids, wait := n.progress.behind(m, time.Now())
 	for _, id := range ids {
-		// Not waited for by the loop: a follower whose disk is slow delays no other.
-		// It is cut off when the port closes.
+		// The loop does not wait for this, so a follower with a slow disk delays no other. Closing
+		// the port aborts the call.
 		n.lateWG.Go(func() {
 			n.metrics.commitNews.Inc()
 			message := commitMessage(m.term, m.index, raft.ServerID(n.id.serverID), raft.ServerAddress(n.id.advertise))

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Compact makes a snapshot, which lets old log entries go, and rewrites the state
-// file without the room that deleted data left in it, while this node goes on.
+// Compact takes a snapshot, so that old log entries can be deleted, and rewrites the state file
+// without the space left by deleted data. The node keeps running meanwhile.
 func (n *Node) Compact(ctx context.Context) (storage.Compaction, error) {
 	if !n.serving.Load() {
 		return storage.Compaction{}, unavailable(ErrClosed, "this node is not running")
@@ -26,7 +26,7 @@ func (n *Node) Compact(ctx context.Context) (storage.Compaction, error) {
 	}
 	answer := make(chan outcome, 1)
 	if !n.whileOpen(func() {
-		// It goes on when the caller leaves; Close waits for it.
+		// The compaction continues if the caller gives up. Close waits for it.
 		n.wg.Go(func() {
 			defer n.compacting.Unlock()
 			result := storage.Compaction{Node: n.cfg.NodeName}
@@ -41,7 +41,7 @@ func (n *Node) Compact(ctx context.Context) (storage.Compaction, error) {
 	case o := <-answer:
 		return o.Compaction, o.err
 	case <-ctx.Done():
-		return storage.Compaction{}, unavailable(context.Cause(ctx), "the compaction goes on, and had not ended in time")
+		return storage.Compaction{}, unavailable(context.Cause(ctx), "the compaction did not finish in time and is still running")
 	}
 }
 

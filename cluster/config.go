@@ -14,7 +14,8 @@ import (
 
 // Log stores that Config.LogStore may name.
 const (
-	// LogStoreAuto is what a data directory has, and LogStoreWAL in a new one.
+	// LogStoreAuto selects the store that the data directory already uses, or LogStoreWAL for a new
+	// directory.
 	LogStoreAuto = datadir.LogStoreAuto
 	LogStoreBolt = datadir.LogStoreBolt
 	LogStoreWAL  = datadir.LogStoreWAL
@@ -25,27 +26,28 @@ const defaultGossipPort = "7946"
 
 // Config describes one node. It is read once, by New.
 type Config struct {
-	// Node and RaftLog are what can be set about it, see internal/config. NodeName is for
-	// people; who a node is, is its server id, which is random and kept in DataDir. That
-	// belongs to this node alone and is locked while it is open. BootstrapExpect of 1 with
-	// Join set means: wait to be added to a living one, unless all of Join is this node.
+	// Node and RaftLog hold the user's settings, see internal/config. NodeName is only for people:
+	// a node's identity is its server id, which is random and kept in DataDir. DataDir belongs to
+	// this node alone and is locked while the node is open. With BootstrapExpect 1 and Join set,
+	// the node waits to be added to a running cluster, unless every address in Join is the node
+	// itself.
 	config.Node
 	config.RaftLog
-	// Disk says when the disk counts as short of space, and as stalled.
+	// Disk sets when the disk counts as short of space, and when as stalled.
 	Disk config.Disk
-	// HTTPAddr is what others are told of this node's API, HOST:PORT.
+	// HTTPAddr is the advertised address of this node's API, HOST:PORT.
 	HTTPAddr string
-	// Version of the program, told to the other members.
+	// Version is the program version that is reported to the other members.
 	Version string
-	// Auth is the node's auth.mode, and OpenHTTP says that others than this machine reach its
-	// API: the leader warns of what does not fit.
+	// Auth is the node's auth.mode. OpenHTTP is true if other machines can reach its API. The
+	// leader warns about settings that do not fit together.
 	Auth     string
 	OpenHTTP bool
-	// Features, when not 0, is told in place of what this program has (see
-	// features.go): a node of an older release, for tests.
+	// Features, if not 0, is reported instead of this program's feature level (see features.go).
+	// Tests use it to simulate a node of an older release.
 	Features int
 
-	// CatchUp bounds what is done for servers that need a snapshot.
+	// CatchUp limits the help for servers that need a snapshot.
 	CatchUp CatchUpConfig
 	// SnapshotRetain is how many snapshots are kept.
 	SnapshotRetain int
@@ -77,13 +79,13 @@ type Config struct {
 	MembershipInterval time.Duration
 	// DigestInterval is how often the leader compares its members' digests.
 	DigestInterval time.Duration
-	// Autopilot says when servers become voters and when dead ones go.
+	// Autopilot controls when servers become voters and when dead servers are removed.
 	Autopilot AutopilotConfig
-	// LogSegmentBytes is the size of new segments of the log (LogStoreWAL); 0: as fits the
+	// LogSegmentBytes is the size of new log segments (LogStoreWAL); 0 picks a size that suits the
 	// disk.
 	LogSegmentBytes int
-	// LockPatience is how long Open waits for a process that has the data directory: the
-	// one before, which has not ended yet.
+	// LockPatience is how long Open waits for a previous process that has not exited yet and still
+	// locks the data directory.
 	LockPatience time.Duration
 }
 
@@ -113,7 +115,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports everything that is wrong, joined.
+// Validate returns all problems, joined into one error.
 func (c Config) Validate() error {
 	errs := []error{config.Check("cluster", &c.Node), config.Check("raft", &c.RaftLog), config.Check("disk", &c.Disk),
 		config.Check("cluster.autopilot", &c.Autopilot.Autopilot)}
@@ -137,8 +139,8 @@ func (c Config) Validate() error {
 	check(c.MembershipInterval > 0 && c.DigestInterval > 0 && c.Autopilot.Interval > 0, "intervals must be positive")
 	check(c.Autopilot.DeadServerThreshold > c.Autopilot.ServerStabilizationTime, "dead server threshold must be longer than the stabilization time")
 	check(c.LogSegmentBytes >= 0 && c.LogSegmentBytes <= 1<<30, "log segment bytes must be between 0 and 1 GiB")
-	check(c.LockPatience >= 0, "patience with the process before must not be negative")
-	check(c.CatchUp.LogBytes == 0 || c.CatchUp.Patience > 0, "patience with servers that catch up must be positive")
+	check(c.LockPatience >= 0, "lock patience must not be negative")
+	check(c.CatchUp.LogBytes == 0 || c.CatchUp.Patience > 0, "catch-up patience must be positive")
 	if err := raft.ValidateConfig(c.raftConfig("validate")); err != nil {
 		errs = append(errs, fmt.Errorf("raft timers: %w", err))
 	}

@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// heardPatience is how long an address that gossip tells of may take to answer before the
-// name is tried beside it.
+// heardPatience is how long to wait for the address known from gossip before also dialing the host
+// name.
 const heardPatience = 250 * time.Millisecond
 
-// connect opens a connection to server id at addr. Where that is a name, DNS may not know it
-// yet, or lead to where the node was before; caches hold either for half a minute. Gossip
-// mostly knows better, and who answers is asked in any case.
+// connect opens a connection to server id at addr. If addr is a host name, DNS may not know it yet
+// or may return the node's old address, and caches keep either result for half a minute. Gossip
+// usually has the current address. The peer's identity is checked in any case.
 func (m *mux) connect(ctx context.Context, id, addr string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	ip := m.book.ip(id)
@@ -22,10 +22,10 @@ func (m *mux) connect(ctx context.Context, id, addr string) (net.Conn, error) {
 	return m.dialEither(ctx, net.JoinHostPort(ip, port), addr)
 }
 
-// dialEither connects to the first address, or to the second if that fails or takes long.
+// dialEither connects to the first address, or to the second if the first fails or is slow.
 func (m *mux) dialEither(ctx context.Context, first, second string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // a connection that is there stays
+	defer cancel() // does not affect an established connection
 	type result struct {
 		conn net.Conn
 		err  error

@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// runDisks is the leader's look at everybody's disk: it refuses writes while it, or
-// a majority, could not store them, and tells in events what is short.
+// runDisks monitors the voters' disks on the leader. It refuses writes while the leader or a
+// majority could not store them, and records events about disks that are short of space.
 func (n *Node) runDisks(ctx context.Context, _ uint64) {
 	defer n.disk.refusal.Store(nil)
 	timer := time.NewTimer(0)
@@ -37,7 +37,7 @@ func (n *Node) runDisks(ctx context.Context, _ uint64) {
 	}
 }
 
-// votersDisk is the disk of a voter, if it told of it.
+// votersDisk is the disk status that a voter reported, if any.
 type votersDisk struct {
 	id, name string
 	own      bool
@@ -54,13 +54,13 @@ func (n *Node) compareDisks(ctx context.Context, told map[string]diskState) {
 	if before := n.disk.refusal.Load(); before == nil && refusal != nil {
 		n.logger.Error("writes are refused until they can be stored", "why", *refusal)
 	} else if before != nil && refusal == nil {
-		n.logger.Info("writes are taken again")
+		n.logger.Info("writes are accepted again")
 	}
 	n.disk.refusal.Store(refusal)
 	n.recordDisks(ctx, disks, told)
 	if to := n.roomier(disks); refusal != nil && to != "" {
 		n.logger.Warn("handing leadership over to a node that has space", "to", n.memberName(to))
-		n.wg.Go(func() { // not in the run, which ends by it
+		n.wg.Go(func() { // outside the leader run, which the handover stops
 			ctx, cancel := context.WithTimeout(n.ctx, n.cfg.DefaultTimeout)
 			defer cancel()
 			if err := n.transferHere(ctx, to); err != nil {
@@ -92,8 +92,8 @@ func (n *Node) votersDisks(ctx context.Context) []votersDisk {
 	return disks
 }
 
-// refusalOf says why writes are refused, or nil. A voter that is silent is not
-// counted as full: whether a majority answers is for Raft to find out.
+// refusalOf returns the reason to refuse writes, or nil. A silent voter does not count as full: it
+// is Raft's job to find out whether a majority responds.
 func refusalOf(disks []votersDisk) *string {
 	var full []string
 	refuse, why := false, "the disk is full: "
@@ -117,8 +117,8 @@ func refusalOf(disks []votersDisk) *string {
 	return &text
 }
 
-// roomier is who should lead instead of this node, whose disk is full: a voter that
-// has space, if a majority has. "" if nobody.
+// roomier picks a new leader when this node's disk is full. It returns a voter with free space if a
+// majority has space, and "" otherwise.
 func (n *Node) roomier(disks []votersDisk) string {
 	best, room := "", 0
 	var most uint64
@@ -140,8 +140,7 @@ func (n *Node) roomier(disks []votersDisk) string {
 	return best
 }
 
-// recordDisks records what changed since this leader looked last. Nothing is
-// recorded while nothing changes.
+// recordDisks records an event for each change since this leader's last check.
 func (n *Node) recordDisks(ctx context.Context, disks []votersDisk, told map[string]diskState) {
 	for _, d := range disks {
 		if !d.known || told[d.id] == d.State {
@@ -165,9 +164,9 @@ func (n *Node) recordDisks(ctx context.Context, disks []votersDisk, told map[str
 	}
 }
 
-// refuseFull is the error of a write while there is no space for it, or nil. Only
-// what a term begins with is taken then. This node's own disk counts before all are
-// compared again.
+// refuseFull returns an error while there is no space for writes. Only the entries that start a
+// term are accepted then. This node's own disk counts immediately, without waiting for the next
+// check of all disks.
 func (n *Node) refuseFull() error {
 	refusal := n.disk.refusal.Load()
 	if refusal == nil && n.disk.full() {

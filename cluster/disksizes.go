@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// diskGauges registers what is read from the files when it is scraped.
+// diskGauges registers the gauges that are read from the files on each scrape.
 func (m *nodeMetrics) diskGauges(n *Node) {
 	gauge := func(name string, f func() float64) { m.set.GetOrCreateGauge(name, f) }
 	for _, size := range n.stores.Sizes {

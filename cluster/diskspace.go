@@ -17,10 +17,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// DiskSpace is the room on a disk, in bytes.
+// DiskSpace is the space on a disk, in bytes.
 type DiskSpace = datadir.Space
 
-// diskState is how much room a disk has left.
+// diskState classifies a disk by its free space.
 type diskState int32
 
 const (
@@ -31,17 +31,17 @@ const (
 
 func (s diskState) String() string { return [...]string{"ok", "short", "full"}[s] }
 
-// peerDisk is what a node tells the leader of its disk.
+// peerDisk is the disk status that a node reports to the leader.
 type peerDisk struct {
 	DiskSpace
 	State diskState
-	// Stalled: a write does not return.
+	// Stalled is true while a write hangs.
 	Stalled bool `json:",omitempty"`
-	// Vanished is what was deleted under the running node. State is diskFull then.
+	// Vanished is the path that was deleted while the node was running. State is diskFull then.
 	Vanished string `json:",omitempty"`
 }
 
-// diskGuard knows how much room the disk of the data directory has.
+// diskGuard tracks the free space on the data directory's disk.
 type diskGuard struct {
 	cfg     atomic.Pointer[config.Disk]
 	dir     *datadir.Dir
@@ -49,18 +49,18 @@ type diskGuard struct {
 	logger  *slog.Logger
 	refused *metrics.Counter
 
-	// takeRoom takes what the log needs next; short tells that it found none.
+	// takeRoom reserves the space that the log needs next; short reports that this failed.
 	takeRoom func() error
 	short    func() bool
 
 	state atomic.Int32
 	space atomic.Pointer[DiskSpace]
-	// vanished is what the node needs and no longer has; nil: nothing.
+	// vanished is the path of required data that has disappeared, or nil.
 	vanished atomic.Pointer[string]
 	// refusal is why the leader refuses writes, nil while it does not.
 	refusal atomic.Pointer[string]
 
-	mu      sync.Mutex // guards reserve: at most one goroutine looks
+	mu      sync.Mutex // guards reserve, and allows one check at a time
 	reserve bool
 }
 
@@ -78,17 +78,17 @@ func newDiskGuard(cfg config.Disk, dir *datadir.Dir, look func(string) (DiskSpac
 	return g
 }
 
-// watch lets the guard care for the room of the log.
+// watch makes the guard manage the log's reserved space.
 func (g *diskGuard) watch(stores *datadir.Stores) {
 	g.takeRoom, g.short = stores.TakeRoom, stores.Short
 }
 
-// shortInterval is how often a disk is looked at that has little space: it may fill up in
-// seconds, and whoever makes room waits for writes.
+// shortInterval is the check interval for a disk with little space. Such a disk may fill up in
+// seconds, and an operator who frees space is waiting for writes to resume.
 const shortInterval = time.Second
 
 func (g *diskGuard) interval() time.Duration {
-	const near = 4 // times what a disk has when it is short
+	const near = 4 // multiple of the alarm threshold
 	space := g.space.Load()
 	if space.Free >= near*g.alarm(*space) {
 		return g.cfg.Load().Interval
@@ -99,7 +99,7 @@ func (g *diskGuard) interval() time.Duration {
 // full reports whether this node cannot write.
 func (g *diskGuard) full() bool { return g.short() || diskState(g.state.Load()) == diskFull }
 
-// run looks at the disk until ctx ends.
+// run checks the disk until ctx is done.
 func (g *diskGuard) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -114,14 +114,15 @@ func (g *diskGuard) run(ctx context.Context) {
 	}
 }
 
-// check looks at the disk once.
+// check checks the disk once.
 func (g *diskGuard) check() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if path := g.dir.Vanished(); path != "" {
-		// Writes would go into open files that no start finds. The node runs on: it may hold the last copy.
+		// Writes would go to open files that no restart can find. The node keeps running, because
+		// it may hold the last copy of the data.
 		if g.vanished.Swap(&path) == nil {
-			g.logger.Error("data was deleted or moved under this node, which counts as unable to write. "+
+			g.logger.Error("data was deleted or moved while this node was running, so it counts as unable to write. "+
 				"If it is the only node, run oprc-pm export before you stop it", "missing", path)
 		}
 		g.state.Store(int32(diskFull))
@@ -156,7 +157,7 @@ func limit(total uint64, percent float64, size uint64) uint64 {
 	return min(uint64(float64(total)*percent/100), size)
 }
 
-// alarm and refuse are how much a disk must have free to be neither short nor full.
+// alarm and refuse return the free space below which a disk is short and full, respectively.
 func (g *diskGuard) alarm(space DiskSpace) uint64 {
 	cfg := g.cfg.Load()
 	return limit(space.Total, cfg.AlarmPercent, cfg.AlarmBytes)
@@ -167,8 +168,8 @@ func (g *diskGuard) refuse(space DiskSpace) uint64 {
 	return limit(space.Total, cfg.RefusePercent, cfg.RefuseBytes)
 }
 
-// judge holds on to a bad state until there is clearly more room: the reserve that
-// was given up must not count as relief.
+// judge keeps a bad state until there is clearly more space, so that releasing the reserve does not
+// count as recovery.
 func (g *diskGuard) judge(space DiskSpace, before diskState) diskState {
 	alarm := g.alarm(space)
 	refuse := g.refuse(space)
@@ -199,12 +200,12 @@ func (g *diskGuard) tell(now diskState, space DiskSpace) {
 	}
 }
 
-// reserveSize is what is held back, on a small disk a hundredth of it.
+// reserveSize returns the size of the reserve, which is 1% of a small disk.
 func (g *diskGuard) reserveSize(space DiskSpace) uint64 {
 	return min(g.cfg.Load().ReserveBytes, space.Total/100)
 }
 
-// fits reports whether the disk stays out of the alarm with the reserve.
+// fits reports whether the reserve can be allocated without triggering the alarm.
 func (g *diskGuard) fits(space DiskSpace) bool {
 	size := g.reserveSize(space)
 	return size > 0 && !g.reserve && space.Free > size+g.alarm(space)
@@ -214,7 +215,7 @@ func (g *diskGuard) keep() {
 	path := g.dir.File(datadir.ReserveName)
 	if err := allocate(path, g.reserveSize(*g.space.Load())); err != nil {
 		g.logger.Warn("no space was reserved", "err", err)
-		_ = os.Remove(path) // tried again at the next look
+		_ = os.Remove(path) // retried at the next check
 		return
 	}
 	g.reserve = true
@@ -232,7 +233,7 @@ func (g *diskGuard) release() {
 	g.reserve = false
 }
 
-// allocate makes a file that has its blocks.
+// allocate creates a file with all its blocks allocated.
 func allocate(path string, size uint64) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -245,7 +246,7 @@ func allocate(path string, size uint64) error {
 	return errors.Join(err, file.Close())
 }
 
-// fill writes zeros, so that a file has its blocks where none can be taken ahead.
+// fill allocates a file's blocks by writing zeros, for file systems without preallocation.
 func fill(file *os.File, size int64) error {
 	zeros := make([]byte, 1<<20)
 	for at := int64(0); at < size; at += int64(len(zeros)) {
@@ -256,8 +257,8 @@ func fill(file *os.File, size int64) error {
 	return nil
 }
 
-// own is this node's disk. Where the log has just found no room, what was seen when it was
-// last looked at does not count.
+// own returns this node's disk status. If the log has just run out of space, that overrides the
+// result of the last check.
 func (g *diskGuard) own() peerDisk {
 	if path := g.vanished.Load(); path != nil {
 		return peerDisk{State: diskFull, Vanished: *path}

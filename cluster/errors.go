@@ -19,9 +19,9 @@ var (
 	errSuspended = errors.New("the leader's work is suspended")
 )
 
-// An attempt to propose ends in a result or in one of two kinds of failure. The
-// difference decides what a client may be told, so it is never guessed: what is
-// not known to be notProposed is maybeProposed.
+// An attempt to propose returns a result or one of two kinds of failure. The kind determines what a
+// client may be told, so it is never guessed: a failure is maybeProposed unless it is known to be
+// notProposed.
 type attemptError struct {
 	// proposed is true when the command may have reached a log.
 	proposed bool
@@ -36,8 +36,8 @@ func (e *attemptError) Unwrap() error { return e.err }
 func notProposed(err error) *attemptError   { return &attemptError{err: err} }
 func maybeProposed(err error) *attemptError { return &attemptError{err: err, proposed: true} }
 
-// classify sorts the error of a raft.ApplyFuture. Only errors that the library
-// returns before it appends are notProposed, and that of a log that took nothing.
+// classify classifies the error of a raft.ApplyFuture. It is notProposed only if the library failed
+// before appending, or if the log stored nothing.
 func classify(err error) *attemptError {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader),

@@ -61,7 +61,7 @@ func firstWith(kind byte) (release, bool) {
 	return release{}, false
 }
 
-// features is what this node tells.
+// features returns the feature level that this node reports.
 func (n *Node) features() int {
 	if n.cfg.Features > 0 {
 		return n.cfg.Features
@@ -69,7 +69,7 @@ func (n *Node) features() int {
 	return ownFeatures
 }
 
-// featuresOf is what a server told last, and false when it was never heard of.
+// featuresOf returns the level that a server last reported, or false if the server was never seen.
 func (n *Node) featuresOf(id string) (int, bool) {
 	if id == n.id.serverID {
 		return n.features(), true
@@ -91,12 +91,12 @@ func (n *Node) Understood(command storage.Command) error {
 func (n *Node) understood(data []byte) error {
 	kind := fsm.PeekKind(data)
 	if kind == 0 {
-		return nil // malformed, which is found out where it is decoded
+		return nil // malformed; decoding will report that
 	}
 	f, ok := firstWith(kind)
 	if !ok {
 		return model.Errorf(model.CodeFailedPrecondition,
-			"%s, which leads, runs release %s, and that does not know this change (kind %d): every node needs the release that it comes from",
+			"the leader %s runs release %s, which does not know this change (kind %d): every node needs the release that introduced it",
 			n.cfg.NodeName, orUnknown(n.cfg.Version), kind)
 	}
 	return n.allHave(f)
@@ -125,8 +125,8 @@ func (n *Node) allHave(f release) error {
 		f.name, strings.Join(behind, ", "))
 }
 
-// forAll returns a command in an earlier form where some server could not decode it and
-// there is one: what earlier releases do goes on working while releases are mixed.
+// forAll converts a command to its older form, if it has one and some server could not decode the
+// new form. That keeps the features of earlier releases working while releases are mixed.
 func (n *Node) forAll(data []byte) []byte {
 	for n.understood(data) != nil {
 		earlier := fsm.Earlier(data)
@@ -162,6 +162,5 @@ func orUnknown(version string) string {
 	return version
 }
 
-// toldFeatures reads what a node told: nothing stands for the releases that did
-// not tell.
+// toldFeatures formats the level that a node reported; 0 stands for the releases that report none.
 func toldFeatures(level int) string { return strconv.Itoa(max(level, untoldFeatures)) }

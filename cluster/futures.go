@@ -6,14 +6,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// await waits for a future of Raft, or until down closes, and then fails with
-// raft.ErrRaftShutdown. Raft answers a future that its main loop holds when it is shut
-// down, but forgets those that wait for the state machine, or were not yet taken: who
-// waits for one of these waits for ever, and so does the goroutine it waits on.
+// await waits for a Raft future. If down closes first, it returns raft.ErrRaftShutdown. On
+// shutdown, Raft completes the futures that its main loop holds, but forgets those that are still
+// queued or wait for the state machine. Waiting for one of those would block forever, even in a
+// helper goroutine.
 //
-// The library's futures can end with a channel, which it sets for some of its own. It
-// is an exported field of a struct that is not, so only reflection reaches it;
-// TestAwaitEndsWithTheNode tells when a release of the library has moved it.
+// The library's futures can be aborted through a channel, which the library sets only for some of
+// them. It is an exported field of an unexported struct, so it requires reflection.
+// TestAwaitEndsWithTheNode fails if a new release of the library moves it.
 func await(future raft.Future, down chan struct{}) error {
 	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct {
 		if field := v.Elem().FieldByName("ShutdownCh"); field.IsValid() && field.CanSet() && field.Type() == reflect.TypeOf(down) {

@@ -19,8 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/liblog"
 )
 
-// memberMeta is what a node tells of itself through gossip. It must stay within
-// memberlist's limit of 512 bytes.
+// memberMeta is what a node publishes about itself through gossip. It must stay within memberlist's
+// limit of 512 bytes.
 type memberMeta struct {
 	Name        string `json:"n"`
 	ClusterID   string `json:"c,omitempty"`
@@ -28,17 +28,17 @@ type memberMeta struct {
 	HTTPAddr    string `json:"h,omitempty"`
 	Expect      int    `json:"e"`
 	Version     string `json:"v,omitempty"`
-	// Features is what the node can decode, see features.go; 0: it did not tell.
+	// Features is the node's feature level, see features.go; 0 if it reports none.
 	Features int `json:"f,omitempty"`
-	// HasState: the node holds Raft state, so it must not found a cluster.
+	// HasState: the node holds Raft state, so it must not bootstrap a cluster.
 	HasState bool `json:"s,omitempty"`
 	// Leaving: the node asked to be removed and must not be added again.
 	Leaving bool `json:"l,omitempty"`
 }
 
-// gossip finds the other nodes and tells whether they seem alive. It is a hint:
-// what it says never removes a server, and adds one only by way of a non-voter
-// that catches up first.
+// gossip finds the other nodes and reports whether they seem alive. It is only a hint: it never
+// causes a server to be removed, and a server that it finds is added as a non-voter that must catch
+// up first.
 type gossip struct {
 	self    string
 	seeds   []string
@@ -47,12 +47,12 @@ type gossip struct {
 	names   *addrBook // names by server id
 	levels  *addrBook // features by server id
 	logger  *slog.Logger
-	// keys encrypt gossip; nil: it is plain.
+	// keys encrypt gossip; nil means no encryption.
 	keys *gossipKeys
-	// changed is poked when members come, go or change.
+	// changed is called when members join, leave or change.
 	changed func()
 
-	// doubles are the cluster addresses at which somebody else is this server, too.
+	// doubles receives the cluster addresses of other nodes that use this node's server id.
 	doubles chan string
 
 	list *memberlist.Memberlist
@@ -69,10 +69,10 @@ type gossip struct {
 	update  chan struct{}
 }
 
-// gossipTimings are the knobs that tests turn.
+// gossipTimings are the timers that tests override.
 type gossipTimings struct {
 	rejoin, reclaim, leave, keys time.Duration
-	// restart is how long a planned restart may take before it is an alarm.
+	// restart is how long a planned restart may take before it raises an alarm.
 	restart time.Duration
 	fast    bool
 }
@@ -141,7 +141,7 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 		mc.PushPullInterval = 500 * time.Millisecond
 		mc.SuspicionMult = 2
 		mc.TCPTimeout = time.Second
-		// Whoever is dead is soon not even told so.
+		// Stop gossiping to dead members quickly.
 		mc.GossipToTheDeadTime = 100 * time.Millisecond
 	}
 	transport, err := openGossipTransport(g.ctx, bind, port, network, mc.Logger)
@@ -166,8 +166,8 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 	return mc, nil
 }
 
-// resolveIP returns an address of host, or "" when there is none now: gossip
-// itself speaks only addresses.
+// resolveIP returns an IP address of host, or "" if it has none right now. Gossip itself only
+// handles IP addresses.
 func resolveIP(ctx context.Context, host string) string {
 	if host == "" || net.ParseIP(host) != nil {
 		return host
@@ -181,11 +181,11 @@ func resolveIP(ctx context.Context, host string) string {
 	return ips[0].String()
 }
 
-// firstRejoin is how soon the seeds are asked again at first: nodes that start together find
-// each other a moment later. Each pause is longer by as much, up to timings.rejoin.
+// firstRejoin is the first delay before the seeds are retried. It is short, so that nodes that
+// start together find each other quickly. Each retry adds the same amount, up to timings.rejoin.
 const firstRejoin = 100 * time.Millisecond
 
-// run looks for the others, and spreads changes of this node's meta, until ctx ends.
+// run searches for the other nodes and spreads changes of this node's meta until ctx is done.
 func (g *gossip) run(ctx context.Context, wanted func() int) {
 	var seeking sync.WaitGroup
 	defer seeking.Wait()
@@ -212,8 +212,8 @@ func (g *gossip) run(ctx context.Context, wanted func() int) {
 	}
 }
 
-// seek asks a seed at once, and whenever no or few members are known. Each has a pace of its
-// own: some do not answer for seconds, such as those that DNS still leads to where they were.
+// seek contacts a seed immediately, and again whenever too few members are known. Each seed has its
+// own loop, because some hang for seconds, for example when DNS still returns their old address.
 func (g *gossip) seek(ctx context.Context, seed string, wanted func() int) {
 	g.join(seed)
 	pause := min(firstRejoin, g.timings.rejoin)
@@ -225,8 +225,8 @@ func (g *gossip) seek(ctx context.Context, seed string, wanted func() int) {
 		case <-ctx.Done():
 			return
 		}
-		// A healed partition is not found by gossip once both sides have
-		// forgotten each other; only the seeds lead back.
+		// Once both sides of a partition have forgotten each other, gossip cannot reconnect them.
+		// Only the seeds can.
 		if len(g.alive())+1 < wanted() {
 			g.join(seed)
 		}
@@ -241,8 +241,8 @@ func (g *gossip) join(seed string) {
 	}
 }
 
-// leave says goodbye, so that the others do not wait for this node to be
-// suspected.
+// leave announces that this node is leaving, so that the other nodes need not wait for failure
+// detection.
 func (g *gossip) leave() {
 	g.announceStop()
 	if err := g.list.Leave(g.timings.leave); err != nil {
@@ -250,7 +250,7 @@ func (g *gossip) leave() {
 	}
 }
 
-// close ends gossip. The library's own goroutines end soon after.
+// close stops gossip. The library's own goroutines exit soon after.
 func (g *gossip) close() {
 	if g.list == nil {
 		return
@@ -261,7 +261,7 @@ func (g *gossip) close() {
 	}
 }
 
-// setMeta changes what this node tells of itself.
+// setMeta changes what this node publishes about itself.
 func (g *gossip) setMeta(meta memberMeta) error {
 	encoded, err := json.Marshal(meta)
 	if err != nil {
@@ -331,7 +331,7 @@ func (g *gossip) NotifyLeave(node *memberlist.Node) {
 func (g *gossip) NotifyConflict(_, other *memberlist.Node) {
 	var meta memberMeta
 	if other.Name != g.self || json.Unmarshal(other.Meta, &meta) != nil {
-		return // who it is meets itself, or is refused by its peers
+		return // the duplicate notices the conflict itself, or its peers reject it
 	}
 	select {
 	case g.doubles <- meta.ClusterAddr:
@@ -345,7 +345,7 @@ func (g *gossip) seen(node *memberlist.Node) {
 	}
 	var meta memberMeta
 	if err := json.Unmarshal(node.Meta, &meta); err != nil || len(node.Name) != 32 {
-		g.logger.Warn("gossip member is not of this kind", "member", node.Name)
+		g.logger.Warn("gossip member is not an oprc-pm node", "member", node.Name)
 		return
 	}
 	g.mu.Lock()
@@ -359,8 +359,8 @@ func (g *gossip) seen(node *memberlist.Node) {
 	g.changed()
 }
 
-// gossipTransport makes the streams of gossip through the node's Network. The
-// listeners are the library's: it needs UDP and TCP on one port.
+// gossipTransport opens gossip streams through the node's Network. It uses the library's listeners,
+// because gossip needs UDP and TCP on one port.
 type gossipTransport struct {
 	*memberlist.NetTransport
 	ctx     context.Context
@@ -385,15 +385,14 @@ func openGossipTransport(ctx context.Context, bind string, port int, network Net
 	return nil, last
 }
 
-// packetFilter is a Network that also decides which packets of gossip pass: the
-// listeners are the library's, so tests could not cut gossip otherwise.
+// packetFilter is a Network that can also drop gossip packets. Tests could not cut off gossip
+// otherwise, because the listeners belong to the library.
 type packetFilter interface {
 	// Passes reports whether a packet may be sent to addr, HOST:PORT.
 	Passes(addr string) bool
 }
 
-// WriteToAddress implements memberlist.NodeAwareTransport. What a filter holds
-// back is lost, as packets are.
+// WriteToAddress implements memberlist.NodeAwareTransport. Filtered packets are dropped silently.
 func (t *gossipTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if filter, ok := t.network.(packetFilter); ok && !filter.Passes(a.Addr) {
 		return time.Now(), nil
@@ -418,7 +417,7 @@ func (t *gossipTransport) DialAddressTimeout(a memberlist.Address, timeout time.
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// withPort completes a seed.
+// withPort adds the default port to a seed that has none.
 func withPort(seed string) string {
 	if _, _, err := net.SplitHostPort(seed); err == nil {
 		return seed

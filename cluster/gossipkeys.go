@@ -13,17 +13,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// gossipKeys are the keys of gossip, as their file has them. Gossip itself carries none: then
-// the files would disagree. nil: gossip is plain.
+// gossipKeys holds the gossip encryption keys from the key file. Keys are never spread by gossip,
+// because the nodes' files would then disagree. nil means no encryption.
 type gossipKeys struct {
 	file *secretfile.File
-	// ring is the library's.
+	// ring is the library's keyring.
 	ring   *memberlist.Keyring
 	logger *slog.Logger
 
 	refreshing sync.Mutex // guards seen and failed
-	// seen is the content that was looked at last, be it usable or not, and failed that
-	// there was none.
+	// seen is the content that was last read, usable or not. failed is true if the last read
+	// failed.
 	seen   *secretfile.Content
 	failed bool
 
@@ -52,8 +52,7 @@ func openGossipKeys(cfg Config, logger *slog.Logger) (*gossipKeys, error) {
 	return k, nil
 }
 
-// refresh takes over the keys of a file that has changed. One that cannot be used changes
-// nothing.
+// refresh loads the keys if the file has changed. An unusable file changes nothing.
 func (k *gossipKeys) refresh() {
 	k.refreshing.Lock()
 	defer k.refreshing.Unlock()
@@ -82,10 +81,10 @@ func (k *gossipKeys) refresh() {
 	k.logger.Info("gossip keys replaced", "keys", k.fingerprints())
 }
 
-// take makes the ring hold just these keys. The ring removes a key in place, under the eyes of
-// who decrypts, unless it is the last one. So the wanted ones go to its front, one by one, and
-// what is left behind them is taken off the end. For a moment another key than the first
-// encrypts, which costs a packet at worst.
+// take makes the ring hold exactly these keys. The ring removes any key but the last in place,
+// which races with decryption. So take moves the wanted keys to the front one by one, and then
+// removes the rest from the end. For a moment a key other than the first is used to encrypt, which
+// loses a packet at worst.
 func (k *gossipKeys) take(keys [][]byte) error {
 	for _, key := range slices.Backward(keys) {
 		if err := k.ring.AddKey(key); err != nil {
@@ -119,8 +118,8 @@ func (k *gossipKeys) tell(keys [][]byte) {
 	k.mu.Unlock()
 }
 
-// current is fingerprints after a look at the file: who asks whether a step is taken everywhere
-// has mostly just written it.
+// current rereads the file and returns the fingerprints. A caller that checks whether a rotation
+// step has reached all nodes has usually just written the file.
 func (k *gossipKeys) current() []string {
 	if k != nil {
 		k.refresh()
@@ -128,7 +127,7 @@ func (k *gossipKeys) current() []string {
 	return k.fingerprints()
 }
 
-// fingerprints name the keys, the one that encrypts first.
+// fingerprints identify the keys, starting with the key that encrypts.
 func (k *gossipKeys) fingerprints() []string {
 	if k == nil {
 		return nil

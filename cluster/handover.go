@@ -13,24 +13,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The library has a transfer of leadership of its own, and while one is under way it
-// refuses writes. One whose target hangs may never end: then the node refuses them in
-// every later term that it leads, too, until it is started again (hashicorp/raft#696).
+// The library has its own leadership transfer, and refuses writes while one is in progress. If the
+// target hangs, that transfer may never finish. The node then also refuses writes in every later
+// term that it leads, until it is restarted (hashicorp/raft#696).
 //
-// So the transfer is made here, of the same steps: nothing new is written, the successor
-// has all that was, and is told to stand for election. The library knows nothing of it,
-// and nothing of it can be left in there. Writes wait meanwhile, and are sent to whoever
-// leads then.
+// So the transfer is implemented here, with the same steps: stop new writes, wait until the
+// successor has the whole log, and tell it to stand for election. The library is not involved, so
+// no transfer state can get stuck in it. Writes wait meanwhile, and then go to whichever node is
+// the leader.
 
 const (
-	// handoverShare, in election timeouts, is how long writes are held back at most.
+	// handoverShare is the longest time that writes are held back, in election timeouts.
 	handoverShare = 4
-	// handoverPause is between two looks at a successor that catches up.
+	// handoverPause is the interval for polling a successor that is catching up.
 	handoverPause = 2 * time.Millisecond
 )
 
-// transferHere stops this node's leader run first, so that it has ended before
-// the successor's begins, and takes it up again when the transfer fails.
+// transferHere first stops this node's leader run, so that it never overlaps with the successor's.
+// If the transfer fails, it resumes the run.
 func (n *Node) transferHere(ctx context.Context, id string) error {
 	n.transferMu.Lock() // one at a time; Close waits for it
 	defer n.transferMu.Unlock()
@@ -64,8 +64,8 @@ func (n *Node) transferHere(ctx context.Context, id string) error {
 	return nil
 }
 
-// successor is the voter id, or with an empty id the most caught-up one, if it answers:
-// for one that hangs no write has to wait.
+// successor returns the voter id, or the most caught-up voter if id is empty. The voter must
+// respond, so that writes are not held back for a node that hangs.
 func (n *Node) successor(ctx context.Context, id string, term uint64) (raft.ServerID, error) {
 	candidates := []string{id}
 	if id != "" && !slices.Contains(n.voters(), id) {
@@ -90,7 +90,7 @@ func (n *Node) successor(ctx context.Context, id string, term uint64) (raft.Serv
 	return "", errors.Join(errs...)
 }
 
-// handOver returns when this node does not lead in term any more.
+// handOver returns once this node no longer leads in term.
 func (n *Node) handOver(ctx context.Context, to raft.ServerID, term, edge uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverShare*n.roundTimeout())
 	defer cancel()
@@ -102,13 +102,13 @@ func (n *Node) handOver(ctx context.Context, to raft.ServerID, term, edge uint64
 		return fmt.Errorf("hold writes back: %w", err)
 	}
 	defer release()
-	// A change of the configuration may still come in between. Then the successor is not
-	// elected, and another server is.
+	// A configuration change may still slip in. Then another server is elected instead of the
+	// successor.
 	if err := n.awaitMatch(ctx, to, term); err != nil {
 		return err
 	}
 	told := make(chan error, 1)
-	n.lateWG.Go(func() { // may take longer than anybody waits here
+	n.lateWG.Go(func() { // may outlast the caller's wait
 		told <- n.transport.TimeoutNow(to, "", &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
 			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id.serverID), Addr: []byte(n.id.advertise),
 		}}, &raft.TimeoutNowResponse{})
@@ -116,9 +116,9 @@ func (n *Node) handOver(ctx context.Context, to raft.ServerID, term, edge uint64
 	return n.awaitEnd(ctx, term, edge, told)
 }
 
-// awaitEnd waits until this node does not lead in term any more, and its runs have seen
-// that, for which edge was the last: only then is none of them started again. told is how
-// the successor took it.
+// awaitEnd waits until this node no longer leads in term and the leader runs have noticed that, so
+// that no run is restarted. edge is the last edge that they saw before. told delivers the
+// successor's response.
 func (n *Node) awaitEnd(ctx context.Context, term, edge uint64, told <-chan error) error {
 	for {
 		changed := n.changed.wait()
@@ -132,17 +132,17 @@ func (n *Node) awaitEnd(ctx context.Context, term, edge uint64, told <-chan erro
 			}
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("nobody else was elected: %w", context.Cause(ctx))
+			return fmt.Errorf("no other node was elected: %w", context.Cause(ctx))
 		}
 	}
 }
 
-// leadsIn reports whether Raft leads in term.
+// leadsIn reports whether this node is the Raft leader in term.
 func (n *Node) leadsIn(term uint64) bool {
 	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
-// awaitMatch waits until a server has the log that this leader has now.
+// awaitMatch waits until a server has this leader's current log.
 func (n *Node) awaitMatch(ctx context.Context, id raft.ServerID, term uint64) error {
 	tick := time.NewTicker(handoverPause)
 	defer tick.Stop()

@@ -24,7 +24,7 @@ const (
 	reasonServerRemoved = "ServerRemoved"
 )
 
-// Health is how the leader sees the servers. Any node can ask.
+// Health returns the leader's view of the servers. It can be called on any node.
 func (n *Node) Health(ctx context.Context) (storage.ClusterState, error) {
 	ctx, cancel := n.bounded(ctx)
 	defer cancel()
@@ -39,7 +39,7 @@ func (n *Node) Health(ctx context.Context) (storage.ClusterState, error) {
 	return state, nil
 }
 
-// serveHealth answers as leader.
+// serveHealth handles a health call on the leader.
 func (n *Node) serveHealth(_ context.Context, _ string, _ []byte) ([]byte, error) {
 	p := n.pilot.Load()
 	if p == nil || n.established() == 0 {
@@ -47,12 +47,12 @@ func (n *Node) serveHealth(_ context.Context, _ string, _ []byte) ([]byte, error
 	}
 	state, ok := p.clusterState()
 	if !ok {
-		return nil, remoteErrorf(remoteBusy, "the leader has not looked at the servers yet")
+		return nil, remoteErrorf(remoteBusy, "the leader has not checked the servers yet")
 	}
 	return json.Marshal(state)
 }
 
-// clusterState renders the newest state; false: there is none yet.
+// clusterState renders the newest state. It returns false if there is none yet.
 func (p *pilot) clusterState() (storage.ClusterState, bool) {
 	p.mu.Lock()
 	state, last := p.state, p.last
@@ -81,8 +81,8 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 	return out, true
 }
 
-// strangersWelcome warns of APIs that let everybody do everything, and of nodes that guard
-// theirs otherwise than the others do.
+// strangersWelcome warns about APIs that give everyone full access, and about nodes whose auth mode
+// differs from the others'.
 func (p *pilot) strangersWelcome(servers []storage.ServerHealth) (warnings []string) {
 	var open []string
 	modes := map[string][]string{}
@@ -149,8 +149,7 @@ func (p *pilot) whyUnhealthy(s *autopilot.ServerState, h storage.ServerHealth, s
 	}
 }
 
-// runAlarms tells of voters that do not answer, and of those that do again, as
-// long as the leader run lasts.
+// runAlarms reports voters that stop responding or respond again, until the leader run ends.
 func (p *pilot) runAlarms(ctx context.Context) {
 	lost := make(map[string]bool)
 	for {
@@ -169,8 +168,8 @@ func (p *pilot) runAlarms(ctx context.Context) {
 	}
 }
 
-// raise compares a state with what was told before. A voter is lost when it was
-// silent for two rounds: one lost message is not an alarm, nor is a planned restart.
+// raise compares a state with what was reported before. A voter counts as lost after two silent
+// rounds, so that one lost message raises no alarm. A planned restart raises none either.
 func (p *pilot) raise(ctx context.Context, state storage.ClusterState, lost map[string]bool) {
 	dead := 0
 	for _, s := range state.Servers {
@@ -194,7 +193,8 @@ func (p *pilot) raise(ctx context.Context, state storage.ClusterState, lost map[
 	p.n.deadVoters.Store(int64(dead))
 }
 
-// recordNodeEvent keeps an event about a server, if it can. The log has it anyway.
+// recordNodeEvent records an event about a server, best effort. The node's log has the information
+// anyway.
 func (n *Node) recordNodeEvent(ctx context.Context, name, id, reason, message string) {
 	if name == "" {
 		name = id
@@ -216,8 +216,7 @@ func (n *Node) recordNodeEvent(ctx context.Context, name, id, reason, message st
 	}
 }
 
-// serverName is the name of a server as far as it is known, also of one that is
-// gone.
+// serverName returns a server's name if it is known, even if the server is gone.
 func (n *Node) serverName(id string) string {
 	if name := n.memberName(id); name != "" {
 		return name

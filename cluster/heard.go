@@ -10,16 +10,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A server that is started with a directory of yesterday has forgotten votes that it gave
-// and entries that it acknowledged, which may be there nowhere else. So the others remember
-// how far they have heard of it: the term that it was in, and in that term the last entry
-// that it acknowledged to the leader. In both no server ever goes back, unless its disk
-// did. A leader acknowledges to nobody: it has at least what it says is committed.
+// A server that starts with an old copy of its data directory has forgotten votes that it cast and
+// entries that it acknowledged, and those may exist nowhere else. So the other servers remember its
+// progress: its term, and the last entry that it acknowledged to the leader in that term. Neither
+// ever decreases, unless the server's disk was rolled back. A leader sends no acknowledgments, but
+// it has at least the entries that it reports as committed.
 //
-// The leader tells what it has heard to all, whenever it asks them for their status. It is in
-// memory only, so a restart of all nodes forgets it.
+// The leader shares this knowledge with all servers in every status call. It is kept only in
+// memory, so it is lost if all nodes restart.
 
-// progressMark is how far a server has come.
+// progressMark is a server's progress.
 type progressMark struct{ Term, Index uint64 }
 
 func (m progressMark) compare(other progressMark) int {
@@ -36,14 +36,14 @@ func parseProgressMark(s string) (m progressMark, err error) {
 	return m, err
 }
 
-// heardOf is how far a server has been, as this node knows.
+// heardOf returns the furthest progress of a server that this node knows of.
 func (p *progress) heardOf(id string) progressMark {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mark(raft.ServerID(id))
 }
 
-// mark is heardOf. mu must be held.
+// mark is heardOf without locking. mu must be held.
 func (p *progress) mark(id raft.ServerID) progressMark {
 	m := p.heard[id]
 	if peer := p.peers[id]; peer != nil && peer.matched > 0 {
@@ -54,7 +54,7 @@ func (p *progress) mark(id raft.ServerID) progressMark {
 	return m
 }
 
-// hear notes how far a server was.
+// hear records a server's progress.
 func (p *progress) hear(id raft.ServerID, m progressMark) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,9 +64,9 @@ func (p *progress) hear(id raft.ServerID, m progressMark) {
 	}
 }
 
-// listen notes how far a candidate or a leader is that sends a message: it is one of the
-// majority that voted for it, and of those that have what is committed. It has written down
-// both before it says so.
+// listen records the progress of the candidate or leader that sent a message. The sender is part of
+// the majority that voted for it, and of the majority that has the committed entries. It has
+// persisted both before it sends the message.
 func (p *progress) listen(command any) {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:
@@ -76,14 +76,14 @@ func (p *progress) listen(command any) {
 	}
 }
 
-// told is what a leader tells the others of everybody.
+// told is what a leader shares with the other servers about all servers.
 type told struct {
 	Heard map[raft.ServerID]progressMark `json:"heard"`
-	// Namesakes are servers that live beside another one of their name.
+	// Namesakes are servers that run at the same time as another server of the same name.
 	Namesakes []raft.ServerID `json:"namesakes,omitempty"`
 }
 
-// tell is what this node knows of everybody.
+// tell encodes what this node knows about all servers.
 func (p *progress) tell() []byte {
 	p.mu.Lock()
 	out := told{Heard: make(map[raft.ServerID]progressMark, len(p.heard)+len(p.peers)), Namesakes: slices.Collect(maps.Keys(p.namesakes))}
@@ -96,12 +96,12 @@ func (p *progress) tell() []byte {
 	p.mu.Unlock()
 	b, err := json.Marshal(out)
 	if err != nil {
-		return nil // they know less
+		return nil // the peers just learn less
 	}
 	return b
 }
 
-// learn takes what the leader tells. A release that tells nothing sends nothing.
+// learn records what the leader shared. Older releases send an empty payload.
 func (p *progress) learn(payload []byte) {
 	var t told
 	if json.Unmarshal(payload, &t) != nil {
@@ -113,8 +113,8 @@ func (p *progress) learn(payload []byte) {
 	p.besides(t.Namesakes...)
 }
 
-// besides notes servers that live beside another one of their name: when one of them is
-// silent, the other has not taken its place.
+// besides records servers that run at the same time as another server of the same name. If one of
+// them falls silent, the other does not count as its replacement.
 func (p *progress) besides(ids ...raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,8 +131,7 @@ func (p *progress) isBeside(id raft.ServerID) bool {
 	return p.namesakes[id]
 }
 
-// RequestVote implements raft.Transport. Who answers has written down the term that it
-// answers with.
+// RequestVote implements raft.Transport. A server has persisted the term that it responds with.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	err := t.NetworkTransport.RequestVote(id, target, args, resp)
 	if err == nil {

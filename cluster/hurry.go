@@ -13,15 +13,16 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// The library looks at its heartbeat timer only every one to two timeouts, so a follower may take
-// three to miss its leader. When a process dies, its connections end and its port refuses new ones.
-// A follower that sees both has the library look as soon as one timeout has passed. The library
-// still decides: a follower that has heard from its leader meanwhile does nothing.
+// The library checks its heartbeat timer only every one to two timeouts, so a follower may need
+// three timeouts to notice that its leader is gone. When a process dies, its connections close and
+// its port refuses new ones. A follower that sees both makes the library check as soon as one
+// timeout has passed. The library still decides: a follower that has heard from its leader
+// meanwhile does nothing.
 
 // hurryTurns is how many turns fit into a heartbeat timeout. One is enough for an election.
 const hurryTurns = 12
 
-// runHurry follows the ends of connections until ctx ends.
+// runHurry watches for closed connections until ctx is done.
 func (n *Node) runHurry(ctx context.Context) {
 	for {
 		select {
@@ -46,7 +47,7 @@ func (n *Node) hurry(ctx context.Context, leader string) {
 		return
 	}
 	n.metrics.suspicions.Inc()
-	n.logger.Warn("leader is gone: its connections ended and its port refuses", "leader", n.memberName(leader), "leader_id", leader)
+	n.logger.Warn("leader is gone: its connections ended and its port refuses new ones", "leader", n.memberName(leader), "leader_id", leader)
 	asking, cancel := context.WithDeadline(ctx, due)
 	defer cancel()
 	if heard := n.raft.LastContact().Add(timeout); heard.After(due) {
@@ -61,9 +62,10 @@ func (n *Node) hurry(ctx context.Context, leader string) {
 	}
 }
 
-// votersBefore counts the voters whose turn is before this node's: those with shorter logs, and of
-// equal ones those with lower ids. A voter gives its pre-vote only after its own timer has run out,
-// and only to a log that is as long as its own. In this order the first try finds a leader.
+// votersBefore counts the voters whose turn comes before this node's: those with shorter logs, and
+// those with equal logs and lower ids. A voter grants its pre-vote only after its own timer has
+// expired, and only to a log that is at least as long as its own. With this order, the first
+// attempt elects a leader.
 func (n *Node) votersBefore(ctx context.Context, leader string) (count int) {
 	index, term := n.lastLog()
 	for _, id := range n.voters() {
@@ -78,8 +80,8 @@ func (n *Node) votersBefore(ctx context.Context, leader string) (count int) {
 	return count
 }
 
-// checkTimer has a follower look at its heartbeat timer now. The library does so whenever the
-// timeout becomes shorter.
+// checkTimer makes a follower check its heartbeat timer now. The library does that whenever the
+// timeout is shortened.
 func checkTimer(r *raft.Raft) error {
 	wanted := r.ReloadableConfig()
 	longer := wanted

@@ -7,10 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// identity is who this node is and which cluster it belongs to. The cluster id
-// is learnt once: from bootstrapping, from the first Raft connection of a
-// cluster that added this node, or from the applied state. It is then kept in
-// node.json and never changes.
+// identity holds this node's server id and the id of its cluster. The cluster id is learned once:
+// from bootstrapping, from the first Raft connection of a cluster that added this node, or from the
+// applied state. It is then kept in node.json and never changes.
 type identity struct {
 	serverID  string
 	advertise string // HOST:PORT of the cluster port
@@ -18,7 +17,7 @@ type identity struct {
 	start     string
 	dir       *datadir.Dir
 	cluster   atomic.Pointer[string]
-	// onAdopt is told once when the cluster id becomes known.
+	// onAdopt is called once, when the cluster id becomes known.
 	onAdopt func(id string)
 }
 
@@ -32,8 +31,8 @@ func newIdentity(dir *datadir.Dir) *identity {
 // clusterID is "" while this node belongs to no cluster.
 func (id *identity) clusterID() string { return *id.cluster.Load() }
 
-// claim makes this node a member of cluster in memory only: while a founding is
-// written, nobody may be called without the new id. adopt or unclaim follows.
+// claim makes this node a member of cluster in memory only, so that all calls carry the new id
+// while the bootstrap is being written. It must be followed by adopt or unclaim.
 func (id *identity) claim(cluster string) bool {
 	old := id.cluster.Load()
 	return *old == "" && id.cluster.CompareAndSwap(old, &cluster)
@@ -44,8 +43,8 @@ func (id *identity) unclaim() {
 	id.cluster.Store(&none)
 }
 
-// adopt makes this node a member of cluster, durably. It fails when it is a
-// member of another one.
+// adopt durably makes this node a member of cluster. It fails if the node belongs to another
+// cluster.
 func (id *identity) adopt(cluster string) error {
 	if !id.claim(cluster) {
 		if own := id.clusterID(); own != cluster {
@@ -64,5 +63,5 @@ func (id *identity) adopt(cluster string) error {
 	return nil
 }
 
-// randomID draws 128 random bits, in hexadecimal.
+// randomID returns 128 random bits, in hexadecimal.
 func randomID() string { return datadir.RandomID() }

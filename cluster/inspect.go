@@ -13,18 +13,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What a node tells of its inside is too large, and takes too long, for the calls that others
-// wait behind. So each question has a connection of its own: one frame with the question, and
-// one with the answer. What is asked is not for this package to know (Deps.Inspect).
+// Inspection data about a node is too large and too slow for the shared connections, where it would
+// block other calls. So each inspection has its own connection, with one request frame and one
+// response frame. This package does not interpret the request (Deps.Inspect).
 
 const (
 	maxQuestionBytes   = 64 << 10
 	maxInspectionBytes = 64 << 20
-	// inspectPatience bounds the answering of one question.
+	// inspectPatience is the timeout of one inspection.
 	inspectPatience = 5 * time.Minute
 )
 
-// Inspect has the server with an id or name answer a question about itself.
+// Inspect sends an inspection request to the server with this id or name, and returns the response.
 func (n *Node) Inspect(ctx context.Context, ref string, question []byte) ([]byte, error) {
 	id, err := n.Resolve(ref)
 	if err != nil {
@@ -62,7 +62,7 @@ func (n *Node) Inspect(ctx context.Context, ref string, question []byte) ([]byte
 	return f.payload, nil
 }
 
-// serveInspect answers one question. A caller that hangs up ends the answering.
+// serveInspect serves one inspection. It is canceled if the caller disconnects.
 func (n *Node) serveInspect(c net.Conn, peer string) {
 	defer c.Close()
 	c.SetReadDeadline(time.Now().Add(n.cfg.IOTimeout))
@@ -86,20 +86,20 @@ func (n *Node) serveInspect(c net.Conn, peer string) {
 	}
 	c.SetWriteDeadline(time.Now().Add(inspectPatience))
 	if _, err := c.Write(appendFrame(nil, out)); err != nil {
-		n.logger.Debug("an answer about this node was not taken", "peer", peer, "err", err)
+		n.logger.Debug("inspection response was not delivered", "peer", peer, "err", err)
 	}
 }
 
-// inspect answers a question about this node. A fault of who answers ends no more than that.
+// inspect runs an inspection of this node. A panic in the handler fails only this inspection.
 func (n *Node) inspect(ctx context.Context, question []byte) (answer []byte, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {
-			n.logger.Error("a question about this node made it panic", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
-			answer, err = nil, model.Errorf(model.CodeInternal, "it panicked; its log says where")
+			n.logger.Error("inspection of this node panicked", "panic", fmt.Sprint(fault), "stack", string(debug.Stack()))
+			answer, err = nil, model.Errorf(model.CodeInternal, "the node panicked; see its log for the stack trace")
 		}
 	}()
 	if n.inspected == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node answers no questions about itself")
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not support inspection")
 	}
 	answer, err = n.inspected(ctx, question)
 	if err == nil && len(answer) > maxInspectionBytes {
@@ -108,11 +108,11 @@ func (n *Node) inspect(ctx context.Context, question []byte) (answer []byte, err
 	return answer, err
 }
 
-// encodeFailure is for decodeAdminAnswer.
+// encodeFailure encodes an error for decodeAdminAnswer.
 func encodeFailure(err error) []byte {
 	if !errors.As(err, new(*model.Error)) {
 		err = model.Errorf(model.CodeInternal, "%v", err)
 	}
-	b, _ := encodeAdminAnswer(err) // two texts
+	b, _ := encodeAdminAnswer(err) // two strings cannot fail to encode
 	return b
 }

@@ -12,21 +12,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// establishPause spaces the attempts to establish a term.
+// establishPause is the delay between attempts to establish a term.
 const establishPause = 20 * time.Millisecond
 
-// leadership turns the library's edges into leader runs.
+// leadership turns the library's leadership notifications (edges) into leader runs.
 //
-// runEdges always drains the channel that Raft blocks on, and ends the present
-// run's context at once. runTerms establishes terms, starts runs, and waits for
-// them to return before it starts the next. A repeated "true" is leadership
-// lost and regained.
+// runEdges always drains the channel that Raft blocks on, and cancels the current run's context at
+// once. runTerms establishes terms, starts runs, and waits for each run to return before it starts
+// the next. A repeated "true" means that leadership was lost and regained.
 type leadership struct {
 	notify chan bool
 	kick   chan struct{}
 
-	// term is the term this node leads and has committed an entry of its own
-	// in; 0 otherwise.
+	// term is the term in which this node leads and has committed an entry of its own, or 0.
 	term atomic.Uint64
 
 	mu sync.Mutex // guards the fields below
@@ -35,7 +33,7 @@ type leadership struct {
 	edge      uint64
 	suspended int
 	run       *leaderRun
-	waiters   map[chan struct{}]struct{} // of Lead, for the next run
+	waiters   map[chan struct{}]struct{} // callers of Lead that wait for the next run
 	idle      chan struct{}              // closed while there is no run
 }
 
@@ -45,8 +43,8 @@ type leaderRun struct {
 	edge   uint64
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// wg counts what runs in it; joined is guarded by leadership.mu and false
-	// once nothing may join any more.
+	// wg counts the run's goroutines. joined is guarded by leadership.mu, and is false once nothing
+	// may join anymore.
 	wg     sync.WaitGroup
 	closed bool
 }
@@ -55,7 +53,7 @@ func newLeadership() *leadership {
 	idle := make(chan struct{})
 	close(idle)
 	return &leadership{
-		// Room for the edges of a stormy second; runEdges drains at once anyway.
+		// Enough for one second of rapid changes; runEdges drains the channel at once anyway.
 		notify:  make(chan bool, 64),
 		kick:    make(chan struct{}, 1),
 		waiters: make(map[chan struct{}]struct{}),
@@ -70,7 +68,7 @@ func (l *leadership) poke() {
 	}
 }
 
-// edgeSeen records an edge and ends the present run.
+// edgeSeen records an edge and cancels the current run.
 func (l *leadership) edgeSeen(leading bool) {
 	l.term.Store(0)
 	l.mu.Lock()
@@ -83,14 +81,15 @@ func (l *leadership) edgeSeen(leading bool) {
 	l.poke()
 }
 
-// wanted reports whether a run should be going on, and for which edge.
+// wanted reports whether a run should be active, and for which edge.
 func (l *leadership) wanted() (edge uint64, leading, run bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.edge, l.leading, l.leading && l.suspended == 0
 }
 
-// begin makes a run current. It returns nil when things changed meanwhile.
+// begin starts a run and makes it the current one. It returns nil if the state has changed
+// meanwhile.
 func (l *leadership) begin(ctx context.Context, term, edge uint64) *leaderRun {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,8 +120,7 @@ func (l *leadership) end(run *leaderRun, cause error) {
 	l.mu.Unlock()
 }
 
-// join enters the present run, or returns a channel that closes when there is a
-// next one.
+// join enters the current run, or returns a channel that closes when the next run starts.
 func (l *leadership) join(after *leaderRun) (*leaderRun, chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +139,7 @@ func (l *leadership) forget(w chan struct{}) {
 	l.mu.Unlock()
 }
 
-// suspend ends the present run and keeps new ones from starting until resume.
+// suspend stops the current run and blocks new runs until resume.
 func (l *leadership) suspend(ctx context.Context) error {
 	l.mu.Lock()
 	l.suspended++
@@ -159,7 +157,7 @@ func (l *leadership) suspend(ctx context.Context) error {
 	}
 }
 
-// restart ends the present run; the next one begins in the same term.
+// restart stops the current run; the next one begins in the same term.
 func (l *leadership) restart(cause error) {
 	l.mu.Lock()
 	if l.run != nil {
@@ -192,8 +190,7 @@ func (n *Node) runEdges(ctx context.Context) {
 	}
 }
 
-// runLeaderLog tells the operator of every node who leads: the library says it
-// on the leader only.
+// runLeaderLog logs the current leader on every node. The library logs it only on the leader.
 func (n *Node) runLeaderLog(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
@@ -213,7 +210,7 @@ func (n *Node) runLeaderLog(ctx context.Context) {
 	}
 }
 
-// memberName is the name of a server as far as it is known.
+// memberName returns a server's name if it is known.
 func (n *Node) memberName(id string) string {
 	if id == n.id.serverID {
 		return n.cfg.NodeName
@@ -254,11 +251,11 @@ func (n *Node) runTerms(ctx context.Context) {
 	}
 }
 
-// tryRun establishes the term and, if wanted, starts the run. retry says that
-// this node still leads and the term is not established yet.
+// tryRun establishes the term and, if wanted, starts the run. retry reports that this node still
+// leads but the term is not established yet.
 func (n *Node) tryRun(ctx context.Context, edge uint64, want bool) (run *leaderRun, retry bool) {
-	// The library changes its state before it announces the edge, so what was
-	// established before may be past already.
+	// The library changes its state before it announces the edge, so the term that was established
+	// before may already be over.
 	term := n.established()
 	if term == 0 {
 		var err error
@@ -283,10 +280,9 @@ func (n *Node) tryRun(ctx context.Context, edge uint64, want bool) (run *leaderR
 	return run, false
 }
 
-// establish commits an entry of this node's own term that the state machine
-// sees, and waits until it is applied here. From then on "the state machine has
-// applied the commit index" is a condition that is always reached: the entry
-// that the library itself begins a term with is never shown to it.
+// establish commits an entry in this node's own term that the state machine sees, and waits until
+// it is applied locally. After that, the state machine always reaches the commit index eventually.
+// The library's own first entry of a term is not enough, because the state machine never sees it.
 func (n *Node) establish(ctx context.Context, edge uint64) (uint64, error) {
 	// gofail: var leadBeforeTerm struct{}
 	term := n.raft.CurrentTerm()
@@ -300,7 +296,7 @@ func (n *Node) establish(ctx context.Context, edge uint64) (uint64, error) {
 	if err := n.fsm.WaitApplied(ctx, result.Index); err != nil {
 		return 0, err
 	}
-	// Terms only grow: the same term before and after is the entry's.
+	// Terms only grow, so if the term is unchanged, the entry is of that term.
 	if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
 		return 0, ErrLeadershipLost
 	}
@@ -321,7 +317,7 @@ func (n *Node) establish(ctx context.Context, edge uint64) (uint64, error) {
 	return term, nil
 }
 
-// mintClusterID gives a new cluster its id: the one its founders agreed on.
+// mintClusterID gives a new cluster the id that its founders agreed on.
 func (n *Node) mintClusterID(ctx context.Context) error {
 	own := n.id.clusterID()
 	if minted := n.fsm.ClusterID(); minted != "" {
@@ -335,7 +331,7 @@ func (n *Node) mintClusterID(ctx context.Context) error {
 	}
 	_, err := n.proposeHere(ctx, storage.MintClusterID{ClusterID: own})
 	if model.CodeOf(err) == model.CodeConflict {
-		err = nil // a predecessor's entry was still on its way
+		err = nil // a previous leader's entry was still in flight
 	}
 	if err != nil {
 		return err
@@ -343,7 +339,7 @@ func (n *Node) mintClusterID(ctx context.Context) error {
 	return n.id.adopt(n.fsm.ClusterID())
 }
 
-// proposeHere commits a command through this node or not at all.
+// proposeHere commits a command through this node, without forwarding.
 func (n *Node) proposeHere(ctx context.Context, c storage.Command) (storage.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.DefaultTimeout)
 	defer cancel()
@@ -358,8 +354,8 @@ func (n *Node) proposeHere(ctx context.Context, c storage.Command) (storage.Resu
 	return result, result.Err()
 }
 
-// established is the term that this node leads with an entry of its own applied,
-// or 0. It is cheap: the hot path of reads asks it.
+// established returns the term in which this node leads and has applied an entry of its own, or 0.
+// It is cheap, because the hot path of reads calls it.
 func (n *Node) established() uint64 {
 	term := n.leader.term.Load()
 	if term == 0 || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
@@ -394,7 +390,7 @@ func (n *Node) Lead(ctx context.Context, fn func(ctx context.Context, term uint6
 	}
 }
 
-// leadOnce calls fn with a context that ends with the run or the caller.
+// leadOnce calls fn with a context that is canceled when the run ends or ctx is done.
 func (n *Node) leadOnce(ctx context.Context, run *leaderRun, fn func(ctx context.Context, term uint64)) {
 	defer run.wg.Done()
 	both, cancel := context.WithCancelCause(ctx)
@@ -413,7 +409,8 @@ func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 	if n.raft.State() == raft.Leader {
 		return n.transferHere(ctx, id)
 	}
-	// Also when that is the one that is to lead: this node may not have heard of another yet.
+	// Call the leader even if it is already the target, because this node may not have heard of a
+	// newer leader yet.
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || string(leader) == n.id.serverID {
 		return unavailable(nil, "there is no leader")

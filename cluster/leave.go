@@ -13,11 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// departureMemory is how long a leader does not add again who left or was
-// removed, unless gossip lost it in between: then it came back.
+// departureMemory is how long a leader will not re-add a server that left or was removed. If gossip
+// lost the server in between, the server counts as returned and is added.
 const departureMemory = 30 * time.Second
 
-// departures remembers who left or was removed.
+// departures remembers the servers that left or were removed.
 type departures struct {
 	mu sync.Mutex // guards at
 	at map[string]*departure
@@ -25,7 +25,7 @@ type departures struct {
 
 type departure struct {
 	at time.Time
-	// lost: gossip did not know it for a while.
+	// lost is true if the server was missing from gossip for a while.
 	lost bool
 }
 
@@ -44,8 +44,7 @@ func (d *departures) drop(id string) {
 	delete(d.at, id)
 }
 
-// observe compares with whom gossip knows: who was lost and is there again came
-// back.
+// observe checks the departures against gossip. A server that was lost and reappears has returned.
 func (d *departures) observe(alive map[string]memberMeta) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -73,26 +72,25 @@ func (d *departures) recent(id string) bool {
 	return one != nil && time.Since(one.at) < departureMemory
 }
 
-// isLeaving reports whether a server asked to be removed: it is neither added
-// nor made a voter.
+// isLeaving reports whether a server asked to be removed. Such a server is neither added nor
+// promoted.
 func (n *Node) isLeaving(id string) bool {
 	m, alive := n.gossip.member(id)
 	return alive && m.Leaving || n.departing.recent(id)
 }
 
-// Left is closed when this node has given up its vote for good: the program must
-// then shut it down, which removes it from the configuration.
+// Left is closed when this node has permanently given up its vote. The program must then shut the
+// node down, which removes it from the configuration.
 func (n *Node) Left() <-chan struct{} { return n.left }
 
-// Leave takes this node out of the cluster. When it returns nil the node is no
-// voter any more and still serves; Left is closed, and Shutdown removes it. Started
-// again, it stays away until Join asks it back. The last voter cannot leave, and none
-// whose vote is needed, unless forced: the last voter then stays what it is and only
-// stops.
+// Leave takes this node out of the cluster. When it returns nil, the node is no longer a voter but
+// still serves requests; Left is closed, and Shutdown removes the node. After a restart, the node
+// stays out until Join is called. The last voter cannot leave, nor can a voter that is needed for a
+// majority, unless force is set. The last voter then remains a voter and only stops.
 func (n *Node) Leave(ctx context.Context, force bool) error { return n.leave(ctx, force, true) }
 
-// LeaveUntilStart is Leave of a node that belongs to the cluster again when it is started
-// again: whoever takes it away does so by stopping it.
+// LeaveUntilStart is like Leave, but the node rejoins the cluster when it is restarted. To remove
+// it permanently, keep it stopped.
 func (n *Node) LeaveUntilStart(ctx context.Context) error { return n.leave(ctx, false, false) }
 
 func (n *Node) leave(ctx context.Context, force, stayAway bool) error {
@@ -121,15 +119,15 @@ func (n *Node) leave(ctx context.Context, force, stayAway bool) error {
 	}
 	n.logger.Info("this node gave up its vote and leaves the cluster", "stays_away", stayAway)
 	if err := n.id.dir.SaveAway(stayAway); err != nil {
-		n.logger.Warn("it was not recorded that this node left; started again, it joins again", "err", err)
+		n.logger.Warn("could not record that this node left; it will rejoin after a restart", "err", err)
 	}
 	n.awaitDemotion(ctx)
 	n.leaveNow()
 	return nil
 }
 
-// awaitDemotion waits a moment until this node has heard that it has no vote: one that does
-// not know would stand for election when it is started again.
+// awaitDemotion waits briefly until this node has learned that it is no longer a voter. Otherwise
+// it would stand for election after a restart.
 func (n *Node) awaitDemotion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, demotionPatience)
 	defer cancel()
@@ -154,8 +152,8 @@ const (
 
 func (n *Node) leaveNow() { n.leftOnce.Do(func() { close(n.left) }) }
 
-// depart hands leadership over, if this node has it, and asks the leader; again
-// when there is another leader by then.
+// depart hands over leadership if this node has it, and sends the request to the leader. It retries
+// if the leader changes.
 func (n *Node) depart(ctx context.Context, request departRequest) error {
 	payload, err := json.Marshal(request)
 	if err != nil {
@@ -170,13 +168,14 @@ func (n *Node) depart(ctx context.Context, request departRequest) error {
 		select {
 		case <-time.After(retryMax):
 		case <-ctx.Done():
-			return unavailable(errors.Join(ctx.Err(), err), "no leader let this node go in time")
+			return unavailable(errors.Join(ctx.Err(), err), "no leader approved this node's departure in time")
 		}
 	}
 }
 
-// askToPart asks the leader to take a vote or a server. It is unavailable when the leader lost
-// its leadership over it; asked again, another one does it if it was not done.
+// askToPart asks the leader to demote or remove a server. It fails with unavailable if the leader
+// lost its leadership in the process. On a retry, the new leader makes the change if it is still
+// needed.
 func (n *Node) askToPart(ctx context.Context, payload []byte) error {
 	b, err := n.askLeader(ctx, frameDepart, payload)
 	if err != nil {
@@ -185,9 +184,9 @@ func (n *Node) askToPart(ctx context.Context, payload []byte) error {
 	return decodeAdminAnswer(b)
 }
 
-// sayGoodbye is called when the node shuts down: one that left is removed from
-// the configuration now that it serves nobody any more. If that fails, the
-// leader finds it gone and does so by itself.
+// sayGoodbye is called at shutdown. If the node has left, it is now removed from the configuration,
+// since it no longer serves requests. If that fails, the leader notices that the node is gone and
+// removes it.
 func (n *Node) sayGoodbye(ctx context.Context) {
 	if !n.goodbye.Load() {
 		return
@@ -199,14 +198,14 @@ func (n *Node) sayGoodbye(ctx context.Context) {
 	}
 }
 
-// departRequest asks the leader to take a server's vote, or the server.
+// departRequest asks the leader to demote or remove a server.
 type departRequest struct {
 	ID     string `json:"id"`
 	Remove bool   `json:"remove,omitempty"`
 	Force  bool   `json:"force,omitempty"`
 }
 
-// adminAnswer is an outcome that the caller's client should see as it is.
+// adminAnswer is an outcome that is passed unchanged to the caller's client.
 type adminAnswer struct {
 	Code    model.Code `json:"code,omitempty"`
 	Message string     `json:"message,omitempty"`
@@ -261,14 +260,13 @@ func (n *Node) serveDepart(ctx context.Context, peer string, payload []byte) ([]
 	return encodeAdminAnswer(err)
 }
 
-// serveLeave makes this node leave because the cluster's operator, at another
-// node, wants it so.
+// serveLeave makes this node leave, on an operator's request to another node.
 func (n *Node) serveLeave(ctx context.Context, _ string, payload []byte) ([]byte, error) {
 	return encodeAdminAnswer(n.Leave(ctx, len(payload) == 1 && payload[0] == 1))
 }
 
-// Join meets the nodes at addrs, HOST[:PORT] of their gossip, now. Who adds whom
-// is decided as ever; a node that left wants to be added again from now on.
+// Join contacts the nodes at addrs (their gossip addresses, HOST[:PORT]) now. The usual rules
+// decide which node adds which. If this node has left, it asks to be added again from now on.
 func (n *Node) Join(_ context.Context, addrs []string) error {
 	if !n.serving.Load() {
 		return unavailable(ErrClosed, "this node is not running")
@@ -283,10 +281,10 @@ func (n *Node) Join(_ context.Context, addrs []string) error {
 	}
 	n.logger.Info("met other nodes", "addrs", full, "count", met)
 	if err := n.id.dir.SaveAway(false); err != nil {
-		return unavailable(err, "it was not recorded that this node is asked back")
+		return unavailable(err, "could not record that this node rejoins its cluster")
 	}
 	if n.away.Swap(false) {
-		n.logger.Info("this node is asked back into its cluster")
+		n.logger.Info("this node was asked to rejoin its cluster")
 		n.tellGossip()
 	}
 	return nil

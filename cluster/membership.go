@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// runMembership is the leader's work on the Raft configuration beside the
-// autopilot: it adds nodes that gossip knows as non-voters and corrects its own
-// address. It never makes a server a voter, and removes only one that was added while
-// the owner of its name was away for a moment.
+// runMembership maintains the Raft configuration on the leader, alongside the autopilot. It adds
+// the nodes that gossip finds as non-voters, and corrects the leader's own address. It never
+// promotes a server. It removes a server only if that was added while another server of the same
+// name was briefly away.
 func (n *Node) runMembership(ctx context.Context, _ uint64) {
 	tick := time.NewTicker(n.cfg.MembershipInterval)
 	defer tick.Stop()
@@ -27,12 +27,12 @@ func (n *Node) runMembership(ctx context.Context, _ uint64) {
 	}
 }
 
-// configChange is one step towards the wanted configuration.
+// configChange is one step toward the desired configuration.
 type configChange struct {
 	what string
 	id   string
 	addr string
-	// voter says what it is added as; demote and remove replace the addition.
+	// voter selects whether the server is added as a voter; with demote or remove, it is not added.
 	voter, demote, remove bool
 }
 
@@ -47,7 +47,7 @@ func (n *Node) adjustOne() bool {
 		return false
 	}
 	if change.remove {
-		n.departing.add(change.id) // gossip knows it, and it is not to be added again
+		n.departing.add(change.id) // still in gossip, but must not be added again
 	}
 	err := n.changeAt(change, future.Index()).Error()
 	if err != nil && change.remove {
@@ -56,14 +56,14 @@ func (n *Node) adjustOne() bool {
 	return err == nil
 }
 
-// change makes one change to the present configuration.
+// change makes one change to the current configuration.
 func (n *Node) change(c configChange) raft.IndexFuture {
 	n.configMu.Lock()
 	defer n.configMu.Unlock()
 	return n.changeAt(c, n.raft.GetConfiguration().Index())
 }
 
-// madeChange is a change whose end was waited for.
+// madeChange is a change that has already completed.
 type madeChange struct {
 	index uint64
 	err   error
@@ -72,12 +72,12 @@ type madeChange struct {
 func (c madeChange) Error() error  { return c.err }
 func (c madeChange) Index() uint64 { return c.index }
 
-// changeAt makes a change unless the configuration is another than the one at
-// index prev by now. Changes come from several places; configMu is held, so that
-// none decides on what another is about to replace.
+// changeAt makes a change, provided that the current configuration is still the one at index prev.
+// Changes come from several places, so configMu keeps one from deciding on a configuration that
+// another is about to replace.
 func (n *Node) changeAt(c configChange, prev uint64) raft.IndexFuture {
 	if c.voter {
-		// The only voter is about to get company: from now on it must ask.
+		// A second voter is about to be added, so reads must confirm leadership from now on.
 		n.reads.single.Store(false)
 	}
 	defer n.refreshVoters()
@@ -106,7 +106,7 @@ func (n *Node) changeAt(c configChange, prev uint64) raft.IndexFuture {
 	return madeChange{index: result.Index()}
 }
 
-// nextChange compares the configuration with what is known.
+// nextChange compares the configuration with the known members, and returns the next change.
 func (n *Node) nextChange(servers []raft.Server) (configChange, bool) {
 	alive := n.gossip.alive()
 	n.departing.observe(alive)
@@ -117,9 +117,9 @@ func (n *Node) nextChange(servers []raft.Server) (configChange, bool) {
 		known[string(s.ID)] = s
 		users[string(s.Address)] = s
 	}
-	// Each leader corrects its own address. It could correct those of others too,
-	// but the library changes the address of a peer beneath a replication that
-	// reads it. Nothing is lost: these addresses are only the last resort.
+	// Each leader corrects only its own address. It could correct the others too, but the library
+	// changes a peer's address while replication is reading it. That is no loss, because these
+	// addresses are only the last resort.
 	if s, ok := known[n.id.serverID]; ok && string(s.Address) != n.id.advertise {
 		return moveTo(users, s, n.id.advertise), true
 	}
@@ -134,15 +134,15 @@ func (n *Node) nextChange(servers []raft.Server) (configChange, bool) {
 	}
 	for id, m := range alive {
 		if s, member := known[id]; member && s.Suffrage == raft.Nonvoter && !n.isLeaving(id) && n.intrudes(id, m) {
-			return configChange{what: "remove server with the name of another", id: id, remove: true}, true
+			return configChange{what: "remove server with a duplicate name", id: id, remove: true}, true
 		}
 	}
 	return configChange{}, false
 }
 
-// intrudes reports whether a non-voter has the name of a member that is back: it was added
-// while nobody answered for that name. Only whom gossip knows is asked, as this is asked
-// again and again about a node that takes the place of a lost one.
+// intrudes reports whether a non-voter has the name of a member that has returned; the non-voter
+// was added while that member did not respond. Only members that gossip knows are called, because
+// this check repeats constantly for a node that replaces a lost one.
 func (n *Node) intrudes(id string, m memberMeta) bool {
 	known := m.Name == n.cfg.NodeName
 	for other, o := range n.gossip.alive() {
@@ -153,7 +153,7 @@ func (n *Node) intrudes(id string, m memberMeta) bool {
 	}
 	first := n.livesAs(id, m.Name)
 	if first != "" {
-		n.logger.Warn("node does not stay a member", "server", id, "err", namesake(m.Name, first, m.ClusterAddr))
+		n.logger.Warn("node cannot stay a member", "server", id, "err", namesake(m.Name, first, m.ClusterAddr))
 	}
 	return first != ""
 }
@@ -163,11 +163,11 @@ func (n *Node) wanted(id string, m memberMeta) bool {
 	if m.ClusterAddr == "" || (m.ClusterID != "" && m.ClusterID != n.id.clusterID()) || n.isLeaving(id) {
 		return false
 	}
-	// State without a cluster id is a founding that never came about: its log
-	// contradicts ours.
+	// Raft state without a cluster id comes from a bootstrap that never completed, so its log
+	// conflicts with ours.
 	if m.HasState && m.ClusterID == "" {
 		if n.mux.quiet.allow("state" + id) {
-			n.logger.Warn("node has raft state of no cluster and is not added; clear its data directory", "server", id, "name", m.Name)
+			n.logger.Warn("node has raft state but no cluster id, and is not added; clear its data directory", "server", id, "name", m.Name)
 		}
 		return false
 	}
@@ -180,9 +180,8 @@ func (n *Node) wanted(id string, m memberMeta) bool {
 	return true
 }
 
-// withoutRivals leaves out the members that claim one cluster address together.
-// At most one of them has it, and to follow each in turn would change the
-// configuration for ever.
+// withoutRivals leaves out members that advertise the same cluster address. At most one of them
+// really has it, and following each in turn would change the configuration forever.
 func (n *Node) withoutRivals(alive map[string]memberMeta) map[string]memberMeta {
 	claims := map[string]int{n.id.advertise: 1}
 	for _, m := range alive {
@@ -200,10 +199,9 @@ func (n *Node) withoutRivals(alive map[string]memberMeta) map[string]memberMeta 
 	return alive
 }
 
-// moveTo gives server s the address addr. The library refuses one address for
-// two servers, so a server that still stands in the configuration with it is
-// first moved out of the way, to a name that cannot exist; its real address is
-// known from gossip or will be.
+// moveTo gives server s the address addr. The library refuses to give two servers the same address.
+// So if another server still has it in the configuration, that server is first moved to a host name
+// that cannot exist. Gossip knows its real address, or soon will.
 func moveTo(users map[string]raft.Server, s raft.Server, addr string) configChange {
 	if user, taken := users[addr]; addr != "" && taken && user.ID != s.ID {
 		s, addr = user, ""
@@ -214,7 +212,7 @@ func moveTo(users map[string]raft.Server, s raft.Server, addr string) configChan
 	return configChange{what: "update address", id: string(s.ID), addr: addr, voter: s.Suffrage == raft.Voter}
 }
 
-// refreshVoters looks whether this node is the only voter.
+// refreshVoters checks whether this node is the only voter.
 func (n *Node) refreshVoters() {
 	voters, self := 0, false
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
@@ -226,7 +224,7 @@ func (n *Node) refreshVoters() {
 	n.reads.single.Store(voters == 1 && self)
 }
 
-// voters are the ids of the voters.
+// voters returns the ids of the voters.
 func (n *Node) voters() []string {
 	var ids []string
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {

@@ -42,7 +42,7 @@ type nodeMetrics struct {
 }
 
 func newNodeMetrics(set *metrics.Set) *nodeMetrics {
-	set.GetOrCreateCounter("oprc_cluster_reads_lease_total") // 0, for the dashboards that name it
+	set.GetOrCreateCounter("oprc_cluster_reads_lease_total") // always 0; dashboards still use it
 	return &nodeMetrics{
 		set:              set,
 		leaderChanges:    set.GetOrCreateCounter("oprc_cluster_leader_changes_total"),
@@ -75,7 +75,7 @@ func newNodeMetrics(set *metrics.Set) *nodeMetrics {
 	}
 }
 
-// gauges registers what is read from the node when it is scraped.
+// gauges registers the gauges that are read from the node on each scrape.
 func (m *nodeMetrics) gauges(n *Node) {
 	gauge := func(name string, f func() float64) { m.set.GetOrCreateGauge(name, f) }
 	gauge("oprc_cluster_applied_index", func() float64 { return float64(n.fsm.AppliedIndex()) })
@@ -96,6 +96,6 @@ func (m *nodeMetrics) gauges(n *Node) {
 	gauge("oprc_cluster_last_install_seconds", n.lastInstall.get)
 	gauge("oprc_cluster_catching_up_servers", func() float64 { return float64(n.catchUps.count()) })
 	gauge("oprc_cluster_kept_log_bytes", func() float64 { return float64(n.catchUps.kept()) })
-	gauge("oprc_cluster_write_limit_bytes", func() float64 { return 0 }) // for the dashboards that name it
+	gauge("oprc_cluster_write_limit_bytes", func() float64 { return 0 }) // dashboards still use it
 	gauge("oprc_cluster_write_queue_commands", func() float64 { return float64(n.proposer.waiting()) })
 }

@@ -28,12 +28,12 @@ type mux struct {
 	logger   *slog.Logger
 	quiet    *throttle
 	maxConns int
-	// admit says why a connection from a cluster cannot be taken, or nil. It may
-	// block for the time of a disk write.
+	// admit returns an error if a connection from a cluster cannot be accepted. It may block for
+	// one disk write.
 	admit func(p preamble) error
-	// present says why a node that presents itself cannot take part, or nil; heardOf is
-	// how far a server is known to have been, and whether this node leads; taken is told when this node is refused
-	// as such. All may be nil.
+	// present returns an error if a node that announces itself cannot take part. heardOf returns a
+	// server's known progress, and whether this node leads. taken is called when this node's
+	// identity is rejected. All may be nil.
 	present func(p preamble) error
 	heardOf func(id string) (heard progressMark, leads bool)
 	taken   func(why *takenError)
@@ -54,27 +54,27 @@ type mux struct {
 	closed bool
 }
 
-// muxConn leaves the mux's books when it is closed.
+// muxConn is a connection that the mux tracks until it is closed.
 type muxConn struct {
-	// Conn is what is spoken through: raw, or TLS above it. It is set by who makes or accepts
-	// the connection, before anybody else reads or writes.
+	// Conn carries the data: it is raw, or TLS on top of raw. The goroutine that dials or accepts
+	// sets it before any other goroutine reads or writes.
 	net.Conn
-	// raw is what is closed, without a word to the peer: it may not listen.
+	// raw is closed directly, without notifying the peer, which may not be reading.
 	raw      net.Conn
 	mux      *mux
 	incoming bool
-	// to and at are whom an outgoing connection is made to, and where; protocol is what
-	// it carries.
+	// to and at are the server id and address of an outgoing connection; protocol is what it
+	// carries.
 	to, at   string
 	protocol protocol
-	// from and start are who made an incoming one; guarded by mux.mu.
+	// from and start identify the dialer of an incoming connection; guarded by mux.mu.
 	from, start string
 	once        sync.Once
 	err         error
 }
 
-// Read reports the end of the stream when this node itself closed it: for the
-// reader that is no error.
+// Read reports the end of the stream if this node closed the connection, because that is not an
+// error for the reader.
 func (c *muxConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil && errors.Is(err, net.ErrClosed) {
@@ -93,7 +93,7 @@ func (c *muxConn) Close() error {
 	return c.err
 }
 
-// listen opens the port; answer and start accept.
+// listen opens the port. Connections are accepted after answer or start.
 func (m *mux) listen(addr string) error {
 	l, err := m.network.Listen(addr)
 	if err != nil {
@@ -107,18 +107,18 @@ func (m *mux) listen(addr string) error {
 	return nil
 }
 
-// answer begins to tell others who this is, and whether they may be who they are. Whoever
-// wants more waits for start.
+// answer starts answering identity requests: which server this is, and whether the caller may use
+// its own identity. All other connections wait for start.
 func (m *mux) answer() { m.answers.Do(func() { m.wg.Go(m.run) }) }
 
-// moved ends what was said to a server where it is not any more. Its former self may not
-// hang up: then whoever waits for it would do so to the end of their patience.
+// moved closes the connections to a server's old address. The old process may never close them, and
+// callers would then wait until their timeout.
 func (m *mux) moved(id, addr string) {
 	m.cut(func(c *muxConn) bool { return c.to == id && c.at != addr })
 }
 
-// left ends connections to where server id was: who is gone from there ends none himself, and
-// what is said on them would wait in vain.
+// left closes the connections to the IP address that server id has left. A server that is gone
+// cannot close them, so calls on them would hang.
 func (m *mux) left(id, ip string) {
 	m.cut(func(c *muxConn) bool {
 		host, _, err := net.SplitHostPort(c.raw.RemoteAddr().String())
@@ -126,7 +126,7 @@ func (m *mux) left(id, ip string) {
 	})
 }
 
-// cut closes the connections that are meant.
+// cut closes the connections for which meant returns true.
 func (m *mux) cut(meant func(*muxConn) bool) {
 	m.mu.Lock()
 	var doomed []*muxConn
@@ -188,8 +188,8 @@ func (m *mux) run() {
 	}
 }
 
-// track enters c into the books. Only incoming connections are bounded: the
-// number of outgoing ones follows from the number of peers.
+// track registers c. Only incoming connections are limited, because the number of outgoing ones
+// follows from the number of peers.
 func (m *mux) track(c *muxConn) (*muxConn, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -227,8 +227,8 @@ func (m *mux) accept(c *muxConn) {
 		c.from, c.start = p.serverID, p.start
 		m.mu.Unlock()
 	}
-	// Who only asks is answered, also when another start of its server was let in
-	// meanwhile: a connection that is cut would refuse nothing.
+	// A mere identity query is answered even if another start of its server was admitted meanwhile,
+	// because a closed connection would not count as a refusal.
 	if err == nil && p.protocol != protocolWho {
 		err = m.check(p)
 	}
@@ -247,7 +247,7 @@ func (m *mux) accept(c *muxConn) {
 	m.serve[p.protocol](c, p.serverID)
 }
 
-// refuse ends an incoming connection. Without an err it ended by itself.
+// refuse closes an incoming connection. A nil err means that it ended by itself.
 func (m *mux) refuse(c *muxConn, p preamble, err error) {
 	c.Close()
 	m.metrics.connsRefused.Inc()
@@ -261,7 +261,7 @@ func (m *mux) refuse(c *muxConn, p preamble, err error) {
 	}
 }
 
-// reply answers a preamble; refused says why it is refused, or is nil.
+// reply builds the answer to a preamble. refused is the reason for refusing it, or nil.
 func (m *mux) reply(p preamble, refused error) answer {
 	a := answer{clusterID: m.id.clusterID(), serverID: m.id.serverID, start: m.id.start}
 	var taken *takenError
@@ -276,10 +276,10 @@ func (m *mux) reply(p preamble, refused error) answer {
 	return a
 }
 
-// notSpoken is how a node refuses what it is too old for.
+// notSpoken is the text with which a node refuses a protocol that its release does not know.
 const notSpoken = "is not spoken here"
 
-// check decides on a preamble.
+// check returns an error if a preamble must be refused.
 func (m *mux) check(p preamble) error {
 	own := m.id.clusterID()
 	switch {
@@ -306,7 +306,7 @@ func (m *mux) check(p preamble) error {
 	return nil
 }
 
-// hello is what this node says of itself to server id, if any.
+// hello returns this node's preamble for server id, which may be empty.
 func (m *mux) hello(proto protocol, id string) preamble {
 	return preamble{
 		protocol: proto, clusterID: m.id.clusterID(), serverID: m.id.serverID, wantID: id, addr: m.id.advertise,
@@ -314,8 +314,8 @@ func (m *mux) hello(proto protocol, id string) preamble {
 	}
 }
 
-// dial opens a connection to the server id at addr and completes the preamble.
-// An empty id accepts whoever answers.
+// dial opens a connection to the server id at addr and completes the preamble. An empty id accepts
+// any server.
 func (m *mux) dial(ctx context.Context, proto protocol, id, addr string) (net.Conn, error) {
 	m.metrics.dials.Inc()
 	c, err := m.dialPeer(ctx, proto, id, addr)
@@ -361,8 +361,8 @@ func (m *mux) dialPeer(ctx context.Context, proto protocol, id, addr string) (ne
 	return c, nil
 }
 
-// greet says hello on a connection to server id, encrypted where that is set, and returns the
-// answer.
+// greet sends the preamble on a connection to server id, encrypted if so configured, and returns
+// the answer.
 func (m *mux) greet(ctx context.Context, c *muxConn, proto protocol, id string) (answer, error) {
 	if err := m.security.begin(ctx, c); err != nil {
 		return answer{}, explained(err)
@@ -374,7 +374,7 @@ func (m *mux) greet(ctx context.Context, c *muxConn, proto protocol, id string) 
 	return a, explained(err)
 }
 
-// judge decides on the answer to a dial.
+// judge checks the answer to a dial.
 func (m *mux) judge(a answer, id string) error {
 	own := m.id.clusterID()
 	switch {
@@ -400,8 +400,8 @@ func (m *mux) open() int {
 	return len(m.conns)
 }
 
-// shut stops accepting, ends dials and closes every connection, so that nothing
-// waits for a peer any more. wait joins.
+// shut stops accepting, cancels dials and closes every connection, so that nothing waits for a peer
+// anymore. wait joins the goroutines.
 func (m *mux) shut() {
 	m.mu.Lock()
 	m.closed = true
@@ -422,6 +422,6 @@ func splitPeer(s string) (id, addr string) {
 	return id, addr
 }
 
-// joinPeer names a server and its address in one string: the Raft library hands
-// only an address to the stream layer, which must know whom it means to reach.
+// joinPeer combines a server id and its address in one string. The Raft library passes only an
+// address to the stream layer, which must know which server it is dialing.
 func joinPeer(id, addr string) string { return id + "@" + addr }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Network makes every stream listener and every outgoing stream of a node. It
-// is the one seam for TLS and for tests that cut connections.
+// Network creates every stream listener and every outgoing stream of a node. It is the one seam for
+// TLS and for tests that cut connections.
 type Network interface {
 	// Listen opens a TCP listener on addr (HOST:PORT).
 	Listen(addr string) (net.Listener, error)
@@ -28,9 +28,8 @@ func (n *tcpNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return n.dialer.DialContext(ctx, "tcp", addr)
 }
 
-// advertiseAddr is where peers reach a listener bound to bound: the wanted host
-// if any, else the host it was bound to, else a private address of this
-// machine.
+// advertiseAddr returns the address at which peers reach a listener bound to bound. It uses host if
+// set, else the bound host, else a private address of this machine.
 func advertiseAddr(host string, listen string, bound net.Addr) string {
 	_, port, _ := net.SplitHostPort(bound.String())
 	if host == "" {

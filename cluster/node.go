@@ -22,23 +22,21 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// Deps are what a node needs from its surroundings. All may be left zero.
+// Deps are a node's dependencies. All may be left zero.
 type Deps struct {
 	Logger *slog.Logger
 	// Metrics gets this node's metrics; two nodes must not share one.
 	Metrics *metrics.Set
-	// Network makes listeners and connections; nil: plain TCP.
+	// Network creates listeners and connections; nil means plain TCP.
 	Network Network
-	// DiskSpace tells how much room the disk of a path has; nil: the system is
-	// asked.
+	// DiskSpace returns the space on the disk of a path; nil asks the operating system.
 	DiskSpace func(path string) (DiskSpace, error)
-	// Warnings tells what an operator should know of this node beside what it knows itself;
-	// it must not block. nil: nothing.
+	// Warnings returns additional warnings about this node for operators. It must not block, and
+	// may be nil.
 	Warnings func() []string
-	// Inspect answers a question about this node that another one was asked, see
-	// Node.Inspect; nil: none is answered.
+	// Inspect serves inspection requests for this node, see Node.Inspect; nil disables them.
 	Inspect func(ctx context.Context, question []byte) ([]byte, error)
-	// Tracer makes the spans of commands that came of traced requests; nil: there are none.
+	// Tracer creates the spans of commands from traced requests; nil disables them.
 	Tracer *tracing.Tracer
 	// DiskFault is for tests: a disk that fails or stalls.
 	DiskFault bolt.Fault
@@ -53,8 +51,8 @@ type Node struct {
 	network Network
 	metrics *nodeMetrics
 	disk    *diskGuard
-	// stalled: a write to the log does not return. silenced: this node led then,
-	// and gave that up.
+	// stalled: a write to the log hangs. silenced: this node was the leader at the time, and gave
+	// up leading.
 	stalled, silenced atomic.Bool
 	// diskFault is for tests.
 	diskFault bolt.Fault
@@ -65,22 +63,21 @@ type Node struct {
 
 	dir *datadir.Dir
 	id  *identity
-	// promising serialises grants of promises, which ask others while they decide.
+	// promising serializes the granting of promises, which involves calls to other nodes.
 	promising sync.Mutex
 	book      *addrBook // addresses of the servers
-	names     *addrBook // and their names, also of those that are gone
+	names     *addrBook // and their names, even of servers that are gone
 	levels    *addrBook // and their features, see features.go
 	promises  *datadir.Promises
 	fsm       *fsm.FSM
 	stores    *datadir.Stores
 	raft      *raft.Raft
-	// raftRef is for the goroutines of the library, which begin before raft is
-	// set.
+	// raftRef is for the library's goroutines, which start before raft is set.
 	raftRef   atomic.Pointer[raft.Raft]
 	transport *transport
-	progress  *progress // of the followers, the transport's
-	// catchUps are the servers that this leader sent a snapshot; lastInstall and
-	// lastRestore are how long the last one took there, and here.
+	progress  *progress // of the followers; shared with the transport
+	// catchUps tracks the servers to which this leader sent a snapshot. lastInstall and lastRestore
+	// are how long the last snapshot took on such a server, and on this node.
 	catchUps                 *catchUps
 	log                      *trailingLog
 	lastInstall, lastRestore seconds
@@ -96,55 +93,55 @@ type Node struct {
 	reads                    *readIndexes
 	stamp                    stamper
 
-	// changed: who leads, or whether this node does for certain.
+	// changed signals that the leader changed, or whether this node's term is established.
 	changed signal
-	// gossipChanged: members came, went or changed.
+	// gossipChanged signals that members joined, left or changed.
 	gossipChanged signal
 	// readyAt is the index at which this node is ready; 0: not known yet.
 	readyAt atomic.Uint64
 
-	// ctx ends with ErrClosed or a fault; loops end with it.
+	// ctx is canceled with ErrClosed or a fault, which stops the loops.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// late ends after Raft is shut down, for the loops that it needs until then.
+	// late is canceled after Raft has shut down. It is for the loops that Raft needs until then.
 	late       context.Context
 	cancelLate context.CancelFunc
 	wg, lateWG sync.WaitGroup
 	transferMu sync.Mutex
 	compacting sync.Mutex
-	// rival is who refused this node while it started; doubting: whether this node may be
-	// who it is is being found out.
+	// rival is the refusal that this node got during startup. doubting is true while this node's
+	// right to its identity is being checked.
 	rival    atomic.Pointer[takenError]
 	doubting atomic.Bool
-	// configMu serialises changes of the Raft configuration.
+	// configMu serializes changes of the Raft configuration.
 	configMu sync.Mutex
-	// pilot is the autopilot of the present leader run.
+	// pilot is the autopilot of the current leader run.
 	pilot atomic.Pointer[pilot]
 	// departing are the servers that left, or were removed, while this node led.
 	departing departures
 	// tolerance and deadVoters are for the metrics; 0 unless this node leads.
 	tolerance, deadVoters atomic.Int64
 
-	// left is closed when this node has given up its vote for good.
+	// left is closed when this node has permanently given up its vote.
 	left     chan struct{}
 	leftOnce sync.Once
-	// goodbye: this node is about to leave, or has.
+	// goodbye: this node is about to leave, or has left.
 	goodbye atomic.Bool
-	// away: it left before it was started, and nobody has asked it back.
+	// away: this node left before it was restarted, and was not asked to rejoin.
 	away atomic.Bool
 
 	opened atomic.Bool
 	// started: this node has been ready, see Starting.
 	started atomic.Bool
-	// serving is opened without a fault: only then is state shown to anybody.
+	// serving is true while the node is open and has no fault. State is served only then.
 	serving   atomic.Bool
 	openMu    sync.Mutex // guards the life cycle
 	openCalls int
 	closed    bool
 	closeErr  error
-	// closing is what the close waits for, a string.
+	// closing holds a string: what Close is waiting for.
 	closing atomic.Value
-	// leaving is set by Shutdown: say goodbye to gossip.
+	// leaving is set by Shutdown, so that closing announces the leave to gossip.
 	leaving atomic.Bool
 
 	downOnce  sync.Once
@@ -156,7 +153,7 @@ type Node struct {
 
 var _ storage.Store = (*Node)(nil)
 
-// New makes a node; Open starts it.
+// New creates a node; Open starts it.
 func New(cfg Config, deps Deps) *Node {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -186,9 +183,8 @@ func New(cfg Config, deps Deps) *Node {
 	return n
 }
 
-// Open starts the node. It returns when the node runs, not when there is a
-// leader: see Status. After an error, and after Close, the node cannot be opened
-// again; make a new one.
+// Open starts the node. It returns when the node is running, and does not wait for a leader: see
+// Status. After an error or Close, the node cannot be opened again; create a new one.
 func (n *Node) Open(ctx context.Context) error {
 	n.openMu.Lock()
 	defer n.openMu.Unlock()
@@ -203,7 +199,7 @@ func (n *Node) Open(ctx context.Context) error {
 	}
 	n.opened.Store(true)
 	n.serving.Store(true)
-	if n.Err() != nil { // in this order, lest a fault in between be missed
+	if n.Err() != nil { // in this order, so that a fault in between is not missed
 		n.serving.Store(false)
 	}
 	n.logger.Info("node opened", "cluster_id", n.id.clusterID(),
@@ -244,7 +240,7 @@ func (n *Node) open(ctx context.Context) error {
 	return nil
 }
 
-// openDir finds out who this node is. It changes nothing that is there.
+// openDir reads this node's identity. It changes no existing file.
 func (n *Node) openDir(ctx context.Context) (err error) {
 	if n.dir, err = datadir.Open(ctx, n.cfg.DataDir, datadir.Options{
 		LogStore: n.cfg.LogStore, SegmentBytes: n.cfg.LogSegmentBytes, Patience: n.cfg.LockPatience, Logger: n.logger, Fault: n.diskFault,
@@ -298,7 +294,7 @@ func (n *Node) openFiles() (err error) {
 	return nil
 }
 
-// openState opens the state and makes it fit the log.
+// openState opens the state and makes it consistent with the log.
 func (n *Node) openState() (err error) {
 	n.fsm, err = fsm.Open(fsm.Config{
 		Dir: n.dir.File("fsm"), HistoryEntries: n.cfg.HistoryEntries, HistoryBytes: n.cfg.HistoryBytes,
@@ -373,10 +369,10 @@ func (n *Node) openRaft() error {
 	inner := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: addressProvider{n}, Logger: hclogger, Stream: n.stream,
 		MaxPool: pooled, Timeout: n.cfg.IOTimeout, MsgpackUseNewTimeFormat: true,
-		// No pipelining. In the library, when a follower refuses an entry while
-		// the next one is being handed to the pipeline, both of its ends wait for
-		// ever: the follower gets nothing any more, and Shutdown never returns (hashicorp/raft#612).
-		// Entries are packed and sent in batches, so little is lost.
+		// No pipelining. If a follower refuses an entry while the next one is being handed to the
+		// library's pipeline, both ends of the pipeline block forever: the follower receives
+		// nothing more, and Shutdown never returns (hashicorp/raft#612). Entries are packed and
+		// sent in batches, so this costs little.
 		MaxRPCsInFlight: 1,
 	})
 	n.transport = &transport{raftfix.NewTransport(inner, raftfix.Deps{

@@ -1,6 +1,6 @@
 package cluster
 
-// openGossip makes this node known to the others, and has it look for them.
+// openGossip announces this node to the other nodes, and starts searching for them.
 func (n *Node) openGossip() error {
 	g := &gossip{
 		self: n.id.serverID, timings: timingsOf(n.cfg.FastGossip), book: n.book, names: n.names, levels: n.levels,
@@ -18,7 +18,7 @@ func (n *Node) openGossip() error {
 	return g.open(n.cfg, n.network, n.ownMeta())
 }
 
-// ownMeta is what the others are told.
+// ownMeta returns what this node publishes through gossip.
 func (n *Node) ownMeta() memberMeta {
 	return memberMeta{
 		Name: n.cfg.NodeName, ClusterID: n.id.clusterID(), ClusterAddr: n.id.advertise, HTTPAddr: n.cfg.HTTPAddr,
@@ -27,14 +27,14 @@ func (n *Node) ownMeta() memberMeta {
 	}
 }
 
-// tellGossip spreads what changed about this node.
+// tellGossip publishes changes of this node's meta.
 func (n *Node) tellGossip() {
 	if err := n.gossip.setMeta(n.ownMeta()); err != nil {
 		n.logger.Warn("gossip metadata was not changed", "err", err)
 	}
 }
 
-// wantedMembers is how many nodes there should be.
+// wantedMembers returns the expected number of nodes.
 func (n *Node) wantedMembers() int {
 	return max(n.cfg.BootstrapExpect, len(n.raft.GetConfiguration().Configuration().Servers), min(len(n.cfg.Join), 1)+1)
 }

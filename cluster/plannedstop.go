@@ -10,7 +10,8 @@ import (
 // tell a member that left from one that died. Earlier releases ignore the message.
 const stopMessage = "stops "
 
-// announceStop tells all members, since any of them may lead next. A lost packet costs an alarm.
+// announceStop notifies all members, since any of them may lead next. A lost packet only causes an
+// alarm.
 func (g *gossip) announceStop() {
 	g.mu.RLock()
 	nodes := maps.Clone(g.nodes)
@@ -31,7 +32,7 @@ func (g *gossip) NotifyMsg(message []byte) {
 	}
 }
 
-// restarting tells whether a server announced a stop, and still has time to come back.
+// restarting reports whether a server announced a stop and still has time to come back.
 func (g *gossip) restarting(id string) bool {
 	g.mu.RLock()
 	defer g.mu.RUnlock()

@@ -11,19 +11,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Every connection to the cluster port begins with a preamble that says what
-// will be spoken and by whom, and an answer that accepts or refuses it:
+// Every connection to the cluster port begins with a preamble that names the protocol and the
+// dialer, and an answer that accepts or refuses it:
 //
 //	preamble: "OPRC" version(1) protocol(1) length(2) fields
 //	          fields: cluster id, server id, wanted server id, own address,
-//	          what the dialer understands, its start, its name
+//	          what the dialer understands, its start id, its name
 //	answer:   "OPRC" version(1) status(1)  length(2) fields
-//	          fields: cluster id, server id, message, start, where another start is,
-//	          what was heard of the caller, whether this node leads, what it remembers
+//	          fields: cluster id, server id, message, start id, address of another start,
+//	          the caller's known progress, whether this node leads, what it remembers
 //	          of the caller from before it was started
 //
-// Each field is a length (2) and bytes. Numbers are big endian. Fields may be
-// added at the end; unknown ones are ignored.
+// Each field is a length (2) and bytes. Numbers are big endian. Fields may be added at the end;
+// unknown ones are ignored.
 const (
 	preambleMagic   = "OPRC"
 	wireVersion     = storage.WireFormat
@@ -37,12 +37,12 @@ type protocol uint8
 const (
 	protocolRaft protocol = 1
 	protocolRPC  protocol = 2
-	// protocolWho asks who is there, and nothing else. Releases that do not speak it
-	// refuse it, and say who they are.
+	// protocolWho only asks for the peer's identity. Releases that do not know it refuse it, but
+	// their refusal includes their identity.
 	protocolWho protocol = 3
-	// protocolPresent asks whether the caller may be who it says, see starts.
+	// protocolPresent asks whether the caller may use the identity that it claims, see starts.
 	protocolPresent protocol = 4
-	// protocolInspect carries a question about a node, and the answer.
+	// protocolInspect carries one inspection request and its response.
 	protocolInspect protocol = 5
 )
 
@@ -65,11 +65,11 @@ func (p protocol) String() string {
 const (
 	statusAccepted uint8 = 0
 	statusRefused  uint8 = 1
-	// statusTaken refuses the caller as such: somebody else is who it says it is.
+	// statusTaken rejects the caller's identity, because another node already has it.
 	statusTaken uint8 = 2
 )
 
-// preamble is what the dialer says of itself.
+// preamble identifies the dialer.
 type preamble struct {
 	protocol  protocol
 	clusterID string
@@ -77,24 +77,24 @@ type preamble struct {
 	// wantID is the server that the dialer means to reach; addresses move
 	// between servers.
 	wantID string
-	// addr is where the dialer can be dialled.
+	// addr is the dialer's own address.
 	addr string
-	// start tells this start of the server from all others, see starts; name is the
-	// node's. Both are empty of releases that did not tell.
+	// start distinguishes this start of the server from all others, see starts. name is the node's
+	// name. Older releases leave both empty.
 	start, name string
 }
 
-// answer is what the accepting node says of itself.
+// answer is the accepting node's response to a preamble.
 type answer struct {
 	status    uint8
 	clusterID string
 	serverID  string
 	message   string
-	// start is the answering one, "" while it does not claim to be the server. takenAt
-	// is, with statusTaken, where the other one is.
+	// start is the answering node's start id, or "" while it has not claimed its server id yet.
+	// With statusTaken, takenAt is the address of the node that has the caller's identity.
 	start, takenAt string
-	// heard is how far this node knows the caller to have been, and leads says that it
-	// leads the cluster for certain.
+	// heard is the caller's progress as known to this node. leads is true if this node is the
+	// established leader.
 	heard progressMark
 	leads bool
 }
@@ -111,7 +111,7 @@ func appendHeader(kind uint8, fields ...string) []byte {
 }
 
 func (p preamble) encode() []byte {
-	// With another number than 0, a leader of release 0.6 would put commit marks into its answers.
+	// With any number but 0, a leader of release 0.6 would put commit marks into its answers.
 	return appendHeader(uint8(p.protocol), p.clusterID, p.serverID, p.wantID, p.addr, "0", p.start, p.name)
 }
 
@@ -121,8 +121,8 @@ func (a answer) encode() []byte {
 
 var errNotOurs = errors.New("peer does not speak this protocol")
 
-// readHeader reads a preamble or an answer. It reads not one byte more. Of the
-// fields there must be want, and there may be others.
+// readHeader reads a preamble or an answer, and not one byte more. It requires at least want
+// fields.
 func readHeader(r io.Reader, want int) (kind uint8, fields []string, err error) {
 	var head [preambleHeader]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -19,7 +19,7 @@ func (n *Node) servePromise(ctx context.Context, peer string, payload []byte) ([
 	if request.Query {
 		held := n.promises.Held()
 		holds := held != nil && held.Initiator == n.id.serverID && held.ClusterID == request.ClusterID
-		// With state the founding happened, whatever became of the file.
+		// If this node has Raft state, the bootstrap happened, regardless of the file.
 		return json.Marshal(promiseAnswer{Granted: holds || n.hasState()})
 	}
 	if request.Initiator != peer {
@@ -32,7 +32,7 @@ func (n *Node) servePromise(ctx context.Context, peer string, payload []byte) ([
 	return json.Marshal(answer)
 }
 
-// grantPromise decides whether this node takes part in a founding.
+// grantPromise decides whether this node takes part in a bootstrap.
 func (n *Node) grantPromise(ctx context.Context, request datadir.Promise) (promiseAnswer, error) {
 	n.promising.Lock()
 	defer n.promising.Unlock()
@@ -47,7 +47,7 @@ func (n *Node) grantPromise(ctx context.Context, request datadir.Promise) (promi
 	return promiseAnswer{Granted: true, Addr: n.id.advertise}, nil
 }
 
-// objection says why this node must not take part, or "".
+// objection returns the reason why this node must not take part, or "".
 func (n *Node) objection(ctx context.Context, request datadir.Promise) string {
 	if n.hasState() {
 		return "this node holds raft state"
@@ -71,13 +71,12 @@ func (n *Node) objection(ctx context.Context, request datadir.Promise) string {
 	return ""
 }
 
-// stillHeld reports whether a promise given to an initiator still binds: the
-// initiator does not say that it dropped it. In doubt it does. The initiator is
-// asked even when gossip does not know it: after a restart this node knows of
-// nobody, and that must not make it forget what is on its disk.
+// stillHeld reports whether a promise to an initiator is still binding. It is, unless the initiator
+// confirms that it dropped it. The initiator is called even if gossip does not know it: right after
+// a restart this node knows no peers, and that must not make it forget the promise on its disk.
 func (n *Node) stillHeld(ctx context.Context, held *datadir.Promise) bool {
 	if held.Initiator == n.id.serverID {
-		return false // this node did not found: it has no state
+		return false // this node has no state, so it did not bootstrap
 	}
 	query := *held
 	query.Query = true
@@ -94,7 +93,7 @@ func (n *Node) stillHeld(ctx context.Context, held *datadir.Promise) bool {
 	return alive || errors.As(err, &remote)
 }
 
-// releasePromise forgets a promise that binds no more.
+// releasePromise forgets a promise that is no longer binding.
 func (n *Node) releasePromise(ctx context.Context) {
 	held := n.promises.Held()
 	if held == nil || held.Initiator == n.id.serverID || n.stillHeld(ctx, held) {
@@ -111,15 +110,14 @@ func (n *Node) releasePromise(ctx context.Context) {
 	}
 }
 
-// admit decides on a connection of another node, beyond what its preamble shows:
-// the first Raft connection with a cluster id makes a fresh node a member of
-// that cluster.
+// admit decides on a connection from another node, after the checks of its preamble. The first Raft
+// connection with a cluster id makes a fresh node a member of that cluster.
 func (n *Node) admit(p preamble) error {
 	if p.protocol != protocolRaft || p.clusterID == "" {
 		return nil
 	}
 	if n.id.clusterID() == "" {
-		// Not while a promise is decided on: it may be to another cluster.
+		// Wait for a promise that is being decided, because it may be for another cluster.
 		n.promising.Lock()
 		defer n.promising.Unlock()
 		if held := n.promises.Held(); held != nil && held.ClusterID != p.clusterID {
@@ -127,6 +125,6 @@ func (n *Node) admit(p preamble) error {
 		}
 		n.logger.Info("joining a cluster", "cluster_id", p.clusterID, "peer", p.serverID)
 	}
-	// Also when it is known already: perhaps it could not be written the last time.
+	// Adopt the id even if it is already known, because the last write may have failed.
 	return n.id.adopt(p.clusterID)
 }

@@ -7,15 +7,15 @@ import (
 	autopilot "github.com/hashicorp/raft-autopilot"
 )
 
-// promoter is the library's own with a memory for what is safe.
+// promoter adds stateful safety checks to the library's promoter.
 type promoter struct {
 	autopilot.StablePromoter
 	pilot *pilot
 }
 
-// CalculatePromotionsAndDemotions promotes servers that were stable for the whole
-// stabilization time, also right after an election, and nobody who is leaving or has the
-// name of another voter that answers.
+// CalculatePromotionsAndDemotions promotes servers that were stable for the whole stabilization
+// time, which also applies right after an election. It never promotes a server that is leaving, or
+// that has the name of another responding voter.
 func (m *promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopilot.State) autopilot.RaftChanges {
 	var changes autopilot.RaftChanges
 	now := time.Now()
@@ -29,9 +29,8 @@ func (m *promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autop
 	return changes
 }
 
-// FilterFailedServerRemovals lets at most one server go at a time, and only
-// while every other that is not gone itself is healthy and has been so for a
-// while: a cluster that is in motion is left alone.
+// FilterFailedServerRemovals allows at most one removal at a time, and only if all servers that are
+// not gone have been healthy for a while. An unstable cluster is left alone.
 func (m *promoter) FilterFailedServerRemovals(c *autopilot.Config, s *autopilot.State, failed *autopilot.FailedServers) *autopilot.FailedServers {
 	gone := make(map[raft.ServerID]bool)
 	for _, list := range [][]*autopilot.Server{failed.FailedVoters, failed.FailedNonVoters} {
@@ -62,7 +61,7 @@ func (m *promoter) FilterFailedServerRemovals(c *autopilot.Config, s *autopilot.
 		return &autopilot.FailedServers{}
 	}
 	for _, server := range failed.FailedVoters {
-		// With its successor the cluster is as large as it was meant to be.
+		// With the successor, the cluster keeps its intended size.
 		if server.Meta[metaSuccessor] != "" || voters-1 >= m.pilot.minQuorum(voters) {
 			return &autopilot.FailedServers{FailedVoters: []*autopilot.Server{server}}
 		}
@@ -70,5 +69,5 @@ func (m *promoter) FilterFailedServerRemovals(c *autopilot.Config, s *autopilot.
 	return &autopilot.FailedServers{}
 }
 
-// quorum is how many of a number of voters are a majority.
+// quorum returns the size of a majority of the voters.
 func quorum(voters int) int { return voters/2 + 1 }

@@ -18,15 +18,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// entriesInFlight is how many log entries the proposer has under way at most.
+// entriesInFlight is the maximum number of log entries that the proposer has in flight.
 const entriesInFlight = 64
 
-// An entry costs much the same whatever its size. So while one is under way the next one waits
-// for more proposals to share it, but no longer than companyWait: otherwise, where a majority is
-// far away, writes would wait for each other's round trips.
+// An entry costs about the same whatever its size. So while one entry is in flight, the next waits
+// for more proposals to share it, but no longer than companyWait. Otherwise writes would wait for
+// each other's round trips when the majority is far away.
 const companyWait = 5 * time.Millisecond
 
-// errBusy says that the bounded queue of writes is full.
+// errBusy means that the write queue is full.
 var errBusy = errors.New("too many writes are waiting")
 
 // raftApplier is the one method of raft.Raft that the proposer needs.
@@ -42,15 +42,17 @@ type proposer struct {
 	raft        raftApplier
 	maxBytes    int
 	maxCommands int
-	timeout     time.Duration // for the library to take an entry
+	timeout     time.Duration // for the library to accept an entry
 	metrics     *nodeMetrics
 	logger      *slog.Logger
-	// down closes when the node has stopped itself: what Raft holds then is not decided.
+	// down closes when the node has stopped itself. The entries that Raft holds then remain
+	// undecided.
 	down chan struct{}
 	// tracer may be nil.
 	tracer *tracing.Tracer
 
-	// untilClosed is for who must wait for room: a context that ends with the node, too.
+	// untilClosed derives a context that is also canceled when the node closes, for callers that
+	// wait for queue space.
 	untilClosed func(context.Context) (context.Context, context.CancelFunc)
 
 	queue   chan *proposal
@@ -58,28 +60,27 @@ type proposer struct {
 	flight  chan flight
 	stopped chan struct{}
 	pending atomic.Int64
-	// company is how long an entry waits for more proposals; underway counts the entries
-	// that it waits for, and room says that it may have waited enough.
+	// company is how long an entry waits for more proposals. underway counts the entries that it
+	// waits for, and room signals that the wait may be over.
 	company  time.Duration
 	underway atomic.Int64
 	room     chan struct{}
 	wg       sync.WaitGroup
 
-	// gate is held for reading while something is put into queue: once stop has
-	// had it for writing, the queue only shrinks.
+	// gate is read-locked while a proposal is put into queue. Once stop has write-locked it, the
+	// queue only shrinks.
 	gate sync.RWMutex
-	// held is held for reading while an entry is handed to Raft; flying counts the
-	// entries that are not decided.
+	// held is read-locked while an entry is handed to Raft. flying counts the undecided entries.
 	held   sync.RWMutex
 	flying sync.WaitGroup
 }
 
-// proposal is one encoded command on its way.
+// proposal is one pending encoded command.
 type proposal struct {
 	data []byte
-	// key of the document it changes; "" when it may touch anything, and then it
-	// gets an entry for itself. Two changes of one document never share an entry:
-	// its resource version is the index of the entry.
+	// key of the document that it changes. "" means that it may touch anything, and gets its own
+	// entry. Two changes of one document never share an entry, because a resource version is the
+	// index of the entry.
 	key string
 	// done is called once. It must not block.
 	done func(storage.Result, error)
@@ -89,7 +90,7 @@ type proposal struct {
 type flight struct {
 	future raft.ApplyFuture
 	pack   []*proposal
-	// spans are those of what is traced in pack.
+	// spans belong to the traced proposals in pack.
 	spans []*tracing.Span
 }
 
@@ -111,9 +112,9 @@ func (p *proposer) start() {
 	p.wg.Go(p.runCollect)
 }
 
-// stop refuses what is new, fails what waits, and returns when what is in
-// flight is decided, or with ctx's error. It must come before Raft is shut down:
-// the library may forget the futures of a node that it shuts down.
+// stop refuses new proposals and fails the queued ones. It returns when those in flight are
+// decided, or with ctx's error. Call it before shutting Raft down, because the library may forget
+// pending futures on shutdown.
 func (p *proposer) stop(ctx context.Context) error {
 	close(p.stopped)
 	p.awaitPutters()
@@ -130,8 +131,8 @@ func (p *proposer) stop(ctx context.Context) error {
 	}
 }
 
-// awaitPutters waits out those who are putting something into the queue: they
-// passed the check in put before stopped closed.
+// awaitPutters waits for the callers that are still enqueuing, because they passed the check in put
+// before stopped was closed.
 func (p *proposer) awaitPutters() {
 	p.gate.Lock()
 	defer p.gate.Unlock()
@@ -139,9 +140,8 @@ func (p *proposer) awaitPutters() {
 
 func (p *proposer) waiting() int { return int(p.pending.Load()) }
 
-// newProposal checks data, an encoded proposal from another node, and finds the key
-// that it changes. What cannot be decoded must never get into the log, where it would
-// stop every node.
+// newProposal checks data, an encoded proposal from another node, and finds the key that it
+// changes. An undecodable proposal must never get into the log, where it would stop every node.
 func newProposal(data []byte, maxBytes int, done func(storage.Result, error)) (*proposal, error) {
 	if len(data) > maxBytes {
 		return nil, model.Errorf(model.CodeTooLarge, "the change has %d bytes, the limit is %d", len(data), maxBytes)
@@ -152,9 +152,9 @@ func newProposal(data []byte, maxBytes int, done func(storage.Result, error)) (*
 	return &proposal{data: data, key: fsm.PeekKey(data), done: done}, nil
 }
 
-// propose queues pr. An error means that it was not taken and done will not be
-// called. With wait it waits for room until ctx ends, else it fails with
-// errBusy at once.
+// propose queues pr. An error means that pr was not accepted and done will not be called. If the
+// queue is full and wait is set, it waits until ctx is done; without wait it fails with errBusy at
+// once.
 func (p *proposer) propose(ctx context.Context, pr *proposal, wait bool) error {
 	size := int64(len(pr.data))
 	if !p.bytes.TryAcquire(size) {
@@ -218,7 +218,7 @@ func (p *proposer) put(ctx context.Context, pr *proposal, wait bool) error {
 	}
 }
 
-// runPack makes entries of what waits, in order.
+// runPack packs the queued proposals into entries, in order.
 func (p *proposer) runPack() {
 	defer close(p.flight)
 	var next *proposal
@@ -246,7 +246,7 @@ func (p *proposer) runPack() {
 	}
 }
 
-// awaitCompany returns when the next entry may go.
+// awaitCompany returns when the next entry may be sent.
 func (p *proposer) awaitCompany() {
 	if p.mayGo() {
 		return
@@ -264,8 +264,8 @@ func (p *proposer) awaitCompany() {
 	}
 }
 
-// mayGo reports whether there is nothing to wait for: no entry is under way, or enough
-// proposals wait to fill another.
+// mayGo reports whether there is nothing to wait for: no entry is in flight, or enough proposals
+// are queued to fill another.
 func (p *proposer) mayGo() bool {
 	return p.underway.Load() == 0 || len(p.queue) >= p.maxCommands
 }
@@ -277,9 +277,9 @@ func (p *proposer) makeRoom() {
 	}
 }
 
-// pack collects proposals that can share an entry, beginning with first, until
-// the queue is empty, the entry is full, or one does not fit; that one is
-// returned as the beginning of the next entry, so the order is kept.
+// pack collects proposals that can share an entry, beginning with first, until the queue is empty,
+// the entry is full, or a proposal does not fit. That proposal is returned to start the next entry,
+// which preserves the order.
 func (p *proposer) pack(first *proposal) (pack []*proposal, next *proposal) {
 	pack = append(make([]*proposal, 0, 8), first)
 	if first.key == "" {
@@ -327,8 +327,8 @@ func (p *proposer) hand(pack []*proposal) {
 	p.flight <- flight{p.raft.Apply(data, p.timeout), pack, spans}
 }
 
-// hold keeps entries from being handed to Raft until release, and returns when all
-// that were are decided.
+// hold blocks new entries until release is called. It returns when all entries in flight are
+// decided.
 func (p *proposer) hold(ctx context.Context) (release func(), err error) {
 	held := make(chan struct{})
 	var once sync.Once

@@ -12,23 +12,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A read index is a log index such that a node which has applied it has applied
-// every write acknowledged before the read began. Only the leader can give one,
-// and only after it has made sure that it still is the leader.
+// A read index is a log index such that a node which has applied it has applied every write
+// acknowledged before the read began. Only the leader can provide one, and only after confirming
+// that it is still the leader.
 //
-// Making sure is a round: the leader takes its commit index, asks the voters for
-// their term, and needs a majority (itself included) that are still in its own.
-// A later leader must have won a later term from one of those, after the round
-// began, so it cannot have acknowledged a write before. The library's own
-// VerifyLeader is not used: it counts answers of non-voters, and answers to
-// heartbeats sent before the round began.
+// It confirms that in a round: it notes its commit index, asks the voters for their term, and needs
+// a majority (itself included) that is still in its own term. A later leader needs the vote of one
+// of those voters in a later term, so it was elected after the round began and cannot have
+// acknowledged a write before. The library's VerifyLeader is not used, because it counts responses
+// from non-voters, and responses to heartbeats sent before the round began.
 //
-// A follower that asks for a read index says its own term, which counts as such an answer: it
-// looked after its readers had come.
+// A follower that asks for a read index sends its own term. That counts as such a response, because
+// the follower read its term after its readers arrived.
 //
-// Readers that come while a round is under way share the next one.
+// Readers that arrive during a round share the next one.
 
-// readWaiter is told the index, or why there is none. It must not block.
+// readWaiter receives the index or an error. It must not block.
 type readWaiter func(index uint64, err error)
 
 // rounds runs one round at a time for any number of waiters.
@@ -99,10 +98,10 @@ func (r *rounds) finish(waiters []readWaiter, index uint64, err error) {
 	}
 }
 
-// readIndexes gives read indexes.
+// readIndexes provides read indexes.
 type readIndexes struct {
 	node *Node
-	// lead makes rounds as the leader, follow asks the leader for one.
+	// lead runs rounds as the leader; follow asks the leader for a read index.
 	lead   *rounds
 	follow *rounds
 
@@ -111,8 +110,8 @@ type readIndexes struct {
 	single atomic.Bool
 }
 
-// Release 0.6 has read leases. noLease in a question keeps its voters from backing one, and
-// noContact in an answer keeps its leader from counting on this voter.
+// Release 0.6 has read leases. noLease in a request keeps a 0.6 voter from backing a lease, and
+// noContact in a response keeps a 0.6 leader from counting on this voter.
 const (
 	noLease   = uint64(1) << 63
 	noContact = uint64(time.Hour)
@@ -125,17 +124,17 @@ func newReadIndexes(n *Node) *readIndexes {
 	return r
 }
 
-var errNotEstablished = errors.New("this node does not lead, or not yet for certain")
+var errNotEstablished = errors.New("this node is not the leader, or its term is not established yet")
 
-// fast returns the commit index when this node needs nobody's word for being
-// the leader: it is the only voter.
+// fast returns the commit index if this node is the only voter, and so needs no confirmation of its
+// leadership.
 func (r *readIndexes) fast() (uint64, bool) {
 	if !r.single.Load() {
 		return 0, false
 	}
 	index := r.node.raft.CommitIndex()
-	// Still the leader after the index was taken: nobody else can have been
-	// elected before, without this node's vote.
+	// This node is still the leader after reading the index. No other node can have been elected
+	// earlier without its vote.
 	if r.node.established() == 0 || !r.single.Load() {
 		return 0, false
 	}
@@ -159,7 +158,7 @@ func (r *readIndexes) leaderRound(ctx context.Context) (uint64, error) {
 	return index, nil
 }
 
-// confirmTerm returns nil once a majority of the voters has said that it is still in term.
+// confirmTerm returns nil once a majority of the voters has confirmed that it is still in term.
 func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, n.roundTimeout())
 	defer cancel()
@@ -174,7 +173,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 		}
 		pending++
 		c := n.client.start(id, laneQuick, frameConfirm, payload, replies)
-		defer c.fail(context.Canceled) // without effect when it has ended
+		defer c.fail(context.Canceled) // no effect if the call has finished
 	}
 	for ; missing > 0; pending-- {
 		if pending < missing {
@@ -192,7 +191,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// serveConfirm answers a leader's question for this node's term.
+// serveConfirm returns this node's term to a leader.
 func (n *Node) serveConfirm(_ context.Context, _ string, payload []byte, respond respond) {
 	if len(payload) != 8 {
 		respond(nil, remoteErrorf(remoteInvalid, "confirm takes a term"))
@@ -225,8 +224,8 @@ func (r *readIndexes) followerRound(ctx context.Context) (uint64, error) {
 	return binary.BigEndian.Uint64(answer), nil
 }
 
-// serveReadIndex answers a follower, which may say its term, too. It joins a round of this
-// node as leader if that is not enough, and never asks another one.
+// serveReadIndex serves a follower's request, which may include the follower's term. If that term
+// is not confirmation enough, it joins one of this leader's rounds. It never forwards the request.
 func (n *Node) serveReadIndex(_ context.Context, peer string, payload []byte, respond respond) {
 	switch len(payload) {
 	case 1:
@@ -249,9 +248,9 @@ func (n *Node) serveReadIndex(_ context.Context, peer string, payload []byte, re
 	})
 }
 
-// vouched returns the commit index when peer, which is asking, makes a majority with this node:
-// it was in term after its readers came. That is what a round would find out, so of three voters
-// the leader needs to ask none.
+// vouched returns the commit index if the requesting peer and this node form a majority, and the
+// peer was in term after its readers arrived. A round would prove no more, so with three voters the
+// leader needs no calls at all.
 func (r *readIndexes) vouched(peer string, term uint64) (uint64, bool) {
 	m := r.node.mark()
 	if m.term == 0 || m.term != term {
@@ -270,7 +269,7 @@ func (r *readIndexes) vouched(peer string, term uint64) (uint64, bool) {
 	return m.index, both > voters/2
 }
 
-// onLeader gives w a read index by the cheapest means that holds.
+// onLeader gives w a read index by the cheapest safe method.
 func (r *readIndexes) onLeader(w readWaiter) {
 	if index, ok := r.fast(); ok {
 		r.node.metrics.readFast.Inc()
@@ -284,7 +283,7 @@ func (r *readIndexes) onLeader(w readWaiter) {
 	r.lead.join(w)
 }
 
-// roundTimeout bounds one round: beyond it an election is due anyway.
+// roundTimeout limits one round. After that time an election is due anyway.
 func (n *Node) roundTimeout() time.Duration {
 	return max(n.cfg.ElectionTimeout, 200*time.Millisecond)
 }

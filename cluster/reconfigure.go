@@ -2,9 +2,9 @@ package cluster
 
 import "github.com/oprc/oprc-pm/internal/config"
 
-// Reconfigure takes over what can change while the node runs: from where on its disk counts as
-// short and as full, and what is done for servers that catch up. Both must be valid. It is for
-// an open node.
+// Reconfigure applies the settings that can change at run time: the thresholds for a short and a
+// full disk, and the limits for servers that catch up. Both must be valid, and the node must be
+// open.
 func (n *Node) Reconfigure(disk config.Disk, catchUp config.CatchUp) {
 	n.disk.cfg.Store(&disk)
 	n.disk.check() // a node that counted as full may have room

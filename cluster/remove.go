@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// askLeader calls the leader, or this node when it is the leader. A leader that
-// has just been elected is waited for.
+// askLeader calls the leader, which may be this node. It waits for a newly elected leader to become
+// ready.
 func (n *Node) askLeader(ctx context.Context, kind frameType, payload []byte) ([]byte, error) {
 	for {
 		b, err := n.askLeaderOnce(ctx, kind, payload)
@@ -76,10 +76,10 @@ func (n *Node) Resolve(ref string) (string, error) {
 	return "", model.Errorf(model.CodeConflict, "several servers have the name %q: give one of the ids %s", ref, strings.Join(found, ", "))
 }
 
-// Remove takes a server out of the cluster. One that answers is asked to leave,
-// and stops; one that does not is struck off the configuration. One that is known and
-// was removed before, by itself, the leader or whoever else, is no error. Force skips
-// the question whether its vote is needed. The last voter is never removed.
+// Remove takes a server out of the cluster. A server that responds is asked to leave, and stops. A
+// server that does not respond is removed from the configuration. Removing a known server that was
+// already removed, in any way, is not an error. force skips the check whether its vote is needed.
+// The last voter is never removed.
 func (n *Node) Remove(ctx context.Context, ref string, force bool) error {
 	ctx, cancel := n.bounded(ctx)
 	defer cancel()
@@ -125,8 +125,8 @@ func (n *Node) Remove(ctx context.Context, ref string, force bool) error {
 	}
 }
 
-// resolveAtLeader is Resolve by what the leader knows: a node that has not been here for
-// long never heard the names of those that were gone by then.
+// resolveAtLeader is Resolve with the leader's knowledge. A node that joined recently never learned
+// the names of the servers that were already gone.
 func (n *Node) resolveAtLeader(ctx context.Context, ref string) string {
 	state, err := n.Health(ctx)
 	if err != nil {
@@ -140,7 +140,7 @@ func (n *Node) resolveAtLeader(ctx context.Context, ref string) string {
 	return ""
 }
 
-// remembers reports whether there was a server with an id or name.
+// remembers reports whether a server with this id or name ever existed.
 func (n *Node) remembers(ref string) bool {
 	for id, name := range n.names.all() {
 		if id == ref || name == ref {
@@ -162,10 +162,10 @@ func (n *Node) askToLeave(ctx context.Context, id string, force bool) error {
 	return decodeAdminAnswer(b)
 }
 
-// gonePatience is for how long a server is waited for before it counts as gone, where somebody is to
-// leave. A busy one may need more than memberTimeout, and what follows is not taken back: it would be
-// struck off while it runs, and be a member again soon, or others would have to stay for its sake.
-// Where nobody listens any more that is known at once. Two such waits fit into one request.
+// gonePatience is how long to wait for a server before it counts as gone, during a leave or a
+// removal. A busy server may need more than memberTimeout, and a wrong guess cannot be undone: a
+// running server would be removed and soon rejoin, or other servers would not be allowed to leave.
+// A closed port is detected at once. Two such waits fit into one request.
 const gonePatience = 4 * time.Second
 
 func (n *Node) answers(ctx context.Context, id string) bool {
@@ -179,8 +179,7 @@ func lastVoter(name string) error {
 	return model.Errorf(model.CodeFailedPrecondition, "%s is the last voter: without it there is no cluster", name)
 }
 
-// removeHere is Remove at the leader, for a server that does not answer whoever
-// asked.
+// removeHere is Remove on the leader, for a server that did not respond to the requesting node.
 func (n *Node) removeHere(ctx context.Context, id string, force bool) error {
 	if err := n.mayLose(ctx, id, force); err != nil {
 		return err
@@ -188,7 +187,7 @@ func (n *Node) removeHere(ctx context.Context, id string, force bool) error {
 	return n.removeServer(id)
 }
 
-// demote takes a voter's vote and leaves it a replica.
+// demote turns a voter into a non-voter.
 func (n *Node) demote(ctx context.Context, id string, force bool) error {
 	if err := n.mayLose(ctx, id, force); err != nil {
 		return err
@@ -197,7 +196,7 @@ func (n *Node) demote(ctx context.Context, id string, force bool) error {
 		return nil
 	}
 	if err := n.change(configChange{what: "demote to non-voter", id: id, demote: true}).Error(); err != nil {
-		return unavailable(err, "the vote of %s was not taken", id)
+		return unavailable(err, "%s was not demoted to a non-voter", id)
 	}
 	return nil
 }
@@ -206,7 +205,7 @@ func (n *Node) removeServer(id string) error {
 	if _, ok := n.configured(id); !ok {
 		return nil
 	}
-	// Gossip may hold it alive for a while yet.
+	// Gossip may still report it alive for a while.
 	n.departing.add(id)
 	if err := n.change(configChange{what: "remove server", id: id, remove: true}).Error(); err != nil {
 		n.departing.drop(id)
@@ -224,9 +223,9 @@ func (n *Node) configured(id string) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// mayLose refuses what would take the cluster's ability to decide: its last
-// voter, or one without which those that answer are no majority. The change
-// itself is committed by a majority of the voters that stay.
+// mayLose returns an error if the cluster could not commit without this server: it is the last
+// voter, or the other responding voters are not a majority. The change itself is committed by a
+// majority of the remaining voters.
 func (n *Node) mayLose(ctx context.Context, id string, force bool) error {
 	target, ok := n.configured(id)
 	if !ok {
@@ -255,7 +254,7 @@ func (n *Node) mayLose(ctx context.Context, id string, force bool) error {
 	return nil
 }
 
-// countAlive asks servers whether they answer, until a majority has.
+// countAlive calls the servers and counts the responses, until a majority has responded.
 func (n *Node) countAlive(ctx context.Context, ids []string) (alive int) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup

@@ -19,23 +19,23 @@ import (
 const (
 	// restoreTimeout bounds a restore on the leader.
 	restoreTimeout = 10 * time.Minute
-	// raiseShare of IOTimeout is how long voters get to catch up before their index is
-	// raised, and to follow afterwards: less than whoever forwarded the restore waits
-	// on a silent connection.
+	// raiseShare is the divisor of IOTimeout that gives the time for voters to catch up before the
+	// index is raised, and to follow afterward. That is less than a node that forwarded the restore
+	// waits on a silent connection.
 	raiseShare = 3
 	raisePause = 20 * time.Millisecond
 )
 
-// errRestored ends a leader run: the state that it began with is gone.
+// errRestored stops a leader run, because the state that it started with was replaced.
 var errRestored = errors.New("the state was restored from a backup")
 
 // TempDir is a directory of this node for files that need not survive it. It is
 // emptied when the node opens.
 func (n *Node) TempDir() (string, error) { return n.dir.TempDir() }
 
-// applyRestore is Apply for a CommitRestore: the leader prepares itself. One that takes
-// longer than a connection may be silent is asked again, and answers as it did: the
-// state tells which restore it holds.
+// applyRestore is Apply for a CommitRestore, for which the leader must prepare. If the restore
+// outlasts the timeout of a silent connection, the call is retried and gets the same result,
+// because the state records which restore it holds.
 func (n *Node) applyRestore(ctx context.Context, data []byte) (storage.Result, error) {
 	ctx, cancel := n.untilClosed(ctx)
 	defer cancel()
@@ -47,7 +47,7 @@ func (n *Node) applyRestore(ctx context.Context, data []byte) (storage.Result, e
 	})
 }
 
-// serveRestore takes a forwarded CommitRestore: here or not at all.
+// serveRestore handles a forwarded CommitRestore. It never forwards it again.
 func (n *Node) serveRestore(_ context.Context, _ string, payload []byte, respond respond) {
 	if n.raft.State() != raft.Leader {
 		respond(nil, &remoteError{code: remoteNotLeader, leader: n.leaderID(), message: "this node is not the leader"})
@@ -65,8 +65,8 @@ func (n *Node) serveRestore(_ context.Context, _ string, payload []byte, respond
 	})
 }
 
-// restoreHere commits a restore through this node. Its leader run ends before, and the
-// next one begins with the state that was restored.
+// restoreHere commits a restore through this node. It stops the leader run first; the next run
+// starts with the restored state.
 func (n *Node) restoreHere(ctx context.Context, data []byte) (storage.Result, error) {
 	p, err := fsm.DecodeProposal(data)
 	if err != nil {
@@ -86,7 +86,7 @@ func (n *Node) restoreHere(ctx context.Context, data []byte) (storage.Result, er
 	if first := storage.MinIndex([]storage.Proposal{p}); first > n.raft.LastIndex()+1 {
 		if err := n.raise(ctx, first-1); err != nil {
 			n.logger.Warn("index was not raised for a restore", "to", first-1, "err", err)
-			// An answer, not a failure: trying again is for whoever restores.
+			// Return a result, not a failure, so that the client decides whether to retry.
 			return storage.Result{Code: model.CodeUnavailable, Message: fmt.Sprintf(
 				"the backup is of index %d and this cluster at %d, which must be raised first: %v", first-1, n.fsm.AppliedIndex(), err)}, nil
 		}
@@ -94,14 +94,13 @@ func (n *Node) restoreHere(ctx context.Context, data []byte) (storage.Result, er
 	return n.tryLocal(ctx, data)
 }
 
-// raise lets the cluster go on at an index not before index, with the state that it
-// has: as a snapshot that every server has to take.
+// raise makes the cluster continue at index or later, with its current state. It does so with a
+// snapshot that every server must install.
 //
-// The library does this on the leader first. A leader that dies between that and the
-// moment when a majority has followed holds an index that the others may give out
-// again, for something else. So all voters must be there and caught up, nothing is
-// written meanwhile, and a file tells a leader that comes back that it must not go on
-// with what it has.
+// The library does this on the leader first. If the leader dies before a majority has followed, it
+// holds an index that the other servers may reuse for different entries. So all voters must be up
+// and caught up, nothing is written meanwhile, and a marker file keeps a restarted leader from
+// continuing with its data.
 func (n *Node) raise(ctx context.Context, index uint64) error {
 	release, err := n.proposer.hold(ctx)
 	if err != nil {
@@ -132,7 +131,7 @@ func (n *Node) raise(ctx context.Context, index uint64) error {
 		n.onFault(fmt.Errorf("the index was raised here to %d and perhaps nowhere else: %w", index, err))
 		return err
 	}
-	// A majority has it: no other history can come about.
+	// A majority has the snapshot, so the histories can no longer diverge.
 	if err := n.dir.UnmarkRaise(); err != nil {
 		return err
 	}
@@ -149,8 +148,8 @@ func (n *Node) removeTemp(path string) {
 	}
 }
 
-// markRaise lets a crash of this leader be told from others. One that is the only voter
-// has nobody to differ from.
+// markRaise writes the marker that identifies a crash during the raise. A sole voter needs none,
+// because it cannot diverge from anyone.
 func (n *Node) markRaise(index uint64) error {
 	if n.otherVoters() == 0 {
 		return nil
@@ -158,8 +157,8 @@ func (n *Node) markRaise(index uint64) error {
 	return n.dir.MarkRaise(n.fsm.AppliedIndex(), index)
 }
 
-// restoreSnapshot hands the file at path to the library. Raft answers nothing once it
-// was shut down by a fault.
+// restoreSnapshot hands the file at path to the library. Raft never responds once a fault has shut
+// it down.
 func (n *Node) restoreSnapshot(path string, size int64, index uint64) error {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
@@ -168,7 +167,7 @@ func (n *Node) restoreSnapshot(path string, size int64, index uint64) error {
 	// gofail: var raiseBeforeRestore struct{}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
 	answer := make(chan error, 1)
-	go func() { // ends with the answer
+	go func() { // exits when Raft responds
 		answer <- errors.Join(n.raft.Restore(meta, file, n.cfg.IOTimeout), file.Close())
 	}()
 	select {

@@ -71,8 +71,8 @@ func putLength(head []byte, n int) {
 	binary.BigEndian.PutUint32(head, uint32(frameHeader-4+n))
 }
 
-// readFrame reads one frame of at most limit payload bytes. Any error ends the
-// connection: there is no way back into step.
+// readFrame reads one frame of at most limit payload bytes. Any error ends the connection, because
+// the stream cannot be resynchronized.
 func readFrame(r io.Reader, limit int) (frame, error) {
 	var head [frameHeader]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -113,7 +113,7 @@ const (
 	remoteFailed remoteCode = 7
 	// remoteDiskFull: nothing was done; there is no space for writes.
 	remoteDiskFull remoteCode = 8
-	// remoteRefused: nothing was done; what must hold before does not.
+	// remoteRefused: nothing was done; a precondition failed.
 	remoteRefused remoteCode = 9
 )
 

@@ -20,8 +20,8 @@ const (
 	redialMax = time.Second
 )
 
-// lane separates calls that carry much from calls that must be quick: each has
-// its own connection, so that a read index never queues behind a megabyte.
+// lane separates large calls from calls that must be quick. Each lane has its own connection, so
+// that a read index never queues behind a megabyte.
 type lane int
 
 const (
@@ -53,15 +53,15 @@ func newRPCClient(m *mux, addr func(string) string, limit int, timeout time.Dura
 	return &rpcClient{mux: m, addr: addr, limit: limit, timeout: timeout, links: make(map[linkKey]*link)}
 }
 
-// States of a call. The writer and the caller race for callQueued: whoever moves
-// it away decides whether the request is ever sent.
+// States of a call. The writer and the caller race to move a call out of callQueued. The winner
+// decides whether the request is ever sent.
 const (
 	callQueued int32 = iota
 	callTaken        // may have been sent
 	callDropped
 )
 
-// call is one request under way.
+// call is one request in flight.
 type call struct {
 	kind    frameType
 	payload []byte
@@ -70,7 +70,7 @@ type call struct {
 	answer  []byte
 	err     error
 	once    sync.Once
-	// notify, if any, gets the call itself when it ended; it has room.
+	// notify, if set, receives the call when it has finished. It must have buffer space.
 	notify chan<- *call
 }
 
@@ -87,7 +87,7 @@ func (c *call) finish(answer []byte, err error) {
 // errNotSent marks failures before the first byte of a request was written.
 var errNotSent = errors.New("request was not sent")
 
-// fail ends a call with err, and says so when it was never sent.
+// fail finishes a call with err, and marks the error if the request was never sent.
 func (c *call) fail(err error) {
 	if c.state.CompareAndSwap(callQueued, callDropped) || c.state.Load() == callDropped {
 		err = fmt.Errorf("%w: %w", errNotSent, err)
@@ -95,9 +95,9 @@ func (c *call) fail(err error) {
 	c.finish(nil, err)
 }
 
-// call makes one call. Errors: *remoteError when the peer answered with one;
-// errNotSent in the chain when the request certainly did not leave; anything
-// else means that the peer may have acted on it.
+// call makes one call. It returns a *remoteError if the peer responded with an error, and an error
+// that wraps errNotSent if the request was certainly not sent. After any other error, the peer may
+// have acted on the request.
 func (rc *rpcClient) call(ctx context.Context, peer string, ln lane, kind frameType, payload []byte) ([]byte, error) {
 	c := rc.start(peer, ln, kind, payload, nil)
 	select {
@@ -109,9 +109,9 @@ func (rc *rpcClient) call(ctx context.Context, peer string, ln lane, kind frameT
 	return c.answer, c.err
 }
 
-// start begins a call; its done channel closes when it ended, and notify, if not
-// nil, then gets the call: it must have room for every call that it is given to.
-// A call that nobody waits for any more must be failed by its owner.
+// start begins a call. When the call has finished, its done channel closes and it is sent to
+// notify, unless that is nil. notify must have buffer space for every call that uses it. The owner
+// must fail a call that it no longer waits for.
 func (rc *rpcClient) start(peer string, ln lane, kind frameType, payload []byte, notify chan<- *call) *call {
 	c := &call{kind: kind, payload: payload, done: make(chan struct{}), notify: notify}
 	l := rc.link(peer, ln)
@@ -142,7 +142,7 @@ func (rc *rpcClient) link(peer string, ln lane) *link {
 	return l
 }
 
-// close ends all links; the mux must be shut already, so that nothing blocks.
+// close closes all links. The mux must be shut already, so that nothing blocks.
 func (rc *rpcClient) close() {
 	rc.mu.Lock()
 	rc.closed = true
@@ -176,8 +176,8 @@ func (l *link) enqueue(c *call) error {
 	}
 }
 
-// run connects whenever there is something to send, and fails what waits while
-// the peer cannot be reached: callers have better things to do than queue.
+// run connects whenever there is something to send. While the peer is unreachable it fails the
+// queued calls, so that callers do not wait.
 func (l *link) run() {
 	ctx := l.client.mux.ctx
 	var pause time.Duration
@@ -243,7 +243,7 @@ type linkConn struct {
 
 	mu      sync.Mutex // guards pending, since, nextID, closed
 	pending map[uint64]*call
-	// since is when the peer last answered, or began to owe an answer.
+	// since is when the peer last responded, or when a response became outstanding.
 	since  time.Time
 	nextID uint64
 	closed bool
@@ -331,8 +331,8 @@ func (lc *linkConn) write(ctx context.Context, first *call) error {
 	}
 }
 
-// read hands answers to their calls. A peer that owes answers and says nothing
-// for longer than the timeout is taken for dead.
+// read delivers responses to their calls. If responses are outstanding and the peer is silent for
+// longer than the timeout, it is considered dead.
 func (lc *linkConn) read() error {
 	r := bufio.NewReaderSize(lc.conn, 64<<10)
 	for {
@@ -354,7 +354,7 @@ func (lc *linkConn) read() error {
 		lc.since = time.Now()
 		lc.mu.Unlock()
 		if c == nil {
-			return errors.New("answer to no question")
+			return errors.New("response without a request")
 		}
 		switch f.kind {
 		case frameOK:
@@ -369,8 +369,8 @@ func (lc *linkConn) read() error {
 	}
 }
 
-// overdue reports whether the peer has owed an answer for the whole timeout. The
-// silence of a connection that was idle until just now says nothing.
+// overdue reports whether a response has been outstanding for the whole timeout. Time during which
+// the connection was idle does not count.
 func (lc *linkConn) overdue() bool {
 	lc.mu.Lock()
 	defer lc.mu.Unlock()

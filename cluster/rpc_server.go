@@ -42,8 +42,7 @@ type rpcServer struct {
 	wg       *sync.WaitGroup
 }
 
-// blocking makes a handler of a function that may block, within the bound of
-// slow calls.
+// blocking turns a function that may block into a handler, subject to the limit on slow calls.
 func (s *rpcServer) blocking(fn func(ctx context.Context, peer string, payload []byte) ([]byte, error)) handler {
 	return func(ctx context.Context, peer string, payload []byte, respond respond) {
 		select {
@@ -64,8 +63,8 @@ func (s *rpcServer) blocking(fn func(ctx context.Context, peer string, payload [
 // serverConn is one connection being served.
 type serverConn struct {
 	conn net.Conn
-	// slots holds one token per unanswered request, answers at most as many
-	// frames: so respond always finds room.
+	// slots holds one token per unanswered request, and answers holds at most as many frames, so
+	// respond never blocks.
 	slots   chan struct{}
 	answers chan frame
 	done    chan struct{}
@@ -134,10 +133,9 @@ func (s *rpcServer) dispatch(ctx context.Context, sc *serverConn, peer string, f
 	h(ctx, peer, f.payload, respond)
 }
 
-// writeFrames writes queued frames until done closes or a write fails, and
-// flushes only when the queue is empty, so that what comes together travels
-// together. take may veto a frame at the last moment; after is called for each
-// frame that left the queue.
+// writeFrames writes queued frames until done closes or a write fails. It flushes only when the
+// queue is empty, which batches frames that arrive together. take may veto a frame at the last
+// moment; after is called for each frame that left the queue.
 func writeFrames(c net.Conn, queue <-chan frame, done <-chan struct{}, timeout time.Duration,
 	take func(frame) bool, after func()) {
 	w := bufio.NewWriterSize(c, 64<<10)

@@ -18,17 +18,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// security is how connections to the cluster port are encrypted, and how the nodes know each
-// other: by certificates for the role of their cluster, not by addresses, which move. nil is
+// security encrypts connections to the cluster port and authenticates nodes. Nodes are identified
+// by certificates for their cluster's role, not by addresses, which change. nil means
 // config.SecurityOff.
 //
-// Who dials decides whether a connection is encrypted, by its own step alone. Nothing falls
-// back to plain text, or whoever is in between could bring that about.
+// The dialer alone decides whether a connection is encrypted, based on its own security step. There
+// is no fallback to plain text, because a man in the middle could force it.
 type security struct {
 	step  config.Security
 	role  string
 	files *secretfile.TLS
-	// watched tells when the certificate ends.
+	// watched reports when the certificate expires.
 	watched *pki.Watched
 }
 
@@ -50,12 +50,13 @@ func openSecurity(cfg Config, logger *slog.Logger) (*security, error) {
 	return s, nil
 }
 
-// sends tells whether this node encrypts what it begins.
+// sends reports whether this node encrypts its outgoing connections.
 func (s *security) sends() bool {
 	return s != nil && (s.step == config.SecuritySend || s.step == config.SecurityRequire)
 }
 
-// settings are for one connection, in either direction, with the files as they are now.
+// settings returns the TLS configuration for one connection in either direction, from the current
+// files.
 func (s *security) settings() (*tls.Config, error) {
 	state, err := s.files.State()
 	if err != nil {
@@ -65,13 +66,13 @@ func (s *security) settings() (*tls.Config, error) {
 	c.MinVersion = tls.VersionTLS13
 	c.ServerName = s.role
 	c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, c.RootCAs
-	// A resumed session would outlive the authority that it was begun under.
+	// A resumed session would outlive the CA that it was established with.
 	c.SessionTicketsDisabled = true
 	c.VerifyConnection = func(state tls.ConnectionState) error { return s.checkRole(state.PeerCertificates[0]) }
 	return c, nil
 }
 
-// checkRole wants the very name: a pattern is for others.
+// checkRole requires the exact name; a wildcard does not match.
 func (s *security) checkRole(cert *x509.Certificate) error {
 	if slices.Contains(cert.DNSNames, s.role) {
 		return nil
@@ -79,7 +80,7 @@ func (s *security) checkRole(cert *x509.Certificate) error {
 	return fmt.Errorf("the certificate of %q is for %q, not for %s, a node of this cluster (cluster.name)", cert.Subject.CommonName, cert.DNSNames, s.role)
 }
 
-// begin encrypts a connection that this node dialled, if it is to.
+// begin encrypts an outgoing connection, if so configured.
 func (s *security) begin(ctx context.Context, c *muxConn) error {
 	if !s.sends() {
 		return nil
@@ -97,30 +98,31 @@ func (s *security) begin(ctx context.Context, c *muxConn) error {
 }
 
 const (
-	// recordHandshake and recordAlert are how TLS begins; a preamble begins with a letter.
+	// recordHandshake and recordAlert are the possible first bytes of TLS; a preamble begins with a
+	// letter.
 	recordHandshake, recordAlert = 0x16, 0x15
-	// refusalPatience is how long a peer that was refused may take to hear of it.
+	// refusalPatience is how long a refused peer gets to read the refusal.
 	refusalPatience = time.Second
 )
 
-// plainRefused tells a peer that began in plain text that this node takes encrypted
-// connections only: an alert of TLS (fatal, protocol_version), which says nothing else.
+// plainRefused tells a plain-text peer that this node accepts only encrypted connections. It is a
+// TLS alert (fatal, protocol_version), which reveals nothing else.
 var plainRefused = []byte{recordAlert, 3, 3, 0, 2, 2, 70}
 
 var (
 	errPlainHere = errors.New("the connection is not encrypted, and cluster.security is require here; the other node must be at send or require")
 	errTLSHere   = errors.New("the connection is encrypted, and cluster.security is off here; the other node must be at off or accept, or this one at accept")
-	errTLSThere  = errors.New("the other node takes encrypted connections only; cluster.security must be send or require here")
+	errTLSThere  = errors.New("the other node accepts encrypted connections only; cluster.security must be send or require here")
 	errPlainPeer = errors.New("the other node does not answer in TLS; its cluster.security must be accept, send or require")
 )
 
-// insecureError is why a connection is refused before anything was told to the other side.
+// insecureError is the reason for refusing a connection before anything was revealed to the peer.
 type insecureError struct{ error }
 
 func (e insecureError) Unwrap() error { return e.error }
 
 // greeted reads the preamble of an incoming connection, which may be encrypted. After an
-// insecureError nothing may be answered: it would go out in plain text.
+// insecureError no answer may be sent, because it would go out in plain text.
 func (s *security) greeted(ctx context.Context, c *muxConn) (preamble, error) {
 	if s == nil {
 		return readPreamble(c)
@@ -153,8 +155,8 @@ func (s *security) encrypted(ctx context.Context, c *muxConn, first []byte) erro
 	}
 	encrypted := tls.Server(&begunConn{Conn: c.raw, begin: first}, settings)
 	if err := encrypted.HandshakeContext(ctx); err != nil {
-		// What is unread when a connection is closed would reset it, and the peer would not
-		// hear why.
+		// Closing a connection with unread data resets it, and the peer would not receive the
+		// reason.
 		if c.raw.SetDeadline(time.Now().Add(refusalPatience)) == nil {
 			_, _ = io.CopyN(io.Discard, c.raw, maxPreambleSize)
 		}
@@ -164,7 +166,7 @@ func (s *security) encrypted(ctx context.Context, c *muxConn, first []byte) erro
 	return nil
 }
 
-// begunConn is a connection of which something was read already.
+// begunConn is a connection whose first bytes were already read.
 type begunConn struct {
 	net.Conn
 	begin []byte
@@ -179,8 +181,8 @@ func (c *begunConn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// explained says what to do about a connection that could not be encrypted. It leaves other
-// errors as they are: a peer that is gone is known by its own.
+// explained adds advice to the error of a connection that could not be encrypted. It leaves other
+// errors unchanged, so that callers can still recognize a peer that is gone.
 func explained(err error) error {
 	var header tls.RecordHeaderError
 	var remote *net.OpError

@@ -26,10 +26,9 @@ var (
 // pooled is how many connections to a peer are kept.
 const pooled = 3
 
-// AppendEntries implements raft.Transport. When a peer has started again, the
-// connections to it that are kept are all broken, and the library would make its
-// next attempt only after CommitTimeout. A message may be sent any number of
-// times.
+// AppendEntries implements raft.Transport. After a peer restarts, all pooled connections to it are
+// broken, and the library would retry only after CommitTimeout. So this retries at once; a message
+// may be sent any number of times.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	end := t.progress.begin(id, args)
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
@@ -44,10 +43,10 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return err
 }
 
-// brokenConn says whether a connection ended under its user, which it may have
-// done long before.
+// brokenConn reports whether err means that the connection was closed, possibly long before it was
+// used.
 func brokenConn(err error) bool {
-	// What the library's codec met is in its errors, but they don't unwrap.
+	// The errors of the library's codec contain their cause, but don't support Unwrap.
 	var caused interface{ Cause() error }
 	if errors.As(err, &caused) {
 		err = caused.Cause()

@@ -2,14 +2,13 @@ package cluster
 
 import "sync"
 
-// signal wakes everyone who waits, at each broadcast.
+// signal wakes all waiters at each broadcast.
 type signal struct {
 	mu sync.Mutex // guards ch
 	ch chan struct{}
 }
 
-// wait returns a channel that closes at the next broadcast. Take it before
-// looking at what may change.
+// wait returns a channel that closes at the next broadcast. Call it before checking the condition.
 func (s *signal) wait() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,10 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// Snapshot implements raft.FSM. The library waits, when it is shut down, for a
-// snapshot that is being written, which for a large state takes longer than a node
-// may take to close. Nobody needs it: the log holds what it would have replaced. So
-// it ends with closing.
+// Snapshot implements raft.FSM. On shutdown, the library waits for a snapshot in progress, and with
+// a large state that takes longer than a node may take to close. The snapshot is not needed,
+// because the log still holds the entries that it would replace. So closing the node aborts it.
 func (f nodeFSM) Snapshot() (raft.FSMSnapshot, error) {
 	s, err := f.FSM.Snapshot()
 	if err != nil {
@@ -35,7 +34,7 @@ func (s *endingSnapshot) Persist(sink raft.SnapshotSink) error {
 	})
 }
 
-// endingSink takes nothing more once ctx has ended. path is the file that it writes.
+// endingSink refuses writes once ctx is done. path is the file that it writes.
 type endingSink struct {
 	raft.SnapshotSink
 	ctx  context.Context
@@ -50,8 +49,8 @@ func (s *endingSink) Write(b []byte) (int, error) {
 	return s.SnapshotSink.Write(b)
 }
 
-// Cancel implements raft.SnapshotSink. The library syncs the file before it removes
-// it, and what was cut off needs no sync.
+// Cancel implements raft.SnapshotSink. The library syncs the file before removing it, but truncated
+// data needs no sync.
 func (s *endingSink) Cancel() error {
 	err := os.Truncate(s.path, 0)
 	if errors.Is(err, os.ErrNotExist) {

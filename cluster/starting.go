@@ -2,10 +2,9 @@ package cluster
 
 import "slices"
 
-// Starting says why this node cannot take part in the cluster's work yet: it has
-// not been ready since it was opened. Once it has, the answer is "" for good:
-// a leader that is lost later is soon replaced, and what waits for that is not
-// told to go elsewhere.
+// Starting returns the reason why this node cannot take part in the cluster's work yet, until it is
+// ready for the first time. After that it always returns "": a leader that is lost later is soon
+// replaced, and requests that wait for that should not be sent elsewhere.
 func (n *Node) Starting() string {
 	if n.started.Load() {
 		return ""
@@ -25,7 +24,7 @@ func (n *Node) Starting() string {
 	return reason
 }
 
-// electAtOnce has the only voter stand for election without waiting for another leader.
+// electAtOnce makes the only voter stand for election without waiting for another leader.
 func (n *Node) electAtOnce() error {
 	if !slices.Equal(n.voters(), []string{n.id.serverID}) {
 		return nil

@@ -9,50 +9,50 @@ import (
 	"time"
 )
 
-// Who copies a data directory, be it with the whole machine, has two servers with one
-// identity, and two votes where one counts. So each start of a server has an id of its
-// own, and every node knows which start of each other server it deals with. When another
-// one comes it asks where the first one was: if that still answers, the second is refused,
-// and ends. If not, the server was started again, here or elsewhere, and should its former
-// self come back to life it is the one that is refused.
+// Copying a data directory, or the whole machine, creates two servers with one identity, and so two
+// votes where only one should count. So each start of a server has its own id, and every node knows
+// the current start of each other server. When a different start connects, the node calls the
+// address of the first. If the first still responds, the second is rejected and exits. If not, the
+// server was restarted, on the same machine or another, and the old process is rejected if it ever
+// comes back.
 //
-// A node that starts presents itself to the others before it takes part, and takes part
-// when nobody who answers refuses it. Of two that start at once, both may be refused.
+// A starting node announces itself to the other nodes, and takes part only if no responding node
+// rejects it. If two copies start at once, both may be rejected.
 
-// takenPatience is how long whoever is asked whether it lives may take to answer. One who
-// presents itself waits for that, and a little longer.
+// takenPatience is the timeout of the check whether a start is still running. A node that announces
+// itself waits a little longer than that.
 const (
 	takenPatience   = time.Second
 	presentPatience = takenPatience * 3 / 2
 )
 
-// newStartID makes ids that are in the order of the starts, as far as clocks go: of two
-// that find each other the first one stays.
+// newStartID creates ids that sort by start time, as far as the clocks allow. If two starts find
+// each other, the earlier one stays.
 func newStartID() string {
 	var random [8]byte
 	rand.Read(random[:])
 	return fmt.Sprintf("%012x", time.Now().UnixMilli()) + hex.EncodeToString(random[:])
 }
 
-// takenError is why a node may not be who it says it is.
+// takenError explains why a node may not use the identity that it claims.
 type takenError struct {
 	message string
-	// at is where the one is who is that already.
+	// at is the address of the node that already has the identity.
 	at string
 }
 
 func (e *takenError) Error() string { return e.message }
 
-// starts knows the starts of the other servers.
+// starts tracks the starts of the other servers.
 type starts struct {
 	mu    sync.Mutex // guards known
 	known map[string]*knownStart
 }
 
-// knownStart is one server's.
+// knownStart is the current start of one server.
 type knownStart struct {
-	mu sync.Mutex // held while it is decided on
-	// Releases that do not tell their start are known by their address.
+	mu sync.Mutex // held while a new start is being checked
+	// Releases that send no start id are identified by their address.
 	start, addr string
 	met         bool
 }
@@ -65,14 +65,14 @@ func (s *starts) of(id string) *knownStart {
 	}
 	k := s.known[id]
 	if k == nil {
-		if k = (&knownStart{}); len(s.known) < 1024 { // a hostile peer has ids without end
+		if k = (&knownStart{}); len(s.known) < 1024 { // a hostile peer could send unlimited ids
 			s.known[id] = k
 		}
 	}
 	return k
 }
 
-// meet decides whether server id may be the start that is at addr.
+// meet decides whether to accept the start at addr as server id.
 func (m *mux) meet(id, start, addr string) error {
 	k := m.starts.of(id)
 	k.mu.Lock()
@@ -85,19 +85,19 @@ func (m *mux) meet(id, start, addr string) error {
 		return copyOf(id, k.addr, addr)
 	}
 	k.met, k.start, k.addr = true, start, addr
-	// Its former self may have been stopped for a while, and go on.
+	// The old process may only have been paused, and could resume.
 	m.cut(func(c *muxConn) bool { return c.from == id && c.start != start })
 	return nil
 }
 
-// copyOf is the error of the second start of a server.
+// copyOf returns the error for the second start of a server.
 func copyOf(id, first, second string) *takenError {
-	return &takenError{at: first, message: fmt.Sprintf("server %s runs at %s already, and what is at %s was started with a copy of its data directory",
+	return &takenError{at: first, message: fmt.Sprintf("server %s runs at %s already, and the node at %s was started with a copy of its data directory",
 		id, first, second)}
 }
 
-// metItself decides on a caller that says that it is this server. While this node is not
-// part of the cluster yet, it is the second itself.
+// metItself handles a caller that claims this node's server id. If this node is not part of the
+// cluster yet, this node is the duplicate.
 func (m *mux) metItself(p preamble) error {
 	own := m.id.start
 	if p.start != "" && p.start != own {
@@ -117,7 +117,7 @@ func (m *mux) lives(id, start, addr string) bool {
 	return err == nil && a.serverID == id && a.start == start
 }
 
-// ask says hello to whoever is at addr, and returns the answer.
+// ask sends a preamble to the peer at addr, and returns the answer.
 func (m *mux) ask(proto protocol, id, addr string, dialing, answering time.Duration) (answer, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, dialing)
 	defer cancel()

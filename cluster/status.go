@@ -28,19 +28,19 @@ type peerStatus struct {
 	// LastLogIndex and LastLogTerm are where the log or the newest snapshot ends.
 	LastLogIndex, LastLogTerm uint64
 	Disk                      peerDisk
-	// Security is the step of config.Security that the node is at, "" for off and for releases
-	// that know no other; GossipKeys name its keys of gossip, the one that encrypts first.
+	// Security is the node's step of config.Security; "" for off, and for releases without that
+	// setting. GossipKeys identify its gossip keys, starting with the key that encrypts.
 	Security   config.Security `json:",omitempty"`
 	GossipKeys []string        `json:",omitempty"`
-	// Warnings are what an operator should know of the node.
+	// Warnings are the node's warnings for operators.
 	Warnings []string `json:",omitempty"`
-	// Auth and OpenHTTP are as in Config; earlier releases tell neither.
+	// Auth and OpenHTTP are as in Config; earlier releases report neither.
 	Auth     string
 	OpenHTTP bool
 }
 
-// Digest of all replicated keys and its index; "" and 0 when the node is not open. Telling it
-// takes time: it is counted then.
+// Digest returns the digest of all replicated keys and its index, or "" and 0 if the node is not
+// open. It is slow, because the digest is computed on demand.
 func (n *Node) Digest() (digest string, index uint64) {
 	if !n.opened.Load() {
 		return "", 0
@@ -48,7 +48,8 @@ func (n *Node) Digest() (digest string, index uint64) {
 	return n.fsm.Digest()
 }
 
-// Status implements storage.Store. It has no digest: requests ask for it.
+// Status implements storage.Store. It omits the digest, because Status is called while serving
+// requests.
 func (n *Node) Status() storage.Status {
 	if !n.opened.Load() {
 		return storage.Status{NodeName: n.cfg.NodeName, Role: storage.RoleFollower, LastContact: -1, Reason: "not running"}
@@ -74,7 +75,7 @@ func (n *Node) Status() storage.Status {
 	}
 	st.Ready, st.Reason = n.readiness(st.LeaderID, applied)
 	if st.Ready {
-		// Who was told so does not hear later that this node is only starting.
+		// Once a caller has seen this node ready, it must never see it starting.
 		n.started.Store(true)
 	}
 	return st
@@ -91,8 +92,8 @@ func (n *Node) role() storage.Role {
 	}
 }
 
-// readiness: a leader is known, and what was committed when this node first
-// heard of one is applied.
+// readiness reports whether a leader is known, and this node has applied everything that was
+// committed when it first heard of a leader.
 func (n *Node) readiness(leader string, applied uint64) (bool, string) {
 	if err := n.Err(); err != nil {
 		return false, "stopped: " + err.Error()
@@ -106,14 +107,14 @@ func (n *Node) readiness(leader string, applied uint64) (bool, string) {
 	case leader == "":
 		return false, "no leader known"
 	case target == 0:
-		return false, "asking the leader how far the log is"
+		return false, "asking the leader for its commit index"
 	case applied < target:
 		return false, fmt.Sprintf("catching up: applied %d of %d", applied, target)
 	}
 	return true, ""
 }
 
-// runReady finds out once what this node must apply to be ready.
+// runReady determines, once, the index that this node must apply to be ready.
 func (n *Node) runReady(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := n.changed.wait()
@@ -131,8 +132,8 @@ func (n *Node) runReady(ctx context.Context) {
 	}
 }
 
-// serveStatus answers at once. A leader that looks after its members tells what it has heard
-// of everybody.
+// serveStatus responds at once. When a leader polls its members, the payload holds the known
+// progress of all servers.
 func (n *Node) serveStatus(_ context.Context, _ string, payload []byte, respond respond) {
 	if len(payload) > 0 {
 		n.progress.learn(payload)
@@ -140,8 +141,9 @@ func (n *Node) serveStatus(_ context.Context, _ string, payload []byte, respond 
 	respond(json.Marshal(n.ownStatus(payload)))
 }
 
-// ownStatus is the answer to whoever tells what he has heard of everybody. It has a digest when
-// that is nothing: a leader that looks after its members compares digests by another question.
+// ownStatus builds the response to a status call. heard is the known progress of all servers, from
+// a polling leader. The digest is included only if heard is empty, because the leader compares
+// digests in a separate call.
 func (n *Node) ownStatus(heard []byte) peerStatus {
 	own := n.Status()
 	if len(heard) == 0 {
@@ -158,12 +160,13 @@ func (n *Node) ownStatus(heard []byte) peerStatus {
 	return st
 }
 
-// askStatus asks another server, or this node.
+// askStatus gets the status of another server, or of this node.
 func (n *Node) askStatus(ctx context.Context, id string) (peerStatus, error) {
 	return n.tellAndAsk(ctx, id, nil)
 }
 
-// tellAndAsk is askStatus for a leader that tells what it has heard of everybody, see ownStatus.
+// tellAndAsk is askStatus for a leader that also sends the known progress of all servers, see
+// ownStatus.
 func (n *Node) tellAndAsk(ctx context.Context, id string, heard []byte) (peerStatus, error) {
 	if id == n.id.serverID {
 		return n.ownStatus(heard), nil
@@ -179,12 +182,12 @@ func (n *Node) tellAndAsk(ctx context.Context, id string, heard []byte) (peerSta
 	return st, nil
 }
 
-// memberTimeout bounds the question to one member.
+// memberTimeout limits the status call to one member.
 const memberTimeout = time.Second
 
-// Members returns all servers of the Raft configuration and all that gossip
-// knows, sorted by name. Each is asked; who does not answer in a second has
-// Alive false and Error set. Any node can tell.
+// Members returns all servers of the Raft configuration and all that gossip knows, sorted by name.
+// It calls each one; a server that does not respond within a second has Alive false and Error set.
+// Members works on any node.
 func (n *Node) Members(ctx context.Context) ([]storage.Member, error) {
 	if !n.serving.Load() {
 		return nil, unavailable(ErrClosed, "this node is not running")
@@ -240,7 +243,7 @@ func (n *Node) fillMember(ctx context.Context, m *storage.Member) {
 	}
 }
 
-// whySilent words for an operator why a member did not answer.
+// whySilent explains to an operator why a member did not respond.
 func whySilent(err error) string {
 	var broken *net.OpError
 	switch {
@@ -253,8 +256,8 @@ func whySilent(err error) string {
 	}
 }
 
-// runDigests is the leader's check that all replicas hold the same: at equal
-// index the digests must be equal. A mismatch is an alarm, never repaired here.
+// runDigests is the leader's check that all replicas hold the same state: at the same index their
+// digests must be equal. A mismatch raises an alarm and is never repaired here.
 func (n *Node) runDigests(ctx context.Context, _ uint64) {
 	tick := time.NewTicker(n.cfg.DigestInterval)
 	defer tick.Stop()

@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A command that came of a traced request carries the trace context of that request, see
-// fsm/from.go. Each node on its way adds a span: who forwards it, who commits it, and all who
+// A command from a traced request carries that request's trace context, see fsm/from.go. Each node
+// on its path adds a span: the node that forwards it, the node that commits it, and all nodes that
 // apply it. Without a tracer none of this is called.
 
-// spanOf begins a span of a command's way; nil where its request is not traced.
+// spanOf starts the span for one step of a command. It returns nil if the request is not traced.
 func spanOf(t *tracing.Tracer, command []byte, part tracing.Part) *tracing.Span {
 	parent := fsm.PeekTraceParent(command)
 	if parent == "" {
@@ -31,8 +31,8 @@ func spanOf(t *tracing.Tracer, command []byte, part tracing.Part) *tracing.Span 
 	return span
 }
 
-// commitSpans begins the spans of a pack that is handed to Raft; nil when nothing in it is
-// traced. They are by position.
+// commitSpans starts the spans of a pack that is handed to Raft, indexed by position. It returns
+// nil if nothing in the pack is traced.
 func (p *proposer) commitSpans(pack []*proposal) (spans []*tracing.Span) {
 	for i, pr := range pack {
 		span := spanOf(p.tracer, pr.data, tracing.Part{Name: "commit"})
@@ -58,11 +58,11 @@ func endCommits(spans []*tracing.Span, results []storage.Result, err error) {
 	}
 }
 
-// lateApply is how old an entry may be, by the leader's clock, for its apply to be a part of the
-// trace: a node that starts or joins applies what others did long ago.
+// lateApply is the maximum age of an entry, by the leader's clock, for its apply to be traced. A
+// node that starts or joins applies entries that the other nodes applied long ago.
 const lateApply = 5 * time.Minute
 
-// traceApplied makes the spans of entries that this node has applied since begun.
+// traceApplied creates the spans of the entries that this node has applied since begun.
 func (n *Node) traceApplied(entries []*raft.Log, begun time.Time) {
 	for _, entry := range entries {
 		if entry.Type != raft.LogCommand || begun.Sub(entry.AppendedAt) > lateApply {

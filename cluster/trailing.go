@@ -14,18 +14,18 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// A server that is too far behind gets a snapshot, and then the entries after it. If
-// the leader compacts these meanwhile, because the snapshot takes long to travel and
-// to be put in place, the server needs another snapshot, and so on for ever. So the
-// leader keeps them until the server has caught up. If they outgrow their room, or the
-// server makes no progress, it is given up and needs another snapshot.
+// A server that is too far behind gets a snapshot, and then the entries after it. Sending and
+// installing the snapshot can take long. If the leader compacts those entries meanwhile, the server
+// needs another snapshot, and so on forever. So the leader keeps the entries until the server has
+// caught up. If they exceed their size limit, or the server makes no progress, the leader gives up
+// and the server needs another snapshot.
 
-// CatchUpConfig bounds what a leader does for servers that it sends a snapshot.
+// CatchUpConfig limits what a leader does for servers to which it sends a snapshot.
 type CatchUpConfig struct {
-	// CatchUp is what can be set, see internal/config.
+	// CatchUp holds the user's settings, see internal/config.
 	config.CatchUp
-	// Patience is how long a server may make no progress before nothing is kept for it
-	// any more.
+	// Patience is how long a server may make no progress before the leader stops keeping entries
+	// for it.
 	Patience time.Duration
 }
 
@@ -34,15 +34,15 @@ func DefaultCatchUpConfig() CatchUpConfig {
 	return CatchUpConfig{CatchUp: config.DefaultConfig().Raft.CatchUp, Patience: 5 * time.Minute}
 }
 
-// catchUps are the servers that this leader sent a snapshot and that have not caught up.
+// catchUps tracks the servers that got a snapshot from this leader and have not caught up yet.
 type catchUps struct {
 	cfg      atomic.Pointer[CatchUpConfig]
 	trailing uint64
 	log      *trailingLog
 	logger   *slog.Logger
-	// began is poked when there is one more.
+	// began is signaled when a server is added.
 	began signal
-	// some: there are any. Looked at for each message to a follower.
+	// some is true if there are any servers. It is checked for each message to a follower.
 	some atomic.Bool
 
 	mu      sync.Mutex // guards servers
@@ -52,12 +52,12 @@ type catchUps struct {
 // catchUp is one server that catches up.
 type catchUp struct {
 	begun time.Time
-	// next is the entry that it needs next, first the one after the snapshot.
+	// next is the entry that the server needs next; first is the entry after the snapshot.
 	first, next uint64
-	// size and sent are of the snapshot.
+	// size and sent count bytes of the snapshot.
 	size int64
 	sent atomic.Int64
-	// done is how far it was at the last look, and moved is when that last grew.
+	// done is the progress at the last check, and moved is when it last grew.
 	done  uint64
 	moved time.Time
 }
@@ -68,8 +68,9 @@ func newCatchUps(cfg CatchUpConfig, trailing uint64, log *trailingLog, logger *s
 	return c
 }
 
-// begin notes that a server is being sent a snapshot, and returns what counts it. It
-// fails when the log has been compacted past the snapshot already: a newer one is there.
+// begin records that a snapshot is being sent to a server, and returns a reader that counts its
+// bytes. It fails if the log was already compacted past the snapshot, which means that a newer one
+// exists.
 func (c *catchUps) begin(id raft.ServerID, snapshot uint64, size int64, data io.Reader) (*countReader, error) {
 	now := time.Now()
 	server := &catchUp{begun: now, first: snapshot + 1, next: snapshot + 1, size: size, moved: now}
@@ -92,7 +93,7 @@ func (c *catchUps) begin(id raft.ServerID, snapshot uint64, size int64, data io.
 	return &countReader{data, &server.sent}, nil
 }
 
-// countReader counts what passes.
+// countReader counts the bytes that are read.
 type countReader struct {
 	io.Reader
 	n *atomic.Int64
@@ -104,8 +105,8 @@ func (r *countReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// installed notes that the snapshot of a server is in place, or that it is not: then
-// the next attempt brings the newest one.
+// installed records whether a server has installed its snapshot. If it has not, the next attempt
+// sends the newest snapshot.
 func (c *catchUps) installed(id raft.ServerID, snapshot uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,8 +124,8 @@ func (c *catchUps) installed(id raft.ServerID, snapshot uint64, ok bool) {
 		"dur", time.Since(server.begun).Round(time.Millisecond), "kept_log_bytes", c.log.since(server.first))
 }
 
-// matched notes that a server's log is the leader's through index, of which last is
-// the newest.
+// matched records that a server's log matches the leader's through index. last is the leader's
+// newest index.
 func (c *catchUps) matched(id raft.ServerID, index, last uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -151,7 +152,7 @@ func (c *catchUps) end(id raft.ServerID, server *catchUp) {
 	}
 }
 
-// clear forgets all: there is no room.
+// clear forgets all servers, because there is no space to keep entries.
 func (c *catchUps) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -159,11 +160,11 @@ func (c *catchUps) clear() {
 	c.keep()
 }
 
-// keep tells the log what is needed. mu must be held.
+// keep tells the log which entries are needed. mu must be held.
 func (c *catchUps) keep() {
 	needed := uint64(0)
 	for _, server := range c.servers {
-		// Of the entry before the next one the term is needed.
+		// The term of the entry before next is needed too.
 		if needed == 0 || server.next-1 < needed {
 			needed = server.next - 1
 		}
@@ -178,7 +179,7 @@ func (c *catchUps) count() int {
 	return len(c.servers)
 }
 
-// kept is how much of the log is kept for them.
+// kept returns the size of the log that is kept for these servers.
 func (c *catchUps) kept() int64 {
 	needed := c.log.needed.Load()
 	if needed == 0 {
@@ -187,7 +188,7 @@ func (c *catchUps) kept() int64 {
 	return c.log.since(needed)
 }
 
-// look gives up the servers that make no progress, or need more than granted bytes of log.
+// look gives up on servers that make no progress, or need more than granted bytes of log.
 func (c *catchUps) look(now time.Time, granted int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -196,7 +197,7 @@ func (c *catchUps) look(now time.Time, granted int64) {
 			server.done, server.moved = done, now
 		}
 		if held, idle := c.log.since(server.next), now.Sub(server.moved); held > granted || idle > c.cfg.Load().Patience {
-			c.logger.Warn("the log is not kept any more for a server that catches up; it will need another snapshot",
+			c.logger.Warn("the log is no longer kept for a server that is catching up; it will need another snapshot",
 				"server", id, "kept_log_bytes", held, "granted_bytes", granted, "without_progress", idle.Round(time.Second))
 			delete(c.servers, id)
 		}
@@ -204,10 +205,10 @@ func (c *catchUps) look(now time.Time, granted int64) {
 	c.keep()
 }
 
-// catchUpStep is how often servers that catch up are looked at.
+// catchUpStep is how often servers that catch up are checked.
 const catchUpStep = 100 * time.Millisecond
 
-// runCatchUps looks after the servers that catch up, while there are any, until ctx ends.
+// runCatchUps monitors the servers that catch up, whenever there are any, until ctx is done.
 func (n *Node) runCatchUps(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := n.catchUps.began.wait()
@@ -222,7 +223,7 @@ func (n *Node) runCatchUps(ctx context.Context) {
 	}
 }
 
-// watchCatchUps returns when there is none any more, or when ctx ends.
+// watchCatchUps returns when no server is catching up anymore, or when ctx is done.
 func (n *Node) watchCatchUps(ctx context.Context) {
 	tick := time.NewTicker(catchUpStep)
 	defer tick.Stop()
@@ -240,8 +241,8 @@ func (n *Node) watchCatchUps(ctx context.Context) {
 	}
 }
 
-// grantedLog is how much log may be kept: what is configured, as far as the disk stays
-// away from being full.
+// grantedLog returns how much log may be kept: the configured size, or less if the disk would get
+// close to full.
 func (n *Node) grantedLog() int64 {
 	granted := n.catchUps.cfg.Load().LogBytes
 	space := n.disk.own()

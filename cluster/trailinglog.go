@@ -13,17 +13,17 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// trailingLog is the log as the library gets it. It keeps the entries that a server
-// needs which is catching up, whatever the library would delete after a snapshot, and
-// knows how old and how big what it holds is.
+// trailingLog is the log store that the library uses. It keeps the entries that a catching-up
+// server needs, even if the library would delete them after a snapshot. It also tracks the age and
+// size of the log.
 //
-// The library's own number of trailing entries (raft.ReloadConfig) would have to be
-// guessed ahead of the writes; an index need not be.
+// The library's own setting for trailing entries (raft.ReloadConfig) is a count, which would have
+// to be guessed ahead of the writes. An index needs no guess.
 type trailingLog struct {
 	inner raft.LogStore
-	// needed is the first entry that must stay; 0: all may go.
+	// needed is the first entry that must be kept; 0 if there is none.
 	needed atomic.Uint64
-	// keep, if any, says why the end of the log must stay from an entry on, or nil.
+	// keep, if set, returns an error if the entries from an index on must not be deleted.
 	keep func(from uint64) error
 
 	mu sync.Mutex // guards the fields below
@@ -34,7 +34,7 @@ type trailingLog struct {
 
 var _ raft.MonotonicLogStore = (*trailingLog)(nil)
 
-// logMark says how many bytes were written before an entry, and when it was appended.
+// logMark records how many bytes were written before an entry, and when it was appended.
 type logMark struct {
 	index uint64
 	bytes int64
@@ -42,12 +42,12 @@ type logMark struct {
 }
 
 const (
-	// markBytes and markPause are how far apart marks are, whichever is less.
+	// markBytes and markPause are the distance between marks, whichever comes first.
 	markBytes = 32 << 10
 	markPause = time.Second
 )
 
-// newTrailingLog begins with what the log holds; its size counts from here.
+// newTrailingLog wraps an existing log. Only entries written from now on count toward its size.
 func newTrailingLog(inner raft.LogStore) (*trailingLog, error) {
 	l := &trailingLog{inner: inner}
 	first, err := inner.FirstIndex()
@@ -66,7 +66,7 @@ func newTrailingLog(inner raft.LogStore) (*trailingLog, error) {
 	if err := inner.GetLog(first, &oldest); err != nil {
 		return nil, fmt.Errorf("read log entry %d: %w", first, err)
 	}
-	if oldest.AppendedAt.IsZero() { // the founders' entry bears no time
+	if oldest.AppendedAt.IsZero() { // the bootstrap entry has no timestamp
 		oldest.AppendedAt = l.next.at
 	}
 	l.marks = []logMark{{index: first, at: oldest.AppendedAt}}
@@ -114,8 +114,8 @@ func (l *trailingLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore. What does not reach the end of the log is a
-// compaction, and leaves what is needed; the rest is the library's own affair.
+// DeleteRange implements raft.LogStore. A range that does not reach the end of the log is a
+// compaction, which spares the needed entries. Other ranges are up to the library.
 func (l *trailingLog) DeleteRange(first, last uint64) error {
 	end, err := l.inner.LastIndex()
 	if err != nil {
@@ -123,8 +123,8 @@ func (l *trailingLog) DeleteRange(first, last uint64) error {
 	}
 	compaction := last < end
 	if compaction {
-		// One more than the library would: the entry that the snapshot ends with. With
-		// the first one after it comes a question for the term of the one before.
+		// Keep one more entry than the library would: the last entry of the snapshot. Sending the
+		// first entry after it requires the term of the previous entry.
 		last--
 		if needed := l.needed.Load(); needed != 0 {
 			last = min(last, needed-1)
@@ -133,7 +133,7 @@ func (l *trailingLog) DeleteRange(first, last uint64) error {
 			return nil
 		}
 	} else if l.keep != nil {
-		// What goes altogether is replaced by a snapshot.
+		// If the whole log is deleted, a snapshot replaces it.
 		if begin, err := l.inner.FirstIndex(); err != nil || first > begin {
 			if err := errors.Join(err, l.keep(first)); err != nil {
 				return err
@@ -170,7 +170,7 @@ func (l *trailingLog) dropFrom(index uint64) {
 	l.marks = slices.DeleteFunc(l.marks, func(m logMark) bool { return m.index >= index })
 }
 
-// before is how many bytes were written before the entry index, about. mu must be held.
+// before returns about how many bytes were written before the entry index. mu must be held.
 func (l *trailingLog) before(index uint64) int64 {
 	if index >= l.next.index {
 		return l.next.bytes
@@ -201,7 +201,7 @@ func (l *trailingLog) before(index uint64) int64 {
 	return from.bytes + int64(share*float64(to.bytes-from.bytes))
 }
 
-// since is how big the entries from one to the end are.
+// since returns the size of the entries from the given index to the end.
 func (l *trailingLog) since(from uint64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -215,8 +215,8 @@ func (l *trailingLog) end() uint64 {
 	return l.next.index - 1
 }
 
-// oldestAge is how long ago the oldest entry was appended, by the clock of whoever led
-// then; 0 without entries.
+// oldestAge is how long ago the oldest entry was appended, by the clock of the leader at that time;
+// 0 without entries.
 func (l *trailingLog) oldestAge(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

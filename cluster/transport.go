@@ -12,16 +12,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftStream is the Raft share of the mux, as the library wants it.
+// raftStream adapts the Raft part of the mux to the library's stream layer.
 type raftStream struct {
 	mux      *mux
 	incoming chan net.Conn
 	done     chan struct{}
 	once     sync.Once
-	// notBefore is when the first peer is heard. The process before this one may have run
-	// release 0.6 and backed a read lease, within which no other leader may be elected.
+	// notBefore is when this node starts serving its peers. The previous process may have run
+	// release 0.6 and backed a read lease, during which no other leader may be elected.
 	notBefore time.Time
-	// muted is set while nothing may leave this node, see fallSilent.
+	// muted is set while this node must send nothing, see fallSilent.
 	muted atomic.Bool
 	heard *listeners
 	// stuck is how long a message may make no progress.
@@ -34,7 +34,7 @@ func newRaftStream(m *mux) *raftStream {
 	return &raftStream{mux: m, incoming: make(chan net.Conn), done: make(chan struct{}), heard: newListeners(), stuck: defaultStuck}
 }
 
-// serve hands an accepted connection to the library, when it is time.
+// serve hands an accepted connection to the library, once notBefore has passed.
 func (s *raftStream) serve(c net.Conn, peer string) {
 	if wait := time.Until(s.notBefore); wait > 0 {
 		timer := time.NewTimer(wait)
@@ -66,15 +66,14 @@ func (s *raftStream) Close() error {
 	return nil
 }
 
-// Addr is the advertised address: it is what the library writes into its
-// messages as its own.
+// Addr returns the advertised address, which the library puts into its messages as the sender.
 func (s *raftStream) Addr() net.Addr { return streamAddr(s.mux.id.advertise) }
 
 func (s *raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.mux.ctx, timeout)
 	defer cancel()
-	// Without an id whoever answers there would be taken for the wanted server,
-	// and its acknowledgements for that server's.
+	// Without an id, any server at that address would be mistaken for the wanted one, and its
+	// acknowledgments would count for the wrong server.
 	id, addr := splitPeer(string(address))
 	if id == "" || addr == "" {
 		return nil, errors.New("no address is known")
@@ -89,10 +88,9 @@ func (s *raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (ne
 	return &peerConn{Conn: c, stream: s, patience: s.stuck}, nil
 }
 
-var errMuted = errors.New("this node is silent, so that another one leads")
+var errMuted = errors.New("this node is muted so that another node can become the leader")
 
-// mute ends all that this node is saying to peers, and keeps it from saying more until
-// unmute.
+// mute aborts all of this node's messages to peers, and blocks new ones until unmute.
 func (s *raftStream) mute() {
 	s.muted.Store(true)
 	s.mux.cut(func(c *muxConn) bool { return c.to != "" && c.protocol == protocolRaft })
@@ -120,7 +118,7 @@ func (p addressProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error
 	return raft.ServerAddress(joinPeer(string(id), addr)), nil
 }
 
-// peerAddr is the newest address known of a server, or "".
+// peerAddr returns the newest known address of a server, or "".
 func (n *Node) peerAddr(id string) string {
 	if addr := n.book.lookup(id); addr != "" {
 		return addr

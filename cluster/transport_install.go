@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 )
 
-// installTransport is the transport to peers, with an eye on the snapshots
-// that they are sent and on how they go on from there.
+// installTransport is the transport to peers. It tracks the snapshots that are sent to them, and
+// their progress afterward.
 type installTransport struct {
 	*transport
 	node *Node
@@ -41,16 +41,16 @@ func (t *installTransport) InstallSnapshot(id raft.ServerID, target raft.ServerA
 	return err
 }
 
-// AppendEntries implements raft.Transport. The library bounds a message by the number of
-// its entries only, and a message must arrive within IOTimeout: as many large entries as
-// it takes would never get over a slow link. So a message ends where its bytes do; the
-// library goes on after the last entry that it finds in args.
+// AppendEntries implements raft.Transport. The library limits a message only by its number of
+// entries, and a message must arrive within IOTimeout. A full message of large entries would never
+// get over a slow link. So the message is also cut at a byte limit; the library continues after the
+// last entry that it finds in args.
 func (t *installTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
 	args.Entries = fitting(args.Entries, entriesPerMessage*t.node.cfg.MaxEntryBytes)
 	err := t.transport.AppendEntries(id, target, args, resp)
-	// A heartbeat is of no entry and says nothing.
+	// A heartbeat refers to no entry, so it shows no progress.
 	if err == nil && resp.Success && args.PrevLogEntry > 0 && t.node.catchUps.some.Load() {
 		t.node.catchUps.matched(id, args.PrevLogEntry+uint64(len(args.Entries)), t.node.log.end())
 	}
@@ -60,8 +60,7 @@ func (t *installTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 // entriesPerMessage is how many entries of the largest size a message may hold.
 const entriesPerMessage = 2
 
-// fitting is the beginning of entries that has at most so many bytes, and at least one
-// entry.
+// fitting returns the longest prefix of entries that fits into most bytes, but at least one entry.
 func fitting(entries []*raft.Log, most int) []*raft.Log {
 	size := 0
 	for i, entry := range entries {
@@ -72,7 +71,7 @@ func fitting(entries []*raft.Log, most int) []*raft.Log {
 	return entries
 }
 
-// nodeFSM is the state as the library gets it.
+// nodeFSM is the state machine that the library uses.
 type nodeFSM struct {
 	*fsm.FSM
 	node *Node

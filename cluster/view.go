@@ -11,7 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// SettledRights tells, cheaply, where somebody's rights last changed; see fsm.FSM.SettledRights.
+// SettledRights cheaply returns the index at which anyone's rights last changed; see
+// fsm.FSM.SettledRights.
 func (n *Node) SettledRights() uint64 { return n.fsm.SettledRights() }
 
 // View implements storage.Store.
@@ -43,9 +44,9 @@ func (n *Node) View(ctx context.Context, opts storage.ReadOptions, fn func(stora
 	return storage.ReadInfo{Index: seen, LastContact: n.lastContact()}, err
 }
 
-// readIndex gets a read index, trying again while there is time and no leader.
-// Thousands of readers wait here at once: they derive no contexts, and set a
-// timer only when the caller has no deadline.
+// readIndex gets a read index, and retries until the deadline while there is no leader. Thousands
+// of readers wait here at once, so it derives no context, and sets a timer only if the caller has
+// no deadline.
 func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	var expired <-chan time.Time
 	if _, ok := ctx.Deadline(); !ok {
@@ -81,8 +82,8 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// readIndexOnce makes one attempt. over says that there is no time for another:
-// ctx ended, the node closed or expired fired.
+// readIndexOnce makes one attempt. over reports that there is no time for another: ctx is done, the
+// node closed or expired fired.
 func (n *Node) readIndexOnce(ctx context.Context, expired <-chan time.Time) (index uint64, over bool, err error) {
 	w := indexWaits.Get().(*indexWait)
 	if n.raft.State() == raft.Leader {
@@ -90,14 +91,14 @@ func (n *Node) readIndexOnce(ctx context.Context, expired <-chan time.Time) (ind
 	} else {
 		n.reads.follow.join(w.tell)
 	}
-	// Rounds end by themselves, and when the node closes. Who has time for the one that
-	// is under way and the next need not look at the clock, which costs more than the wait.
+	// Rounds end by their own timeout, and when the node closes. A reader with enough time for the
+	// current round and the next need not watch its deadline, which costs more than the wait.
 	if until, ok := ctx.Deadline(); ok && time.Until(until) > 2*n.roundTimeout() {
 		a := <-w.done
 		indexWaits.Put(w)
 		return a.index, false, a.err
 	}
-	select { // w is told later, if at all, and so is not used again
+	select { // w may still be notified later, so it is not reused
 	case a := <-w.done:
 		return a.index, false, a.err
 	case <-ctx.Done():
@@ -120,7 +121,7 @@ type indexAnswer struct {
 	err   error
 }
 
-// indexWaits are those that nobody tells anything any more.
+// indexWaits pools the waits that can no longer be notified.
 var indexWaits = sync.Pool{New: func() any {
 	w := &indexWait{done: make(chan indexAnswer, 1)}
 	w.tell = func(index uint64, err error) { w.done <- indexAnswer{index, err} }
@@ -140,8 +141,8 @@ func (n *Node) waitApplied(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// lastContact is the time since the leader was heard: 0 on the leader, negative
-// when there has been none.
+// lastContact is the time since the last contact with the leader: 0 on the leader, negative if
+// there has been none.
 func (n *Node) lastContact() time.Duration {
 	if n.raft.State() == raft.Leader {
 		return 0

@@ -10,32 +10,33 @@ import (
 	"time"
 )
 
-// The library waits for a peer in the middle of a message as long as the whole of it may
-// take at the slowest, which for a snapshot is minutes, and on the receiving side for
-// ever. Meanwhile its main loop does nothing else: a follower that is being sent a
-// snapshot by a leader that hangs helps nobody to be elected.
+// If a peer stalls in the middle of a message, the library waits as long as the whole message may
+// take on the slowest link. For a snapshot that is minutes, and the receiving side waits forever.
+// Meanwhile the library's main loop does nothing else, so a follower that is receiving a snapshot
+// from a hung leader cannot help to elect a new one.
 //
-// So what counts here is progress. A transfer may take as long as it likes; it ends when
-// nothing has come of it for a while. When the peer is heard of elsewhere it ends at once,
-// see mux.moved.
+// So the timeouts here measure progress. A transfer may take any time, but is aborted after a
+// period without progress. If the peer shows up at another address, it is aborted at once, see
+// mux.moved.
 const (
-	// lookAgain is how often is looked whether a message is waited for in vain.
+	// lookAgain is how often a reader checks whether a message is stuck.
 	lookAgain = 250 * time.Millisecond
-	// leastSilence is for how long at least a peer must not be heard at all before the
-	// message that it is sending is given up. Its heartbeats are sent beside it.
+	// leastSilence is the minimum time that a peer must be completely silent before the message
+	// that it is sending is abandoned. Its heartbeats arrive on another connection.
 	leastSilence = 2 * time.Second
 	// defaultStuck is how long a message may make no progress.
 	defaultStuck = 10 * time.Second
-	// writePiece is what counts as progress: the smaller, the slower a link may be.
+	// writePiece is the amount of data that counts as progress. The smaller it is, the slower a
+	// link may be.
 	writePiece = 64 << 10
 )
 
 var errSilent = errors.New("the peer fell silent in the middle of a message")
 
-// heardPeer is what is known of a peer whose Raft is heard.
+// heardPeer is the state of a peer with incoming Raft connections.
 type heardPeer struct {
 	conns int // guarded by listeners.mu
-	// last is when something came from it, on any connection, since processBegan.
+	// last is when data last arrived from the peer on any connection, relative to processBegan.
 	last atomic.Int64
 }
 
@@ -46,15 +47,14 @@ func (p *heardPeer) silence() time.Duration {
 	return time.Since(processBegan) - time.Duration(p.last.Load())
 }
 
-// heardConn is a connection on which a peer's Raft is heard: a message is read, answered,
-// and then the next one read, by one goroutine at a time. For the begin of a message it
-// waits for ever.
+// heardConn is an incoming Raft connection. One goroutine at a time reads a message, answers it,
+// and then reads the next. There is no timeout for the start of a message.
 type heardConn struct {
 	net.Conn
 	peer  *heardPeer
 	ended func()
-	// The rest of a message is given up after silence, when nothing at all comes from the
-	// peer, and after stuck in any case.
+	// A partly read message is abandoned after silence if nothing at all arrives from the peer, and
+	// after stuck in any case.
 	silence, stuck time.Duration
 
 	midway  bool // in a message
@@ -65,7 +65,7 @@ type heardConn struct {
 func (c *heardConn) Read(b []byte) (n int, err error) {
 	switch {
 	case c.err != nil:
-		return 0, c.err // the library reads on
+		return 0, c.err // the library keeps reading
 	case c.midway:
 		n, err = c.readOn(b)
 	default:
@@ -122,7 +122,7 @@ func (c *heardConn) Close() error {
 type peerConn struct {
 	net.Conn
 	stream *raftStream
-	// patience is how long an answer may take once all was sent.
+	// patience is how long the response may take once the request is sent.
 	patience time.Duration
 }
 
@@ -156,13 +156,13 @@ func (c *peerConn) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// listeners counts the connections on which this node hears its peers' Raft.
+// listeners counts the incoming Raft connections of each peer.
 type listeners struct {
 	mu    sync.Mutex // guards conns
 	conns map[string]*heardPeer
-	// silence is how long a peer may not be heard while it sends a message.
+	// silence is how long a peer may be silent in the middle of a message.
 	silence time.Duration
-	// ended gets the peers whose last connection has ended.
+	// ended receives the peers whose last connection has closed.
 	ended chan string
 }
 
@@ -170,8 +170,8 @@ func newListeners() *listeners {
 	return &listeners{conns: make(map[string]*heardPeer), silence: leastSilence, ended: make(chan string, 16)}
 }
 
-// listen counts c, which is a connection from peer, until it is closed: the library
-// does so when it ends. A message on it may be stuck for so long.
+// listen counts c, a connection from peer, until it is closed, which the library does when the
+// connection ends. stuck is how long a message on it may make no progress.
 func (l *listeners) listen(c net.Conn, peer string, stuck time.Duration) net.Conn {
 	l.mu.Lock()
 	heard := l.conns[peer]
@@ -193,6 +193,6 @@ func (l *listeners) remove(peer string) {
 	delete(l.conns, peer)
 	select {
 	case l.ended <- peer:
-	default: // the timers are still there
+	default: // the timers serve as a fallback
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// warnings are what an operator should know of this node.
+// warnings returns this node's warnings for operators.
 func (n *Node) warnings() []string {
 	var all []string
 	if n.security != nil {
@@ -24,7 +24,7 @@ func (n *Node) warnings() []string {
 	return all
 }
 
-// warnings are those of all servers, and what is odd about them together.
+// warnings returns the warnings of all servers, and warnings about differences between them.
 func (p *pilot) warnings(servers []storage.ServerHealth) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,21 +10,20 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// A leader whose disk stalls goes on leading: its heartbeats are sent beside the
-// write that hangs, so nobody else is elected and nothing commits (hashicorp/raft#503). The library
-// cannot help itself, because the goroutine that hangs is the one that would hand
-// over or step down. So the watchdog silences it: its leader run ends, nothing of
-// Raft leaves this node any more, and the others elect one of themselves. When the
-// write returns the node finds itself deposed and follows.
+// A leader whose disk stalls keeps leading: it sends heartbeats in parallel with the hung write, so
+// no other node is elected and nothing commits (hashicorp/raft#503). The library cannot recover,
+// because the hung goroutine is the one that would hand over or step down. So the watchdog silences
+// the node: its leader run stops, it sends no more Raft messages, and the other nodes elect a new
+// leader. When the write returns, the node learns that it was deposed and becomes a follower.
 
-// watchdogSteps is how often in a stall timeout the watchdog looks whether a stall is
-// over. Before that it looks when the write that is going on would have stalled: without
-// one, a whole stall timeout later.
+// watchdogSteps is how many times per stall timeout the watchdog checks whether a stall is over.
+// Outside a stall, it checks when the current write would count as stalled, or a whole stall
+// timeout later if there is no write.
 const watchdogSteps = 10
 
-// oldestWrite is how long the write has taken that is going on, and where: to log and
-// vote, or to the state. A leader that cannot apply what is committed answers nobody,
-// and goes on taking entries until the library's queue is full.
+// oldestWrite returns how long the current write has taken, and its directory: that of the log and
+// vote, or that of the state. The state matters because a leader that cannot apply committed
+// entries answers no client, and keeps accepting entries until the library's queue is full.
 func (n *Node) oldestWrite() (age time.Duration, dir string) {
 	logged, applied := n.stores.WriteAge(), n.fsm.WriteAge()
 	if applied > logged {
@@ -33,7 +32,7 @@ func (n *Node) oldestWrite() (age time.Duration, dir string) {
 	return logged, n.dir.File("raft")
 }
 
-// runWatchdog looks at the write that is going on until ctx ends.
+// runWatchdog monitors the current write until ctx is done.
 func (n *Node) runWatchdog(ctx context.Context) {
 	timeout := n.cfg.Disk.StallTimeout
 	next := time.NewTimer(timeout)
@@ -65,7 +64,7 @@ func (n *Node) runWatchdog(ctx context.Context) {
 	}
 }
 
-// stall is the begin of a stall.
+// stall handles the start of a stall.
 func (n *Node) stall(ctx context.Context, age time.Duration, dir string) {
 	n.metrics.diskStalls.Inc()
 	n.stalled.Store(true)
@@ -79,7 +78,7 @@ func (n *Node) stall(ctx context.Context, age time.Duration, dir string) {
 	n.fallSilent(ctx)
 }
 
-// unstall is the end of a stall.
+// unstall handles the end of a stall.
 func (n *Node) unstall() {
 	n.stalled.Store(false)
 	if n.silenced.CompareAndSwap(true, false) {
@@ -89,8 +88,8 @@ func (n *Node) unstall() {
 	n.logger.Info("disk writes again")
 }
 
-// fallSilent makes the others elect one of themselves: this node's leader run ends, and
-// nothing of Raft leaves it any more until unstall.
+// fallSilent makes the other nodes elect a new leader: it stops this node's leader run, and blocks
+// its Raft messages until unstall.
 func (n *Node) fallSilent(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -102,7 +101,7 @@ func (n *Node) fallSilent(ctx context.Context) {
 	n.changed.broadcast()
 }
 
-// writable is the error of a write that this leader must not take, or nil.
+// writable returns an error if this leader must not accept writes.
 func (n *Node) writable() error {
 	if n.stalled.Load() {
 		return notProposed(fmt.Errorf("the disk of %s has stalled", n.cfg.NodeName))
@@ -110,12 +109,11 @@ func (n *Node) writable() error {
 	return n.refuseFull()
 }
 
-// scrubPause is how often a node that is not ready yet is asked again.
+// scrubPause is the interval for polling until the node is ready.
 const scrubPause = 500 * time.Millisecond
 
-// runScrub reads the whole state once, when the node has come up:
-// what the disk changed while the node was down shows in no other way
-// before it does harm.
+// runScrub reads the whole state once after startup. That is the only way to detect corruption from
+// the node's downtime before it does harm.
 func (n *Node) runScrub(ctx context.Context) {
 	tick := time.NewTicker(scrubPause)
 	defer tick.Stop()
