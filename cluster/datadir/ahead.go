@@ -2,10 +2,10 @@ package datadir
 
 import "fmt"
 
-// CheckAhead refuses a state file that holds more than log and snapshots
-// together: entries are applied only after they are in the log, so this log is
-// not the one that the state came from, or its end was lost. To go on would make
-// this node vote, and perhaps lead, without entries that it acknowledged.
+// CheckAhead refuses a state file that is ahead of both the log and the snapshots. Entries are
+// applied only after they are in the log, so either the state came from a different log, or the end
+// of this log was lost. If the node continued, it would vote, and perhaps lead, without entries
+// that it acknowledged.
 func (s *Stores) CheckAhead(applied uint64) error {
 	last, err := s.Log.LastIndex()
 	if err != nil {
@@ -17,7 +17,7 @@ func (s *Stores) CheckAhead(applied uint64) error {
 	}
 	if end := max(last, snapshot); applied > end {
 		return fmt.Errorf("the state file has applied index %d, but log and snapshots end at index %d: the end of the log was lost; "+
-			"put the raft directory that belongs to it back if there is a copy of it", applied, end)
+			"if you have a copy of the matching raft directory, restore it", applied, end)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ type CheckProblem struct {
 	Remedy  string `json:"remedy,omitempty"`
 }
 
-// CheckedSnapshot is a snapshot that was looked at.
+// CheckedSnapshot describes a snapshot that was checked.
 type CheckedSnapshot struct {
 	ID    string `json:"id"`
 	Index uint64 `json:"index"`
@@ -28,14 +28,13 @@ type CheckedSnapshot struct {
 	Whole bool   `json:"whole"`
 }
 
-// CheckedState is the state file that was looked at.
+// CheckedState describes the state file that was checked.
 type CheckedState struct {
 	Index  uint64 `json:"index"`
 	Term   uint64 `json:"term"`
 	Digest string `json:"digest"`
 	Bytes  int64  `json:"bytes"`
-	// Trusted is false for one that the next start rebuilds, see the power-loss
-	// rule.
+	// Trusted is false if the next start rebuilds the file, see the power-loss rule.
 	Trusted bool `json:"trusted"`
 }
 
@@ -49,22 +48,20 @@ type CheckReport struct {
 	Configuration []Peer            `json:"configuration"`
 	Snapshots     []CheckedSnapshot `json:"snapshots"`
 	State         *CheckedState     `json:"state,omitempty"`
-	// Problems keep the node from starting, or from doing what it should. Notes do
-	// not.
+	// Problems keep the node from starting or from working correctly. Notes do not.
 	Problems []CheckProblem `json:"problems"`
 	Notes    []string       `json:"notes"`
 }
 
-// checker looks at a directory that nobody has open.
+// checker checks a directory that no node has open.
 type checker struct {
 	*Dir
 	report *CheckReport
 }
 
-// Check verifies the data directory of a stopped node, and changes nothing in it:
-// identity, term and vote, log, snapshots and state, each as far as its bytes can
-// tell. An error means that nothing could be checked; what is wrong is in the
-// report.
+// Check verifies the data directory of a stopped node without changing it: identity, term and vote,
+// log, snapshots and state, as far as their contents allow. An error means that nothing could be
+// checked; problems are listed in the report.
 func Check(dir string) (CheckReport, error) {
 	if info, err := os.Stat(dir); err != nil {
 		return CheckReport{}, err
@@ -81,7 +78,7 @@ func Check(dir string) (CheckReport, error) {
 	return check(d), nil
 }
 
-// check is Check of a directory that is locked.
+// check is Check for a directory that is already locked.
 func check(d *Dir) CheckReport {
 	report := CheckReport{DataDir: d.Path, Problems: []CheckProblem{}, Notes: []string{}, Snapshots: []CheckedSnapshot{}, Configuration: []Peer{}}
 	c := &checker{Dir: d, report: &report}
@@ -93,14 +90,14 @@ func check(d *Dir) CheckReport {
 	c.checkLog()
 	c.checkState()
 	if len(report.Problems) == 0 {
-		// What a start looks at first: no other word may be the last.
+		// Run the checks of a start too, so that Check never passes what a start refuses.
 		c.try("", c.RejoinRemedy(), c.Verify)
 	}
 	return report
 }
 
-// sound is check as an error, for whoever is about to rewrite a directory. A snapshot
-// that is damaged stands in nobody's way when a later one is whole.
+// sound runs check and returns its result as an error, for callers that are about to rewrite the
+// directory. A damaged snapshot is ignored if a later one is intact.
 func (d *Dir) sound() error {
 	report := check(d)
 	whole := uint64(0)
@@ -121,12 +118,12 @@ func (d *Dir) sound() error {
 	return nil
 }
 
-// problem adds what is wrong with a file.
+// problem records a problem with a file.
 func (c *checker) problem(name string, err error, remedy string) {
 	var known *DamageError
 	switch {
 	case noRoom(err):
-		known = c.damage(name, fmt.Errorf("it could not be checked: %w", err), "make room in "+c.Path+" for a copy of it, or set TMPDIR to a directory that has it, and check again")
+		known = c.damage(name, fmt.Errorf("it could not be checked: %w", err), "make room in "+c.Path+" for a copy of it, or set TMPDIR to a directory with enough space, and check again")
 	case !errors.As(err, &known):
 		known = c.damage(name, err, remedy)
 	}
@@ -143,14 +140,14 @@ func (c *checker) note(format string, args ...any) {
 	c.report.Notes = append(c.report.Notes, fmt.Sprintf(format, args...))
 }
 
-// try is guard for a part of the check.
+// try runs a part of the check under Guard.
 func (c *checker) try(name, remedy string, part func() error) {
 	if err := c.Guard(name, remedy, part); err != nil {
 		c.problem(name, err, remedy)
 	}
 }
 
-// checkRecord reports whether it is known whose directory this is.
+// checkRecord reports whether the directory's node is known.
 func (c *checker) checkRecord() bool {
 	found, err := c.readRecord()
 	switch {
@@ -163,17 +160,17 @@ func (c *checker) checkRecord() bool {
 	}
 	c.report.ServerID, c.report.ClusterID, c.report.LogStore = c.ServerID(), c.record.ClusterID, c.record.LogStore
 	if c.Away() {
-		c.note("the node left its cluster, and stays away until `oprc-pm cluster join` asks it back")
+		c.note("the node left its cluster, and stays out until you run `oprc-pm cluster join`")
 	}
 	for _, name := range []string{"peers.json", "names.json"} {
 		addrs := map[string]string{}
 		if _, err := ReadJSON(c.File(name), &addrs); err != nil {
-			c.note("%s is unreadable, which costs nothing but a hint: %v", c.File(name), err)
+			c.note("%s is unreadable, but only holds hints: %v", c.File(name), err)
 		}
 	}
 	var r raising
 	if found, err := ReadJSON(c.File(raiseFile), &r); err != nil || found {
-		c.problem(raiseFile, errors.New("the node ended while it raised the index of the cluster for a restore"), c.RejoinRemedy())
+		c.problem(raiseFile, errors.New("the node stopped while it raised the index of the cluster for a restore"), c.RejoinRemedy())
 	}
 	c.try("promise.json", c.RejoinRemedy(), func() error {
 		_, err := c.OpenPromises()
@@ -182,7 +179,7 @@ func (c *checker) checkRecord() bool {
 	return true
 }
 
-// checkState compares the state file with itself and with the log.
+// checkState checks that the state file is consistent in itself and with the log.
 func (c *checker) checkState() {
 	path := c.File(StateFile)
 	info, err := os.Stat(path)
@@ -211,8 +208,8 @@ func (c *checker) checkState() {
 	}
 }
 
-// logRead reports whether log and snapshots were read without a problem, so that
-// where they end is known.
+// logRead reports whether the log and the snapshots were read without a problem, so that their end
+// is known.
 func (c *checker) logRead() bool {
 	for _, p := range c.report.Problems {
 		if p.File == c.File(c.LogName()) || filepath.Dir(p.File) == c.File(c.LogName()) {
@@ -236,7 +233,7 @@ func stateClusterID(path string) (id string, err error) {
 	return id, err
 }
 
-// pathsBelow are the names of the directories in dir.
+// pathsBelow returns the names of the directories in dir.
 func pathsBelow(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// checkEntries reads the log behind the newest snapshot. The library does so too when it starts,
-// but panics at a damaged entry.
+// checkEntries reads the log after the newest snapshot. The library does the same at startup, but
+// panics on a damaged entry.
 func (s *Stores) checkEntries() error {
 	last, lerr := s.Log.LastIndex()
 	snapshot, serr := s.NewestSnapshot()

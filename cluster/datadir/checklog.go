@@ -48,7 +48,7 @@ func (c *checker) checkStableStore() {
 	})
 }
 
-// missing is a problem of a node that belongs to a cluster, and none of a fresh one.
+// missing reports a missing file. That is a problem only if the node belongs to a cluster.
 func (c *checker) missing(name string) {
 	if c.record.ClusterID != "" {
 		c.problem(name, errors.New("it is missing"), c.RejoinRemedy())
@@ -86,8 +86,7 @@ func (c *checker) stableRead() bool {
 	return !slices.ContainsFunc(c.report.Problems, func(p CheckProblem) bool { return p.File == c.File(stableFile) })
 }
 
-// openLog opens the log so that it is not changed. raft-wal mends what it opens, so
-// it gets a copy.
+// openLog opens the log without changing it. raft-wal repairs what it opens, so it gets a copy.
 func (d *Dir) openLog() (log raft.LogStore, closeLog func() error, err error) {
 	if d.record.LogStore != LogStoreWAL {
 		store, err := d.openBoltReadOnly(logFile)
@@ -121,7 +120,7 @@ func (d *Dir) openLog() (log raft.LogStore, closeLog func() error, err error) {
 	}, nil
 }
 
-// copySegments copies a log without the room that is kept for it.
+// copySegments copies a log without its reserved space.
 func copySegments(from, to string) error {
 	paths, err := segmentFiles(from)
 	if err != nil {
@@ -138,21 +137,21 @@ func copySegments(from, to string) error {
 	return nil
 }
 
-// tryAppend writes the next entry to the copy of a log, as the node will first of all: one
-// that can be read may still take nothing.
+// tryAppend appends an entry to the copy of a log, which is the first thing that the node will do.
+// A readable log may still refuse writes.
 func (c *checker) tryAppend(log raft.LogStore) error {
 	if _, copied := log.(*segmentedLog); !copied {
 		return nil
 	}
 	if err := log.StoreLog(&raft.Log{Index: c.report.LastIndex + 1, Term: max(c.report.LastTerm, 1), Type: raft.LogNoop}); err != nil {
-		return fmt.Errorf("it takes no further entry: %w", err)
+		return fmt.Errorf("no entry can be appended to it: %w", err)
 	}
 	return nil
 }
 
-// readLog checks that the log begins where a snapshot ends or before, that every
-// entry can be read and understood, and, from the snapshot on, that none is missing
-// and that terms grow.
+// readLog checks that there is no gap between the snapshot and the log, and that every entry can be
+// read and decoded. From the snapshot on, it also checks that no entry is missing and that terms
+// never decrease.
 func (c *checker) readLog(log raft.LogStore) error {
 	first, ferr := log.FirstIndex()
 	last, lerr := log.LastIndex()
@@ -165,7 +164,7 @@ func (c *checker) readLog(log raft.LogStore) error {
 	c.report.FirstIndex = first
 	covered := c.report.LastIndex // by snapshots
 	if first > covered+1 {
-		return fmt.Errorf("it begins at index %d and the newest whole snapshot ends at index %d: the entries between are missing", first, covered)
+		return fmt.Errorf("it begins at index %d and the newest intact snapshot ends at index %d: the entries between are missing", first, covered)
 	}
 	term := uint64(0)
 	for index := first; index <= last; index++ {
@@ -204,8 +203,8 @@ type storedSnapshot struct {
 	CRC []byte
 }
 
-// checkSnapshots verifies every snapshot: the library uses the newest that it can
-// list, so one that is damaged is one less to fall back on.
+// checkSnapshots verifies every snapshot. The library uses the newest one that it can list, so each
+// damaged snapshot is one fallback less.
 func (c *checker) checkSnapshots() {
 	names, err := pathsBelow(c.File(SnapsDir))
 	if err != nil {
@@ -232,7 +231,7 @@ func (c *checker) checkSnapshots() {
 }
 
 func (d *Dir) snapshotRemedy() string {
-	return "while the node starts without it, have it make another: oprc-pm cluster compact; otherwise " + d.RejoinRemedy()
+	return "if the node still starts, create a new snapshot: oprc-pm cluster compact; otherwise " + d.RejoinRemedy()
 }
 
 func (d *Dir) checkSnapshot(rel string) (meta storedSnapshot, err error) {

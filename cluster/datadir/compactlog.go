@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// CompactLog rewrites the log of a stopped node without the room that deleted
-// entries left in it. A log of raft-wal needs none of it.
+// CompactLog rewrites the log of a stopped node without the space left by deleted entries. A
+// raft-wal log needs no compaction.
 func CompactLog(dir string) (before, after int64, err error) {
 	d, err := openStopped(dir)
 	if err != nil {
@@ -20,7 +20,7 @@ func CompactLog(dir string) (before, after int64, err error) {
 	return d.CompactLog()
 }
 
-// CompactLog is CompactLog of a directory that is locked.
+// CompactLog is the function CompactLog for a directory that is already locked.
 func (d *Dir) CompactLog() (before, after int64, err error) {
 	path := d.File(logFile)
 	before = fileSize(path)
@@ -40,7 +40,7 @@ func (d *Dir) CompactLog() (before, after int64, err error) {
 	return before, fileSize(path), d.syncDir(d.File("raft"))
 }
 
-// compactBolt copies a file of bbolt, durably.
+// compactBolt copies a bbolt file, durably.
 func compactBolt(from, to string) (err error) {
 	if err := os.RemoveAll(to); err != nil {
 		return err

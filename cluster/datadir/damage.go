@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// DamageError is why a node does not start with the files that it finds. Nothing
-// was changed: what is to become of them is for people to decide.
+// DamageError explains why a node does not start with its files. Nothing was changed: the operator
+// decides what happens to them.
 type DamageError struct {
 	// File is the damaged file or directory.
 	File string
@@ -28,30 +28,31 @@ func (e *DamageError) Error() string {
 	return fmt.Sprintf("%s: %v; %s", e.File, e.Err, e.Remedy)
 }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (e *DamageError) Unwrap() error { return e.Err }
 
 const remedyNewer = "start the release that wrote it, or a later one"
 
-// RejoinRemedy is for damage that only the other nodes can make good.
+// RejoinRemedy is the remedy for damage that only the other nodes can repair.
 func (d *Dir) RejoinRemedy() string {
-	return "let the node come back empty, its data is moved aside: oprc-pm cluster rejoin --data-dir " + shell.Quote(d.Path)
+	return "move the node's data aside and let it rejoin empty: oprc-pm cluster rejoin --data-dir " + shell.Quote(d.Path)
 }
 
-// RebuildRemedy is for a state file, which snapshot and log hold once more.
+// RebuildRemedy is the remedy for a damaged state file, which can be rebuilt from the snapshot and
+// the log.
 func (d *Dir) RebuildRemedy() string {
-	return "have it rebuilt from snapshot and log, it is moved aside: oprc-pm cluster rebuild --data-dir " + shell.Quote(d.Path)
+	return "move it aside and have it rebuilt from snapshot and log: oprc-pm cluster rebuild --data-dir " + shell.Quote(d.Path)
 }
 
-// Damaged is err as damage of a file, but for what is none: a disk that refuses what is
-// written to it, or files that this user may not open. No moving aside mends those.
+// Damaged wraps err as damage of a file. A disk that refuses writes and a file that this user may
+// not open are not damage, because moving data aside does not fix them.
 func (d *Dir) Damaged(name string, err error, remedy string) error {
 	var refused *bolt.DiskError
 	var known *DamageError
 	switch {
 	case errors.As(err, &refused) || errors.As(err, &known) || errors.Is(err, os.ErrPermission):
 		return err
-	case bolt.Full(err): // only writing can end so
+	case bolt.Full(err): // only a write can fail this way
 		return bolt.Refused("write", d.File(filepath.FromSlash(name)), err)
 	}
 	return d.damage(name, err, remedy)
@@ -64,7 +65,7 @@ func (d *Dir) damage(name string, err error, remedy string) *DamageError {
 	return &DamageError{File: d.File(filepath.FromSlash(name)), Err: err, Remedy: remedy}
 }
 
-// The files that a node cannot do without, below its data directory.
+// The files that a node requires, relative to its data directory.
 const (
 	stableFile = "raft/stable.db"
 	logFile    = "raft/log.db"
@@ -75,7 +76,7 @@ const (
 	StateFile  = "fsm/state.db"
 )
 
-// ReserveName is the file that holds room for an emergency.
+// ReserveName is the file that reserves space for an emergency.
 const ReserveName = "reserve"
 
 // LogName is where the log is kept.
@@ -86,9 +87,8 @@ func (d *Dir) LogName() string {
 	return logFile
 }
 
-// Verify looks at the files before anything opens them: the libraries do not fail
-// on a damaged one, they take the process with them, or begin a new one where one
-// is missing.
+// Verify checks the files before anything opens them. The libraries return no error for a damaged
+// file: they crash the process. And they silently create a new file if one is missing.
 func (d *Dir) Verify() error {
 	if err := d.readable(); err != nil {
 		return err
@@ -117,10 +117,10 @@ func (d *Dir) Verify() error {
 	return d.Guard(StateFile, d.RebuildRemedy(), d.verifyState)
 }
 
-// verifyState looks at the state file as it will be opened.
+// verifyState checks the state file the way it will be opened.
 func (d *Dir) verifyState() error {
 	if fileSize(d.File(StateFile)) == 0 {
-		return nil // it is made anew
+		return nil // it will be recreated
 	}
 	if err := d.verifyFile(StateFile); err != nil {
 		return err
@@ -132,8 +132,8 @@ func (d *Dir) verifyState() error {
 	return err
 }
 
-// readStable looks at term and vote, and whose they are: who votes with another's
-// vote may elect two leaders. Raft's own answer to damage here is a panic.
+// readStable checks the term and the vote, and that they belong to this node. A node that uses
+// another node's vote may elect two leaders. Raft itself panics on damage here.
 func (d *Dir) readStable() (term uint64, err error) {
 	if fileSize(d.File(stableFile)) == 0 {
 		return 0, nil
@@ -159,8 +159,8 @@ func (d *Dir) readStable() (term uint64, err error) {
 	return term, nil
 }
 
-// verifyFile verifies a bbolt file that may be missing. One of no bytes is what is
-// left of making it.
+// verifyFile verifies a bbolt file that may be missing. An empty file is left over from an
+// interrupted creation.
 func (d *Dir) verifyFile(name string) error {
 	info, err := os.Stat(d.File(name))
 	if errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0 && (d.ClusterID() == "" || name == StateFile) {
@@ -172,8 +172,8 @@ func (d *Dir) verifyFile(name string) error {
 	return bolt.VerifyFile(d.File(name))
 }
 
-// Guard makes an error of damage that the libraries meet with a panic, or with a
-// fault of a mapped file, on this goroutine: each that touches a file needs its own.
+// Guard returns an error if damage makes a library panic, or causes a fault in a mapped file. It
+// covers only the calling goroutine, so each goroutine that touches a file needs its own Guard.
 func (d *Dir) Guard(name string, remedy string, open func() error) error {
 	if err := survive(open); err != nil {
 		return d.Damaged(name, err, remedy)
@@ -181,8 +181,8 @@ func (d *Dir) Guard(name string, remedy string, open func() error) error {
 	return nil
 }
 
-// survive makes an error of a panic of part, and of a fault of a mapped file: a page
-// that the disk cannot give ends the process otherwise.
+// survive turns a panic in part, or a fault in a mapped file, into an error. Otherwise an
+// unreadable page would crash the process.
 func survive(part func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

@@ -23,12 +23,12 @@ import (
 // Dir is the data directory of a node:
 //
 //	LOCK            held (flock) while a process has it open
-//	node.json       who this node is; written once, cluster id added once, and whether it left
+//	node.json       the node's identity (written once), cluster id (added once), whether it left
 //	promise.json    the bootstrap promise given, while there is one
 //	peers.json      newest known addresses of the other servers
 //	heard.json      left by release 0.6; not read
-//	raft/           stable.db, the log (log.db or wal/), snapshots/; wal/spare is room for
-//	                the next segment, which earlier releases do not look at
+//	raft/           stable.db, the log (log.db or wal/), snapshots/; wal/spare reserves space
+//	                for the next segment, and earlier releases ignore it
 //	fsm/            the applied state
 //
 // Directories are 0700 and files 0600.
@@ -36,7 +36,7 @@ type Dir struct {
 	Files
 	Path string
 	lock *os.File
-	// segmentBytes is the size of new segments of the log; 0: as fits the disk.
+	// segmentBytes is the size of new log segments; 0 picks a size that suits the disk.
 	segmentBytes int
 	// stable is the file of the stable store as Vanished first saw it.
 	stable atomic.Pointer[fs.FileInfo]
@@ -52,7 +52,7 @@ const (
 	LogStoreWAL  = "wal"
 )
 
-// DefaultSnapshotRetain is how many snapshots are kept where nobody says it.
+// DefaultSnapshotRetain is how many snapshots are kept by default.
 const DefaultSnapshotRetain = 2
 
 // nodeFormat is the layout of the data directory. A newer one is refused.
@@ -65,24 +65,24 @@ type nodeRecord struct {
 	ServerID  string `json:"server_id"`
 	LogStore  string `json:"log_store"`
 	ClusterID string `json:"cluster_id,omitempty"`
-	// Away: the node left its cluster, and comes back only when it is asked to. Earlier
-	// releases do not know this, and come back.
+	// Away: the node left its cluster, and rejoins only on request. Earlier releases ignore this
+	// field and rejoin.
 	Away bool `json:"away,omitempty"`
 }
 
-// Options say how a node opens its directory.
+// Options control how a node opens its directory.
 type Options struct {
-	// LogStore is the one that it wants; LogStoreAuto stands for what the directory has,
-	// and for LogStoreWAL in a new one.
+	// LogStore is the desired log store. LogStoreAuto selects the store that the directory already
+	// uses, or LogStoreWAL for a new directory.
 	LogStore string
-	// Patience is how long to wait for a process that has the directory: the one before,
-	// which is about to end.
+	// Patience is how long to wait for a previous process that is about to exit and still locks the
+	// directory.
 	Patience time.Duration
-	// SegmentBytes is the size of new segments of the log; 0: as fits the disk.
+	// SegmentBytes is the size of new log segments; 0 picks a size that suits the disk.
 	SegmentBytes int
 	// Logger may be nil.
 	Logger *slog.Logger
-	// Fault is nil but in tests.
+	// Fault is nil except in tests.
 	Fault bolt.Fault
 }
 
@@ -132,8 +132,8 @@ func Open(ctx context.Context, dir string, o Options) (_ *Dir, err error) {
 	return d, nil
 }
 
-// readRecord reads node.json. Without one there must be nothing else of a node:
-// a new identity with the log of another would be two nodes in one.
+// readRecord reads node.json. If it is missing, the directory must hold no other node data, because
+// a new identity must never inherit another node's log.
 func (d *Dir) readRecord() (found bool, err error) {
 	found, err = ReadJSON(d.File("node.json"), &d.record)
 	if err == nil && found && len(d.record.ServerID) != 32 {
@@ -156,8 +156,8 @@ func (d *Dir) readRecord() (found bool, err error) {
 	return false, nil
 }
 
-// Vanished names a part that a running node needs at its next start, and that is gone or was
-// replaced since the first call; "": none is.
+// Vanished returns a path that the running node needs for its next start, and that was deleted or
+// replaced since the first call. It returns "" if there is none.
 func (d *Dir) Vanished() string {
 	if _, err := os.Stat(d.File("node.json")); errors.Is(err, fs.ErrNotExist) {
 		return d.File("node.json")
@@ -166,14 +166,14 @@ func (d *Dir) Vanished() string {
 	if err == nil {
 		d.stable.CompareAndSwap(nil, &stable)
 	}
-	// A copy that was put in its place does not get what is written to the open file.
+	// A copy that replaced the file does not receive the writes to the open file.
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(stable, *d.stable.Load()) || d.lacksLog() {
 		return "the log in " + d.File("raft")
 	}
 	return ""
 }
 
-// lacksLog tells that neither log store has a file of entries.
+// lacksLog reports whether neither log store has a file of entries.
 func (d *Dir) lacksLog() bool {
 	if _, err := os.Stat(d.File(logFile)); !errors.Is(err, fs.ErrNotExist) {
 		return false
@@ -185,15 +185,15 @@ func (d *Dir) lacksLog() bool {
 	return !slices.ContainsFunc(files, func(f fs.DirEntry) bool { return filepath.Ext(f.Name()) == ".wal" })
 }
 
-// File is the path of what lies in the directory.
+// File returns the path of a file in the directory.
 func (d *Dir) File(elem ...string) string {
 	return filepath.Join(append([]string{d.Path}, elem...)...)
 }
 
-// LogStore is which log store the directory has.
+// LogStore returns the log store that the directory uses.
 func (d *Dir) LogStore() string { return d.record.LogStore }
 
-// ServerID is who the node is, for the life of the directory.
+// ServerID is the node's identity, for the life of the directory.
 func (d *Dir) ServerID() string { return d.record.ServerID }
 
 // ClusterID is the cluster that the node belongs to, "" for none.
@@ -222,14 +222,14 @@ func (d *Dir) SaveClusterID(id string) error {
 	return nil
 }
 
-// Away tells whether the node left its cluster and was not asked back.
+// Away reports whether the node left its cluster and was not asked to rejoin.
 func (d *Dir) Away() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.record.Away
 }
 
-// SaveAway records that the node left its cluster, or was asked back.
+// SaveAway records that the node left its cluster, or was asked to rejoin.
 func (d *Dir) SaveAway(away bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -245,7 +245,7 @@ func (d *Dir) SaveAway(away bool) error {
 	return nil
 }
 
-// RandomID draws 128 random bits, in hexadecimal.
+// RandomID returns 128 random bits, in hexadecimal.
 func RandomID() string {
 	var b [16]byte
 	rand.Read(b[:])

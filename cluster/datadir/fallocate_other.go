@@ -7,6 +7,6 @@ import (
 	"syscall"
 )
 
-// Fallocate says what Linux says of a file system that can't take room ahead. A full disk then
-// shows only when something is written.
+// Fallocate returns the error that Linux returns for a file system without preallocation. A full
+// disk is then noticed only on a write.
 func Fallocate(*os.File, uint32, int64, int64) error { return syscall.ENOTSUP }

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// faultySnapshots are snapshots on a disk that fails when a test wants it to. They
-// are there only where a fault was given.
+// faultySnapshots is a snapshot store that fails on a test's request. It is used only if a fault
+// was configured.
 type faultySnapshots struct {
 	raft.SnapshotStore
 	fault bolt.Fault
@@ -47,7 +47,7 @@ func (s *faultySink) Write(b []byte) (int, error) {
 func (s *faultySink) Close() error {
 	for _, op := range []string{"sync", "rename"} {
 		if err := s.of.fault.Before(op, s.of.path); err != nil {
-			_ = s.Cancel() // the fault is the news
+			_ = s.Cancel() // the fault is the error to report
 			return err
 		}
 	}

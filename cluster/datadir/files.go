@@ -11,12 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// Files writes small files so that they survive a crash, whole. Its fault is nil
-// but in tests.
+// Files writes small files so that they survive a crash intact. Its fault is nil except in tests.
 type Files struct{ fault bolt.Fault }
 
-// WriteJSON replaces path so that after a crash there is the old file or the
-// new one, whole.
+// WriteJSON replaces path atomically: after a crash, either the old file or the new one is there,
+// intact.
 func (f Files) WriteJSON(path string, v any) error {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
@@ -78,8 +77,8 @@ func (f Files) removeSync(path string) error {
 
 func (f Files) syncDir(dir string) error { return f.fault.SyncDir(dir) }
 
-// makeDir makes a directory and those above it that are missing, so that none of them
-// is gone after a loss of power: a node that found no directory would be a new one.
+// makeDir durably creates a directory and its missing parents. If a power loss removed one of them,
+// the node would start as a new node.
 func (f Files) makeDir(dir string) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Stat(dir); err == nil {
@@ -101,7 +100,7 @@ func (f Files) makeDir(dir string) error {
 	}
 	err = f.syncDir(above)
 	if errors.Is(err, os.ErrPermission) {
-		return nil // who may make a directory there need not be let read it
+		return nil // the user may be allowed to create a directory there, but not to read the parent
 	}
 	return err
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// ErrInUse tells that another process has the data directory.
+// ErrInUse means that another process has locked the data directory.
 var ErrInUse = errors.New("in use by another process")
 
-// lockInterval is how often a lock is tried that somebody has. To wait in the kernel
-// could not be ended.
+// lockInterval is the retry interval for a lock that is held. A blocking wait in the kernel could
+// not be canceled.
 const lockInterval = 20 * time.Millisecond
 
 // acquire takes the lock. The kernel releases it when the process ends, however
@@ -47,16 +47,16 @@ func (d *Dir) flock(f *os.File, how int) error {
 	return fmt.Errorf("lock data directory: %w", err)
 }
 
-// await is acquire that waits for the process before. A node that is killed, or told to
-// stop, is often succeeded before it has ended; a successor that gave up would be started
-// later each time.
+// await is like acquire, but waits for the previous process. A node that is killed or stopped is
+// often restarted before the old process has exited. If the new process gave up, each restart would
+// be delayed longer.
 func (d *Dir) await(ctx context.Context, patience time.Duration, logger *slog.Logger) error {
 	err := d.acquire()
 	if !errors.Is(err, ErrInUse) || patience <= 0 {
 		return err
 	}
 	begun := time.Now()
-	logger.Warn("another process has the data directory; this node starts when that has ended", "dir", d.Path, "patience", patience)
+	logger.Warn("another process has the data directory; this node starts when that process exits", "dir", d.Path, "patience", patience)
 	tick := time.NewTicker(lockInterval)
 	defer tick.Stop()
 	for {
@@ -72,12 +72,12 @@ func (d *Dir) await(ctx context.Context, patience time.Duration, logger *slog.Lo
 		case !errors.Is(err, ErrInUse):
 			return err
 		case time.Since(begun) >= patience:
-			return fmt.Errorf("%w, and still was after %v: stop that, or give this node a directory of its own", err, patience)
+			return fmt.Errorf("%w, and still was after %v: stop that process, or give this node a directory of its own", err, patience)
 		}
 	}
 }
 
-// InUse reports whether a process has the data directory.
+// InUse reports whether a process has locked the data directory.
 func InUse(dir string) bool {
 	d := &Dir{Path: dir}
 	err := d.share()
@@ -91,7 +91,7 @@ func Used(dir string) bool {
 	return err == nil
 }
 
-// share takes the lock beside other readers; a directory without one has no owner.
+// share takes a shared lock for reading. A directory without a lock file has no owner.
 func (d *Dir) share() error {
 	f, err := os.Open(d.File("LOCK"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -107,10 +107,10 @@ func (d *Dir) share() error {
 	return nil
 }
 
-// Close gives up the lock.
+// Close releases the lock.
 func (d *Dir) Close() {
 	if d.lock != nil {
-		_ = d.lock.Close() // the lock goes with it, whatever it says
+		_ = d.lock.Close() // releases the lock even on error
 		d.lock = nil
 	}
 }

@@ -15,22 +15,21 @@ const (
 	wholeKey = "OprcLogWhole"
 )
 
-// heldBytes is how much is appended before the mark is raised: a sync more for each.
+// heldBytes is how much is appended before the mark is raised. Each raise costs an extra sync.
 const heldBytes = 8 << 20
 
-// heldMark is an index that the log has at least, kept beside term and vote: a log
-// that ends before it lost what was synced, which nothing in the log itself tells.
-// It is raised with the first entries after a start, after every heldBytes, and when
-// the node closes, and lowered before entries at the end are deleted. Beside it is kept
-// which segment has its full length, so that one that was cut is told from one that never
-// had it.
+// heldMark is an index that the log is known to have reached, stored next to term and vote. A log
+// that ends before it has lost synced entries, which the log itself cannot reveal. The mark is
+// raised with the first entries after a start, after every heldBytes, and when the node closes. It
+// is lowered before entries at the end are deleted. It also records which segment has its full
+// length, to distinguish a truncated segment from one that never had that length.
 type heldMark struct {
 	stable *sealedStable
 	index  atomic.Uint64
-	// whole is of the segments, as they are; kept is what the store says.
+	// whole is the segments' current value; kept is the value in the store.
 	whole *atomic.Uint64
 	kept  atomic.Uint64
-	// since is what was appended after the mark was raised; -1 before it was.
+	// since counts the bytes appended since the mark was raised; -1 before the first raise.
 	since atomic.Int64
 }
 
@@ -61,7 +60,7 @@ func (h *heldMark) set(index uint64) error {
 	return nil
 }
 
-// appended is told of entries that were synced.
+// appended is called after entries were synced.
 func (h *heldMark) appended(entries []*raft.Log) error {
 	if h == nil || len(entries) == 0 {
 		return nil
@@ -93,8 +92,7 @@ func (h *heldMark) raise(last uint64) error {
 	return h.set(last)
 }
 
-// deleting is told of entries from first on that are about to be deleted, to the end
-// of the log.
+// deleting is called before the entries from first to the end of the log are deleted.
 func (h *heldMark) deleting(first uint64) error {
 	if h == nil || h.index.Load() < first {
 		return nil
@@ -102,8 +100,7 @@ func (h *heldMark) deleting(first uint64) error {
 	return h.set(max(first, 1) - 1)
 }
 
-// keepHeld raises the mark to the end of the log, when a node closes whose disk
-// refused nothing.
+// keepHeld raises the mark to the end of the log when the node closes, unless a write has failed.
 func (s *Stores) keepHeld() error {
 	if !s.running || s.sealed == nil || s.sealed.held == nil || s.disk.broken.Load() {
 		return nil
@@ -117,13 +114,13 @@ func (s *Stores) keepHeld() error {
 
 // logMarks are what the stable store knows of the log.
 type logMarks struct {
-	// held is an index that it has at least.
+	// held is an index that the log is known to have reached.
 	held uint64
 	// whole is the id of a segment that had its full length, plus one.
 	whole uint64
 }
 
-// readMarks reads them.
+// readMarks reads the marks from the stable store.
 func (d *Dir) readMarks() (m logMarks, err error) {
 	if !d.exists(stableFile) {
 		return m, nil
@@ -138,8 +135,8 @@ func (d *Dir) readMarks() (m logMarks, err error) {
 	return logMarks{held, whole}, errors.Join(herr, werr, store.Close())
 }
 
-// checkHeld refuses a log that ends before what it is known to have held, where no
-// snapshot holds that too.
+// checkHeld refuses a log that ends before an index that it is known to have reached, unless a
+// snapshot covers that index.
 func (d *Dir) checkHeld(last uint64, marks logMarks) error {
 	if marks.held <= last {
 		return nil

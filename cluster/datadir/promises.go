@@ -8,7 +8,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Promise of a new cluster, as its initiator makes it.
+// Promise describes a new cluster, as its initiator proposes it.
 type Promise struct {
 	Initiator string   `json:"initiator"`
 	ClusterID string   `json:"cluster_id"`
@@ -18,12 +18,12 @@ type Promise struct {
 	Query bool `json:"query,omitempty"`
 }
 
-// Promises keeps the one bootstrap promise that a fresh node may have given. It
-// is on disk before it is told to anybody, so that a restart does not forget it.
+// Promises keeps the one bootstrap promise that a fresh node may have given. The promise is written
+// to disk before it is sent, so that it survives a restart.
 //
-// A promise binds this node to one founding: while it holds, no other set of
-// servers can found a cluster that includes it. It ends when its cluster comes,
-// or when its initiator says that it dropped it or has left.
+// A promise binds this node to one bootstrap: while it holds, no other set of servers can bootstrap
+// a cluster that includes this node. It ends when that cluster forms, or when its initiator reports
+// that it dropped the proposal, or has left.
 type Promises struct {
 	files Files
 	path  string
@@ -47,7 +47,7 @@ func (d *Dir) OpenPromises() (*Promises, error) {
 	return p, nil
 }
 
-// Held is the promise given, nil without one.
+// Held returns the promise that this node gave, or nil.
 func (p *Promises) Held() *Promise {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,11 +80,11 @@ func (p *Promises) Clear() error {
 	return nil
 }
 
-// forgetFounding takes back what the library's bootstrap left when it ended, or the disk
-// refused, between its two writes: a term and no configuration. Nothing was founded
-// then, but with a term the library would never found anything again. Only this node
-// can have set it: it promised itself to a founding of its own, took part in no
-// election, and belongs to no cluster that could have given it a term.
+// forgetFounding undoes a library bootstrap that crashed, or failed to write, between its two
+// writes, and so left a term but no configuration. No cluster was created, but the library never
+// bootstraps once it has a term. Only this node's own bootstrap can have set that term: the node
+// promised itself to that bootstrap, took part in no election, and belongs to no cluster that could
+// have given it a term.
 func (s *Stores) forgetFounding(d *Dir) error {
 	promised, err := d.OpenPromises()
 	if err != nil {
@@ -105,7 +105,7 @@ func (s *Stores) forgetFounding(d *Dir) error {
 	last, lerr := s.Log.LastIndex()
 	snapshot, serr := s.NewestSnapshot()
 	if err := errors.Join(lerr, serr); err != nil {
-		return fmt.Errorf("look for what was founded: %w", err)
+		return fmt.Errorf("check for an earlier bootstrap: %w", err)
 	}
 	if !errors.Is(voteErr, raftboltdb.ErrKeyNotFound) || last > 0 || snapshot > 0 {
 		return nil

@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// readable finds a file that this user may not read. The libraries take a snapshot like that
-// for one that is not there, and the node would miss the end of its log. Commands that root
-// runs on a directory leave such files.
+// readable returns an error if this user may not read some file. The libraries treat an unreadable
+// snapshot as absent, and the node would then miss the end of its log. Running commands on the
+// directory as root leaves such files.
 func (d *Dir) readable() error {
 	for _, part := range []string{filepath.Dir(SnapsDir), StateDir} {
 		err := filepath.WalkDir(d.File(filepath.FromSlash(part)), func(path string, entry fs.DirEntry, err error) error {
@@ -25,7 +25,7 @@ func (d *Dir) readable() error {
 			if errors.Is(err, fs.ErrPermission) {
 				return err
 			}
-			return nil // whoever needs the file says what else is wrong with it
+			return nil // other errors are reported when the file is used
 		})
 		if err != nil {
 			return fmt.Errorf("%w; give all files to the user that runs the node: chown -R %d %s", err, os.Geteuid(), shell.Quote(d.Path))

@@ -9,11 +9,10 @@ import (
 // recentBytes bounds the data of the entries that recentLog keeps.
 const recentBytes = 8 << 20
 
-// recentLog keeps the newest entries of a log in memory, so that nobody reads back
-// from disk what was just written: each follower is sent it, and the applier gets it,
-// right afterwards. The library's own cache counts entries, whatever their size, and
-// hides that a log is monotonic: then a snapshot that is installed would leave a gap in
-// it.
+// recentLog keeps the newest entries of a log in memory. Right after an entry is written, it is
+// sent to each follower and to the applier, and should not have to be read back from disk. The
+// library's own cache counts entries regardless of size. It also hides that a log is monotonic, so
+// installing a snapshot would leave a gap in the log.
 type recentLog struct {
 	raft.LogStore
 	limit int
@@ -63,7 +62,7 @@ func (l *recentLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft
 // StoreLogs implements raft.LogStore. The library does not modify entries any more.
 func (l *recentLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.LogStore.StoreLogs(entries); err != nil {
-		// How much of it is there is not known.
+		// It is unknown how many of the entries were stored.
 		l.forget(0, ^uint64(0))
 		return err
 	}
@@ -88,7 +87,7 @@ func (l *recentLog) keep(entry *raft.Log) {
 	l.bytes += len(entry.Data)
 }
 
-// evict drops the oldest entries beyond the limit, but for the newest one.
+// evict drops the oldest entries beyond the limit, but always keeps the newest.
 func (l *recentLog) evict() {
 	n := 0
 	for n < len(l.entries)-1 && l.bytes > l.limit {
@@ -111,8 +110,8 @@ func (l *recentLog) forget(first, last uint64) {
 	l.drop(first, last)
 }
 
-// drop removes the entries from first to last, and when that leaves a gap, those
-// before it.
+// drop removes the entries from first to last. If that leaves a gap, it also removes the entries
+// before them.
 func (l *recentLog) drop(first, last uint64) {
 	if len(l.entries) == 0 || last < l.entries[0].Index || first > l.last() {
 		return

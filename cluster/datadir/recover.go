@@ -26,7 +26,7 @@ type Position struct {
 	LastTerm  uint64 `json:"last_term"`
 }
 
-// ahead reports whether p's log holds what q's lacks.
+// ahead reports whether p's log has entries that q's lacks.
 func (p Position) ahead(q Position) bool {
 	return p.LastTerm > q.LastTerm || p.LastTerm == q.LastTerm && p.LastIndex > q.LastIndex
 }
@@ -45,9 +45,9 @@ type RecoverOptions struct {
 	Peers []Peer
 	// Others are the positions of the other members whose disks are known.
 	Others []Position
-	// AcceptDataLoss goes on although positions differ or are unknown.
+	// AcceptDataLoss continues even if positions differ or are unknown.
 	AcceptDataLoss bool
-	// Do makes the change; without it Recover only says what it would do.
+	// Do makes the change; without it Recover only reports what it would do.
 	Do     bool
 	Logger *slog.Logger
 }
@@ -58,21 +58,19 @@ type RecoverReport struct {
 	// Before is the configuration in the log, After the one that replaces it.
 	Before []Peer `json:"before"`
 	After  []Peer `json:"after"`
-	// Objections stand in the way; with AcceptDataLoss they are only told.
+	// Objections block the recovery; with AcceptDataLoss they are only reported.
 	Objections []string `json:"objections"`
 	// Backup is the copy of the raft directory that was made first.
 	Backup string `json:"backup,omitempty"`
 	Done   bool   `json:"done"`
 }
 
-// ErrObjections is returned by Recover when the report's objections stand in the
-// way.
+// ErrObjections is returned by Recover when the report's objections block the recovery.
 var ErrObjections = errors.New("the recovery could lose writes")
 
-// Recover replaces the configuration of a stopped node, so that it, or the peers
-// named, can elect a leader without those that are lost. Every entry of the log
-// counts as committed then, and everything that only others hold is lost: hence
-// the objections.
+// Recover replaces the configuration of a stopped node, so that the node, or the given peers, can
+// elect a leader without the lost servers. Every entry of its log then counts as committed, and
+// entries that only other servers hold are lost. The objections warn about that.
 func Recover(o RecoverOptions) (report RecoverReport, err error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -82,8 +80,8 @@ func Recover(o RecoverOptions) (report RecoverReport, err error) {
 		return report, err
 	}
 	defer d.Close()
-	// Every entry and snapshot is about to count: all are read, and not only those that
-	// a start reads.
+	// Every entry and snapshot is about to count as committed, so read them all, not only those
+	// that a start reads.
 	if err := d.sound(); err != nil {
 		return report, err
 	}
@@ -108,10 +106,11 @@ func Recover(o RecoverOptions) (report RecoverReport, err error) {
 	return report, report.do(d, stores, o)
 }
 
-// openStopped opens the directory of a node that exists and does not run. Its files are
-// verified first, and what keeps the node from starting is refused here likewise.
+// openStopped opens the directory of an existing, stopped node. It verifies the files first, and
+// refuses whatever would keep the node from starting.
 func openStopped(dir string) (_ *Dir, err error) {
-	// Before the lock, which would make a file in a directory that is none of a node.
+	// Check before locking, because the lock would create a file in a directory that is not a
+	// node's.
 	found, err := (&Dir{Path: dir}).readRecord()
 	if err != nil {
 		return nil, err
@@ -182,7 +181,7 @@ func peersOf(servers []raft.Server) []Peer {
 	return peers
 }
 
-// plan decides on the new configuration and collects what speaks against it.
+// plan decides on the new configuration and collects the objections.
 func (r *RecoverReport) plan(o RecoverOptions, servers []raft.Server) error {
 	r.After = o.Peers
 	if len(o.Peers) == 0 {
@@ -213,7 +212,7 @@ func (r *RecoverReport) plan(o RecoverOptions, servers []raft.Server) error {
 	return nil
 }
 
-// compare objects to a position that differs from this node's.
+// compare adds an objection if a position differs from this node's.
 func (r *RecoverReport) compare(other Position) {
 	var objection string
 	switch {
@@ -224,7 +223,7 @@ func (r *RecoverReport) compare(other Position) {
 			other.ServerID, other.LastIndex, other.LastTerm, r.LastIndex, r.LastTerm)
 	case r.ahead(other):
 		objection = fmt.Sprintf("server %s holds less (index %d, term %d) than this node (index %d, term %d): "+
-			"what only this node holds may never have been acknowledged, and counts as written then",
+			"entries that only this node holds may never have been acknowledged, but will count as written",
 			other.ServerID, other.LastIndex, other.LastTerm, r.LastIndex, r.LastTerm)
 	default:
 		return
@@ -238,8 +237,8 @@ func (r *RecoverReport) do(d *Dir, stores *Stores, o RecoverOptions) (err error)
 	if err := copyTree(d.File("raft"), r.Backup); err != nil {
 		return fmt.Errorf("back up the raft directory (nothing was changed): %w", errors.Join(err, os.RemoveAll(r.Backup)))
 	}
-	// The entries are applied to a state of their own: the node's is left alone,
-	// and compares itself with the new snapshot at the next start.
+	// The entries are applied to a scratch state. The node's own state is left alone, and is
+	// compared with the new snapshot at the next start.
 	scratch := d.File("recover.tmp")
 	if err := os.RemoveAll(scratch); err != nil {
 		return fmt.Errorf("clear %s: %w", scratch, err)
@@ -270,7 +269,7 @@ func (r *RecoverReport) do(d *Dir, stores *Stores, o RecoverOptions) (err error)
 	return d.SaveAway(false) // it belongs to its cluster again
 }
 
-// recoveringFSM releases the snapshot that the library takes and forgets.
+// recoveringFSM releases the snapshot that the library takes but never releases.
 type recoveringFSM struct {
 	*fsm.FSM
 	taken raft.FSMSnapshot
@@ -304,7 +303,7 @@ func copyTree(from, to string) error {
 			return syncDir(filepath.Dir(target))
 		}
 		if !entry.Type().IsRegular() {
-			return fmt.Errorf("%s is no plain file", path)
+			return fmt.Errorf("%s is not a regular file", path)
 		}
 		return copyFile(path, target)
 	})

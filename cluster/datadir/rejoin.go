@@ -16,14 +16,14 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// asidePrefix begins the names of the directories that damaged data is moved to,
-// inside the data directory: a rename within one disk loses nothing.
+// asidePrefix is the name prefix of the directories that damaged data is moved to. They are inside
+// the data directory, because a rename within one disk loses nothing.
 const asidePrefix = "aside-"
 
 // SetAside is what Rejoin or Rebuild did.
 type SetAside struct {
 	DataDir string `json:"data_dir"`
-	// Voters are those that the directory knew of.
+	// Voters are the voters that were recorded in the directory.
 	Voters []Peer `json:"voters"`
 	// To is where the data is now.
 	To    string   `json:"to"`
@@ -34,7 +34,7 @@ type SetAside struct {
 // holds the cluster's data.
 var ErrOnlyCopy = errors.New("this directory may hold the only copy of the cluster's data")
 
-// lockStopped takes the lock of a directory whatever is in it.
+// lockStopped locks a directory regardless of its content.
 func lockStopped(dir string) (*Dir, error) {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -47,10 +47,9 @@ func lockStopped(dir string) (*Dir, error) {
 	return d, d.acquire()
 }
 
-// Rejoin moves everything in the data directory of a stopped node aside, so that
-// its next start is that of a new node, which joins the others with nothing. It is
-// refused, but for force, where by all that the directory tells nobody else has a
-// vote: then nobody else has the data.
+// Rejoin moves everything in the data directory of a stopped node aside, so that it next starts as
+// a new, empty node and joins the cluster. Without force, Rejoin refuses if the directory shows no
+// other voter, because then no other node has the data.
 func Rejoin(dir string, force bool) (r SetAside, err error) {
 	d, err := lockStopped(dir)
 	if err != nil {
@@ -72,17 +71,17 @@ func Rejoin(dir string, force bool) (r SetAside, err error) {
 	case known && others == 0:
 		return r, fmt.Errorf("%w: it knows of no other voter; restore a backup into a new directory, or use force", ErrOnlyCopy)
 	case !known && !d.knowsPeers(own):
-		return r, fmt.Errorf("%w: it cannot be read who else has a vote, and no other node is remembered; use force if there are others", ErrOnlyCopy)
+		return r, fmt.Errorf("%w: its list of voters cannot be read, and no other node is remembered; use force if there are other nodes", ErrOnlyCopy)
 	}
 	return r, d.setAside(&r, slices.Concat([]string{"fsm", "promise.json", raiseFile, tempName, ReserveName, "raft"}, asideLast))
 }
 
-// asideLast tells who the node is, and of others. It goes after what that is about: when a move ends
-// in between, the command can be given again, and the next start goes on by itself.
+// asideLast are the files that identify this node and its peers. They are moved after the data, so
+// that after an interrupted move the command can be repeated, or the next start finishes the move.
 var asideLast = []string{"names.json", "peers.json", "node.json"}
 
-// finishSetAside goes on with a move that ended before all was there. Without its log nobody can be
-// the node that it was.
+// finishSetAside completes an interrupted move. Without its log, the node cannot keep its old
+// identity.
 func (d *Dir) finishSetAside(logger *slog.Logger) error {
 	to, err := d.unfinished()
 	if to == "" || err != nil {
@@ -91,12 +90,12 @@ func (d *Dir) finishSetAside(logger *slog.Logger) error {
 	if err := d.moveTo(&SetAside{To: to}, asideLast); err != nil {
 		return err
 	}
-	logger.Warn("the data directory was being moved aside, and is now; this node is a new one", "to", to)
+	logger.Warn("finished an interrupted move of the data directory; this node starts as a new node", "to", to)
 	return nil
 }
 
-// unfinished is where the data was being moved when the power or the disk failed, or "". The log is
-// there then, and who the node is still here.
+// unfinished returns the target of a move that a power or disk failure interrupted, or "". In that
+// case the log is already there, and the node's identity is still here.
 func (d *Dir) unfinished() (string, error) {
 	if !d.exists("node.json") || d.exists(stableFile) {
 		return "", nil
@@ -117,8 +116,8 @@ func (d *Dir) unfinished() (string, error) {
 	return "", nil
 }
 
-// Rebuild moves the state file of a stopped node aside; the next start makes it
-// anew from snapshot and log. It is refused where those could not do that.
+// Rebuild moves the state file of a stopped node aside; the next start recreates it from the
+// snapshot and the log. Rebuild refuses if they are not sufficient for that.
 func Rebuild(dir string) (r SetAside, err error) {
 	report, err := Check(dir)
 	if err != nil {
@@ -138,7 +137,7 @@ func Rebuild(dir string) (r SetAside, err error) {
 	return r, d.setAside(&r, []string{"fsm"})
 }
 
-// setAside moves what is there of names.
+// setAside moves those of names that exist.
 func (d *Dir) setAside(r *SetAside, names []string) error {
 	to := d.File(asidePrefix + time.Now().UTC().Format("20060102T150405.000Z"))
 	if err := os.Mkdir(to, 0o700); err != nil {
@@ -148,7 +147,7 @@ func (d *Dir) setAside(r *SetAside, names []string) error {
 	return d.moveTo(r, names)
 }
 
-// moveTo moves what is there of names to r.To.
+// moveTo moves those of names that exist to r.To.
 func (d *Dir) moveTo(r *SetAside, names []string) error {
 	to := r.To
 	for _, name := range names {
@@ -167,7 +166,7 @@ func (d *Dir) moveTo(r *SetAside, names []string) error {
 	return nil
 }
 
-// ownID is who the node is, as far as that can be read.
+// ownID returns the node's server id, if it can be read.
 func (d *Dir) ownID() string {
 	var record nodeRecord
 	if _, err := ReadJSON(d.File("node.json"), &record); err != nil {
@@ -186,8 +185,8 @@ func (d *Dir) knowsPeers(own string) bool {
 	return len(addrs) > 0
 }
 
-// votersKnown finds the newest configuration that can be read. known is false when
-// there is none, or when what is newer than it cannot be read.
+// votersKnown finds the newest readable configuration. known is false if there is none, or if newer
+// data cannot be read.
 func (d *Dir) votersKnown() (voters []Peer, known bool) {
 	report := check(d)
 	if len(report.Configuration) > 0 {

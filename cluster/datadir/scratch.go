@@ -9,20 +9,20 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// errScratch tells that there is no place for copies: nothing is known of what should
-// have been copied.
+// errScratch means that there is no place for copies, so nothing is known about the files that
+// should have been copied.
 var errScratch = errors.New("make directory for copies")
 
-// noRoom reports whether a check failed because it could not make copies. It writes
-// nothing but those, so every error of a disk that takes no more is about them.
+// noRoom reports whether a check failed because it could not make copies. A check writes nothing
+// else, so every disk-full error is about the copies.
 func noRoom(err error) bool { return errors.Is(err, errScratch) || bolt.Full(err) }
 
-// systemTemp is the directory for temporary files where TMPDIR names none.
+// systemTemp is the directory for temporary files if TMPDIR is not set.
 const systemTemp = "/tmp"
 
-// scratch is a directory for copies of so many bytes, which the check removes. It is where
-// TMPDIR says, or else in the data directory, which is the one place where a container can
-// write for certain. Where there is no room, the other is taken.
+// scratch creates a directory for size bytes of copies, which the check removes afterward. It uses
+// TMPDIR if set, and otherwise the data directory, the only place where a container can certainly
+// write. If that place has no space, it uses the other one.
 func (d *Dir) scratch(size int64) (dir string, remove func(), err error) {
 	places := []func() (string, func(), error){d.scratchHere, scratchInSystem}
 	if os.TempDir() != systemTemp {
@@ -36,7 +36,7 @@ func (d *Dir) scratch(size int64) (dir string, remove func(), err error) {
 			continue
 		}
 		if remove != nil {
-			remove() // the one before has no room
+			remove() // the first place has no space
 		}
 		dir, remove = made, undo
 		if space, err := SpaceOf(dir); i == len(places)-1 || err != nil || space.Free >= uint64(max(size, 0)) {
@@ -56,7 +56,7 @@ func scratchInSystem() (string, func(), error) {
 	return dir, func() { _ = os.RemoveAll(dir) }, err // the system's temporary directory
 }
 
-// scratchHere makes a directory in the one that is emptied when the node starts.
+// scratchHere creates a directory inside the one that is emptied when the node starts.
 func (d *Dir) scratchHere() (string, func(), error) {
 	parent := d.File(tempName)
 	made := os.Mkdir(parent, 0o700) == nil
@@ -64,18 +64,20 @@ func (d *Dir) scratchHere() (string, func(), error) {
 	if err != nil {
 		return "", nil, err
 	}
-	// Who checks may be another user than the node, which must be able to empty it.
+	// The check may run as a different user than the node, which must be able to empty the
+	// directory.
 	d.giveToOwner(parent)
 	d.giveToOwner(dir)
 	return dir, func() {
-		_ = os.RemoveAll(dir) // what stays goes with the next start
+		_ = os.RemoveAll(dir) // the next start removes any leftovers
 		if made {
 			_ = os.Remove(parent) // unless another check uses it
 		}
 	}, nil
 }
 
-// giveToOwner gives a file to whom the data directory belongs, if this process may do that.
+// giveToOwner changes a file's owner to the owner of the data directory, if this process is allowed
+// to.
 func (d *Dir) giveToOwner(path string) {
 	info, err := os.Stat(d.Path)
 	if err != nil {

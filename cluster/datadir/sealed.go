@@ -16,38 +16,37 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// The log and the vote are what a cluster's promises rest on, and neither bbolt nor
-// raft-wal keeps a checksum of what it hands out again. So everything that Raft
-// stores passes here and is sealed with one, and a write that fails ends the node:
-// after a failed sync nobody knows what is on the disk, and a node that goes on
-// could acknowledge what it does not have.
+// A cluster's guarantees rest on the log and the vote, and neither bbolt nor raft-wal verifies a
+// checksum on reads. So everything that Raft stores passes through here and is sealed with a
+// checksum. A failed write stops the node: after a failed sync the disk's content is unknown, and a
+// node that continued could acknowledge entries that it does not have.
 //
-// Entries and votes of releases that sealed nothing are read as they are, and
-// those releases read sealed ones.
+// Unsealed entries and votes from older releases are read as they are, and those releases can read
+// sealed ones.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// errSeal is a checksum that differs.
+// errSeal is a checksum mismatch.
 var errSeal = errors.New("its checksum differs, the disk changed it")
 
-// EntryOverhead is what an entry of the log takes beside its data, about.
+// EntryOverhead is the approximate size of a log entry without its data.
 const EntryOverhead = 64
 
-// diskWatch is what the stores tell of their disk.
+// diskWatch collects what the stores observe about their disk.
 type diskWatch struct {
-	// fault, if not nil, is asked before operations on files: for tests.
+	// fault, if not nil, is called before file operations, for tests.
 	fault bolt.Fault
-	// logged and voted are the writes that are going on, to the log and to term and vote:
-	// they may be beside each other.
+	// logged and voted track the current write to the log, and to term and vote. The two may
+	// overlap.
 	logged, voted bolt.Underway
-	// failed is told of the first write that fails, and of damage that is found.
-	// It is nil while nobody but Open uses the stores.
+	// failed is called for the first failed write, and when damage is found. It is nil while only
+	// Open uses the stores.
 	failed atomic.Pointer[func(error)]
-	// broken: a write failed, and what is on the disk is not known.
+	// broken: a write failed, so the disk's content is unknown.
 	broken atomic.Bool
 }
 
-// fail ends the node. It reports whether there is one.
+// fail stops the node. It reports whether there is a node to stop.
 func (w *diskWatch) fail(err error) bool {
 	failed := w.failed.Load()
 	if failed == nil {
@@ -62,9 +61,9 @@ type sealedLog struct {
 	inner raft.LogStore
 	file  string
 	disk  *diskWatch
-	// held is nil for a store whose own checks find the loss of its end.
+	// held is nil for a store that detects the loss of its end by itself.
 	held *heldMark
-	// room is that of a log in segments, nil without one.
+	// room manages the space of a segmented log; nil for other logs.
 	room *segmentRoom
 	// cut: entries at the end were deleted, and none were stored since.
 	cut atomic.Bool
@@ -90,8 +89,8 @@ func (l *sealedLog) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// read names the file in an error of reading it, which may be a fault of the mapping:
-// it is met on goroutines of the library's, where nobody else would catch it.
+// read adds the file name to a read error. It also catches faults of the memory mapping, which
+// happen on the library's goroutines, where nothing else would catch them.
 func (l *sealedLog) read(part func() error) error {
 	err := survive(part)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
@@ -100,8 +99,8 @@ func (l *sealedLog) read(part func() error) error {
 	return err
 }
 
-// GetLog implements raft.LogStore. The library answers damage with a panic that
-// says nothing of the file; here it is a fault of the node.
+// GetLog implements raft.LogStore. On damage the library would panic without naming the file, so
+// GetLog reports a node fault instead.
 func (l *sealedLog) GetLog(index uint64, entry *raft.Log) error {
 	err := survive(func() error { return l.inner.GetLog(index, entry) })
 	if errors.Is(err, raft.ErrLogNotFound) {
@@ -144,11 +143,11 @@ func (l *sealedLog) StoreLogs(entries []*raft.Log) error {
 	}
 	if err == nil {
 		l.cut.Store(false)
-		return l.held.appended(entries) // a failure ends the node
+		return l.held.appended(entries) // a failure stops the node
 	}
 	if errors.Is(err, ErrNoRoom) && !l.cut.Load() {
-		// The log is as it was, and the library knows it so: it tries again. But where it has
-		// just deleted entries it goes on to count them.
+		// The log is unchanged, as the library assumes, and the library retries. But if it has just
+		// deleted entries, it would keep counting them.
 		return bolt.Refused("write", l.file, err)
 	}
 	return l.written(l.room.explain(err))
@@ -200,7 +199,7 @@ func entrySum(entry *raft.Log) uint32 {
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, entry.Data)
 }
 
-// checkSeal verifies an entry that was read and takes the seal off.
+// checkSeal verifies an entry that was read, and removes the seal.
 func checkSeal(index uint64, entry *raft.Log) error {
 	seal := entry.Extensions
 	entry.Extensions = nil
@@ -208,7 +207,7 @@ func checkSeal(index uint64, entry *raft.Log) error {
 	case entry.Index != index:
 		return fmt.Errorf("it says that it is entry %d", entry.Index)
 	case len(seal) == 0:
-		return nil // of a release that sealed nothing
+		return nil // unsealed, from an older release
 	case len(seal) != 5 || seal[0] != sealVersion || binary.BigEndian.Uint32(seal[1:]) != entrySum(entry):
 		return errSeal
 	}
@@ -220,14 +219,14 @@ type sealedStable struct {
 	inner raft.StableStore
 	file  string
 	disk  *diskWatch
-	// again is the term that the library sets first, as it found it; nil once it has.
+	// again is the stored term, which the library writes back first; nil once it has.
 	again atomic.Pointer[uint64]
 }
 
 var _ raft.StableStore = (*sealedStable)(nil)
 
-// voteMark separates a value from its checksum. What Raft stores here as text has
-// no zero byte; of two one is left when the disk changes the other.
+// voteMark separates a value from its checksum. The text that Raft stores here has no zero byte.
+// The mark has two, so that one remains if the disk corrupts the other.
 var voteMark = []byte{0, 'c', 'r', 'c', 0}
 
 func stableSum(key, value []byte) []byte {
@@ -245,7 +244,7 @@ func (s *sealedStable) Get(key []byte) ([]byte, error) {
 		if bytes.IndexByte(stored, 0) >= 0 {
 			return nil, s.damaged(key)
 		}
-		return stored, nil // of a release that sealed nothing
+		return stored, nil // unsealed, from an older release
 	}
 	value := stored[:at]
 	if !bytes.Equal(stored[at+len(voteMark):], stableSum(key, value)) {
@@ -266,7 +265,7 @@ func (s *sealedStable) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	switch {
-	case len(stored) == 8: // of a release that sealed nothing
+	case len(stored) == 8: // unsealed, from an older release
 	case len(stored) == 8+crc32.Size && bytes.Equal(stored[8:], stableSum(key, stored[:8])):
 	default:
 		return 0, s.damaged(key)
@@ -277,12 +276,11 @@ func (s *sealedStable) GetUint64(key []byte) (uint64, error) {
 // currentTerm is the library's key of the term.
 const currentTerm = "CurrentTerm"
 
-// termOfBootstrap is what the library sets while it founds a cluster, where it
-// takes a failure for an answer. Elsewhere it panics when the term cannot be kept.
+// termOfBootstrap is the term that the library sets during bootstrap, the only place where it
+// handles a failure. Elsewhere it panics if the term cannot be stored.
 const termOfBootstrap = 1
 
-// SetUint64 implements raft.StableStore. Releases that sealed nothing read the
-// first eight bytes.
+// SetUint64 implements raft.StableStore. Releases without seals read the first eight bytes.
 func (s *sealedStable) SetUint64(key []byte, value uint64) error {
 	// gofail: var stableBeforeSet struct{}
 	isTerm := string(key) == currentTerm
@@ -297,10 +295,10 @@ func (s *sealedStable) SetUint64(key []byte, value uint64) error {
 	return err
 }
 
-// isThere reports whether the library sets a term for the second time, where it can
-// only panic when the disk refuses: when it starts, before anybody else sets one, and
-// right after it founded a cluster. Otherwise a term is always written: several
-// goroutines of the library's set it.
+// isThere reports whether the library is rewriting a term that is already stored, at a point where
+// a failed write would make it panic: at startup, before anything else sets a term, and right after
+// a bootstrap. In all other cases the term is written, because several of the library's goroutines
+// set it.
 func (s *sealedStable) isThere(term uint64) bool {
 	if again := s.again.Swap(nil); again != nil && *again == term {
 		return true
@@ -312,15 +310,15 @@ func (s *sealedStable) isThere(term uint64) bool {
 	return err == nil && stored == term
 }
 
-// keepTerm writes the term that is there once more, as the library does when it
-// starts. Call it before.
+// keepTerm rewrites the stored term, as the library does at startup. Call it before the library
+// starts.
 func (s *sealedStable) keepTerm() error {
 	term, err := s.GetUint64([]byte(currentTerm))
 	if err == nil {
 		err = s.SetUint64([]byte(currentTerm), term)
 	}
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		term, err = 0, nil // which is what the library takes it for
+		term, err = 0, nil // the library treats it the same way
 	}
 	if err == nil {
 		s.again.Store(&term)

@@ -13,17 +13,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Beside its content a snapshot has a file that says which index it is of and who the
-// members are. The library keeps a checksum of the content alone, and a node that read a
-// changed id there would make a server of it that never was. So a sum is kept of that file.
-// Snapshots of releases that kept none are read as they are, and those releases ignore it.
+// Besides its content, a snapshot has a metadata file with its index and the members. The library
+// checksums only the content, so a corrupted id in the metadata would create a server that never
+// existed. This file adds a checksum of the metadata. Snapshots from releases without it are read
+// as they are, and those releases ignore it.
 
 const (
 	snapshotMeta = "meta.json"
 	snapshotSum  = "meta.sum"
 )
 
-// sealedSnapshots are snapshots with that sum. One where it differs is not among them.
+// sealedSnapshots is a snapshot store with that checksum. It hides snapshots whose checksum
+// differs.
 type sealedSnapshots struct {
 	raft.SnapshotStore
 	dir    *Dir
@@ -71,8 +72,8 @@ type sealedSink struct {
 	of *sealedSnapshots
 }
 
-// Close implements raft.SnapshotSink. The snapshot is whole before its sum is there: after a
-// crash between the two it is one without.
+// Close implements raft.SnapshotSink. The snapshot is complete before its checksum is written, so a
+// crash in between leaves a snapshot without a checksum.
 func (s *sealedSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
@@ -91,12 +92,12 @@ func (s *sealedSink) Close() error {
 func (d *Dir) sumSnapshot(folder string) (string, error) {
 	text, err := os.ReadFile(d.File(folder, snapshotMeta))
 	if err != nil {
-		return "", fmt.Errorf("read what a snapshot is of: %w", err)
+		return "", fmt.Errorf("read snapshot metadata: %w", err)
 	}
 	return fmt.Sprintf("%08x", crc32.Checksum(text, castagnoli)), nil
 }
 
-// checkSnapshotSum tells whether the disk has changed what a snapshot is of.
+// checkSnapshotSum returns an error if a snapshot's metadata is corrupted.
 func (d *Dir) checkSnapshotSum(folder string) error {
 	kept, err := os.ReadFile(d.File(folder, snapshotSum))
 	if errors.Is(err, fs.ErrNotExist) {

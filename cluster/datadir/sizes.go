@@ -9,8 +9,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Size is how big a file, or a directory of files, is, and how much of that
-// waits to be used again.
+// Size is the size of a file or directory, and how much of it is free for reuse.
 type Size struct {
 	Name        string
 	Bytes, Free int64
@@ -34,7 +33,7 @@ func fileSize(path string) int64 {
 	return info.Size()
 }
 
-// DirSize adds up the files below path. Those that go meanwhile do not count.
+// DirSize adds up the files below path. Files that are deleted meanwhile do not count.
 func DirSize(path string) (total int64) {
 	_ = filepath.WalkDir(path, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
@@ -48,7 +47,7 @@ func DirSize(path string) (total int64) {
 	return total
 }
 
-// SnapshotTimes are when the snapshots were finished.
+// SnapshotTimes returns the times at which the snapshots were finished.
 func (d *Dir) SnapshotTimes() []time.Time {
 	found, _ := filepath.Glob(filepath.Join(d.File(SnapsDir), "*", "state.bin"))
 	var times []time.Time

@@ -7,10 +7,11 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
-// Space is the room on a disk, in bytes.
+// Space is the space on a disk, in bytes.
 type Space struct{ Free, Total uint64 }
 
-// SpaceOf asks the system; what only the superuser may use does not count as free.
+// SpaceOf asks the operating system. Space that is reserved for the superuser does not count as
+// free.
 func SpaceOf(path string) (Space, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(path, &st); err != nil {
@@ -20,8 +21,8 @@ func SpaceOf(path string) (Space, error) {
 	return Space{Free: st.Bavail * size, Total: st.Blocks * size}, nil
 }
 
-// A log takes two segments at least: that which is written, and the room for the next. On
-// a small disk they are smaller, so that they are a thirty-second part of it.
+// A log needs at least two segments: the current one, and the space for the next. On a small disk
+// the segments are smaller, so that they use 1/32 of it.
 const (
 	leastSegmentBytes = 4 << 20
 	segmentShare      = 64

@@ -23,9 +23,9 @@ type Stores struct {
 	// sealed is the log without a cache in front of it.
 	sealed  *sealedLog
 	closers []io.Closer
-	// running: the library was started with what is here.
+	// running: the library was started with these stores.
 	running bool
-	// room is that of a log in segments, nil without one.
+	// room manages the space of a segmented log; nil for other logs.
 	room *segmentRoom
 	// disk watches what is written through stable and log.
 	disk *diskWatch
@@ -74,15 +74,15 @@ func openStores(d *Dir, retain int, logger *slog.Logger) (_ *Stores, err error) 
 	if err := cmp.Or(s.checkContinuity(), s.checkEntries()); err != nil {
 		return nil, d.Damaged(d.LogName(), err, d.RejoinRemedy())
 	}
-	// What the libraries make they sync, but not that it is there.
+	// The libraries sync the files that they create, but not the directory entries.
 	if err := d.syncDir(d.File("raft")); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-// Prepare writes what must be there before the library starts, while an error is still
-// an answer.
+// Prepare writes what must exist before the library starts, while a failure can still be returned
+// as an error.
 func (s *Stores) Prepare(d *Dir) error {
 	// gofail: var startBeforePrepare struct{}
 	return d.Guard(stableFile, d.RejoinRemedy(), func() error {
@@ -91,7 +91,7 @@ func (s *Stores) Prepare(d *Dir) error {
 	})
 }
 
-// Position is how far the node has come: its term, and the last index that it holds.
+// Position returns the node's term and the last index that it holds.
 func (s *Stores) Position() (term, last uint64, err error) {
 	term, err = s.Stable.GetUint64([]byte(currentTerm))
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
@@ -100,17 +100,17 @@ func (s *Stores) Position() (term, last uint64, err error) {
 	last, lerr := s.Log.LastIndex()
 	snapshot, serr := s.NewestSnapshot()
 	if err := errors.Join(err, lerr, serr); err != nil {
-		return 0, 0, fmt.Errorf("look how far the node has come: %w", err)
+		return 0, 0, fmt.Errorf("read the node's term and last index: %w", err)
 	}
 	return term, max(last, snapshot), nil
 }
 
-// OnFailure sets who is told of the first write that fails, and of damage that is found,
-// once the library runs.
+// OnFailure sets the callback for the first failed write, and for damage that is found once the
+// library runs.
 func (s *Stores) OnFailure(failed func(error)) { s.disk.failed.Store(&failed) }
 
-// TakeRoom takes the room that the log needs next, if it has not, and fails where the disk
-// has none. Look for it again when there may be.
+// TakeRoom reserves the space that the log needs next, unless it is reserved already. It fails if
+// the disk is full; call it again when there may be space.
 func (s *Stores) TakeRoom() error {
 	if s.room == nil {
 		return nil
@@ -118,17 +118,17 @@ func (s *Stores) TakeRoom() error {
 	return s.room.take()
 }
 
-// Short reports whether the log had no room for what comes next when it was looked for last.
+// Short reports whether the last attempt to reserve space for the log failed.
 func (s *Stores) Short() bool { return s.room != nil && s.room.short.Load() }
 
-// WriteAge is how long the write has taken that is going on, 0 without one.
+// WriteAge returns how long the current write has taken, or 0 if there is none.
 func (s *Stores) WriteAge() time.Duration { return max(s.disk.logged.Age(), s.disk.voted.Age()) }
 
-// ownerKey says in the stable store whose it is.
+// ownerKey records which server a stable store belongs to.
 var ownerKey = []byte("OprcServerID")
 
-// openStable opens the store of term and vote, which verify has looked at, and
-// marks a new one as this node's.
+// openStable opens the store of term and vote, which Verify has checked, and marks a new store as
+// this node's.
 func (s *Stores) openStable(d *Dir) error {
 	store, err := openBolt(d.File(stableFile))
 	if err != nil {
@@ -153,10 +153,9 @@ func (s *Stores) NewestSnapshot() (uint64, error) {
 	return list[0].Index, nil
 }
 
-// checkContinuity refuses a log that does not begin where the newest snapshot
-// ends, or before: the entries between would be missing. The state file cannot
-// stand in for them, because the log also holds the configuration, and a state
-// file that is not trusted is rebuilt from the snapshot and the log.
+// checkContinuity refuses a log that begins after the end of the newest snapshot, because the
+// entries in between would be missing. The state file cannot replace them: the log also holds the
+// configuration, and an untrusted state file is rebuilt from the snapshot and the log.
 func (s *Stores) checkContinuity() error {
 	first, err := s.Log.FirstIndex()
 	if err != nil {
@@ -174,9 +173,10 @@ func (s *Stores) checkContinuity() error {
 	return nil
 }
 
-// DropCovered removes a log that the newest snapshot has replaced: it ends before the snapshot, or has
-// another entry at its end. A node leaves such a log when it stops while it installs the snapshot.
-// Call it once the state is known to be as new as the snapshot.
+// DropCovered removes a log that the newest snapshot has replaced: the log ends before the
+// snapshot, or has a different entry at the snapshot's last index. A node that stops while
+// installing a snapshot leaves such a log. Call it once the state is known to be as new as the
+// snapshot.
 func (s *Stores) DropCovered() error {
 	first, ferr := s.Log.FirstIndex()
 	last, lerr := s.Log.LastIndex()

@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// unfinished are what a process leaves that is killed while it writes. Nobody comes back
-// to them: whoever writes again begins anew, and snapshots under another name each time.
+// unfinished matches the files that a process leaves when it is killed while writing. They are
+// never used again: the next write starts over, and each snapshot gets a new name.
 var unfinished = []string{"*.json.tmp", "recover.tmp", "raft/*.compact", SnapsDir + "/*.tmp"}
 
-// removeUnfinished frees the room that they take. What cannot be removed is in nobody's
-// way.
+// removeUnfinished deletes those files to free their space. A file that cannot be removed does no
+// harm.
 func (d *Dir) removeUnfinished(logger *slog.Logger) {
 	for _, pattern := range unfinished {
-		names, _ := fs.Glob(os.DirFS(d.Path), pattern) // the patterns are sound
+		names, _ := fs.Glob(os.DirFS(d.Path), pattern) // the patterns are valid
 		for _, name := range names {
 			if err := os.RemoveAll(d.File(name)); err != nil {
 				logger.Warn("what a killed process left was not removed", "path", d.File(name), "err", err)
@@ -27,8 +27,8 @@ func (d *Dir) removeUnfinished(logger *slog.Logger) {
 	}
 }
 
-// tidySnapshots remove what was written of a snapshot that is given up. The library's own
-// leave it when the disk is full, and so keep it full.
+// tidySnapshots removes the partial files of a canceled snapshot. The library's store leaves them
+// when the disk is full, which keeps it full.
 type tidySnapshots struct {
 	raft.SnapshotStore
 	dir *Dir
@@ -55,5 +55,5 @@ func (s *tidySink) Cancel() error {
 	if err := s.SnapshotSink.Cancel(); err == nil {
 		return nil
 	}
-	return os.RemoveAll(s.path) // why it was given up is known already
+	return os.RemoveAll(s.path) // the reason for canceling is already known
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// walFiles are the segments of raft-wal. The library removes those that a compaction
-// of the log left without entries while it holds the lock of all writes, and a disk may
-// take longer to free some hundred megabytes than to sync a hundred writes. So they go
-// one after the other in the background. What is left of them when the node ends the
-// library finds at the next start: its list of segments does not name them any more.
+// walFiles manages the segments of raft-wal. After a compaction, the library removes the emptied
+// segments while it holds the write lock, and a disk may take longer to free a few hundred
+// megabytes than to sync a hundred writes. So walFiles removes them one by one in the background.
+// If the node stops first, the library removes the rest at the next start, because its segment list
+// no longer names them.
 type walFiles struct {
 	types.SegmentFiler
 	room   *segmentRoom
@@ -42,7 +42,7 @@ func (f *walFiles) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, err
 	return f.SegmentFiler.RecoverTail(info)
 }
 
-// prepare takes the room for the next segment, in the background.
+// prepare reserves the space for the next segment, in the background.
 func (f *walFiles) prepare() {
 	if !f.room.ahead || f.closed.Load() {
 		return
@@ -70,7 +70,7 @@ func (f *walFiles) Delete(base, id uint64) error {
 	return nil
 }
 
-// Close waits for the removal that is under way, and leaves the others to the next start.
+// Close waits for the current removal, and leaves the others to the next start.
 func (f *walFiles) Close() error {
 	f.closed.Store(true)
 	f.work.Wait()

@@ -25,18 +25,17 @@ type segmentedLog struct {
 	meta  *metadb.BoltMetaDB
 }
 
-// segmentOptions say how a log in segments is opened.
+// segmentOptions control how a segmented log is opened.
 type segmentOptions struct {
-	// size is that of new segments.
+	// size is the size of new segments.
 	size int
-	// ahead keeps the room for the next segment.
+	// ahead reserves space for the next segment.
 	ahead  bool
 	fault  bolt.Fault
 	logger *slog.Logger
 }
 
-// openSegments opens the log below dir, for a start as for whoever wants to know how one
-// would end.
+// openSegments opens the log below dir, for a start or for a check that simulates one.
 func openSegments(dir string, o segmentOptions) (_ *segmentedLog, err error) {
 	room := &segmentRoom{FS: fs.New(), dir: dir, size: int64(o.size), fault: o.fault, ahead: o.ahead}
 	l := &segmentedLog{files: newWALFiles(room, o.logger), meta: &metadb.BoltMetaDB{}}
@@ -64,10 +63,9 @@ func (l *segmentedLog) Close() error {
 	return errors.Join(l.WAL.Close(), l.files.Close(), l.meta.Close())
 }
 
-// finishSegments finishes what a process that was killed had begun, where raft-wal does
-// not. It opens a newest segment that was filled as if it could take more, and refuses
-// every entry from then on; and it leaves the rest of a write that was cut short behind
-// the last whole one, where later it may take it for part of another.
+// finishSegments completes the work of a killed process where raft-wal does not. raft-wal opens a
+// full newest segment as if it had space, and then refuses every entry. It also leaves a torn write
+// after the last complete one, and may later mistake it for part of another write.
 func finishSegments(dir string, size int, meta *metadb.BoltMetaDB) error {
 	state, err := meta.Load(dir)
 	if err != nil || len(state.Segments) == 0 {
@@ -82,7 +80,7 @@ func finishSegments(dir string, size int, meta *metadb.BoltMetaDB) error {
 	}
 	scan, err := clearRest(filepath.Join(dir, segment.FileName(*tail)))
 	if errors.Is(err, os.ErrNotExist) {
-		return nil // about to be made
+		return nil // about to be created
 	}
 	if err != nil || scan.index == 0 {
 		return err
@@ -100,8 +98,8 @@ func finishSegments(dir string, size int, meta *metadb.BoltMetaDB) error {
 	return nil
 }
 
-// clearRest writes zeros over what follows the last whole batch of a segment, which
-// nobody was told of.
+// clearRest zeroes everything after the last complete batch of a segment. That data was never
+// acknowledged.
 func clearRest(path string) (s segmentScan, err error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -116,13 +114,14 @@ func clearRest(path string) (s segmentScan, err error) {
 	if err != nil || s.used <= s.end {
 		return s, err
 	}
-	// It is on the disk with the next batch, or it is cleared again.
+	// The zeros are synced with the next batch, or else written again.
 	_, err = file.WriteAt(make([]byte, s.used-s.end), s.end)
 	return s, err
 }
 
-// removeUnlisted removes segments that the list does not know of yet: verifyWAL has found
-// no entries in them. The library would do it while it may be making others of that name.
+// removeUnlisted removes segments that are not in the list yet; verifyWAL has found no entries in
+// them. The library would remove them too, but possibly while it creates new segments with the same
+// names.
 func removeUnlisted(dir string, state types.PersistentState) error {
 	paths, err := segmentFiles(dir)
 	if err != nil {

@@ -16,16 +16,15 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// A log that meets a full disk in the middle of a write ends the node: nobody knows what
-// is on the disk then. So every write goes where the disk has given room before, and the
-// room for the next segment is taken while the present one is filled. When there is none,
-// that is known a whole segment ahead.
+// If the disk fills up in the middle of a log write, the node must stop, because the disk's content
+// is then unknown. So every write goes into preallocated space, and the space for the next segment
+// is reserved while the current one fills. A full disk is thus known a whole segment ahead.
 
-// spareName is a segment that has its room and no number yet. raft-wal and earlier
-// releases look at files *.wal only.
+// spareName is a preallocated segment that has no number yet. raft-wal and earlier releases only
+// read *.wal files.
 const spareName = "spare"
 
-// ErrNoRoom tells of entries that were refused before anything of them was written.
+// ErrNoRoom means that entries were refused before any part of them was written.
 var ErrNoRoom = errors.New("there is no room for the log")
 
 // segmentRoom is the file system under raft-wal.
@@ -36,21 +35,20 @@ type segmentRoom struct {
 	fault bolt.Fault
 	// ahead: a spare segment is kept.
 	ahead bool
-	// tail is the size of the segment that is opened again, which may be another.
+	// tail is the size of the reopened segment, which may differ.
 	tail int64
 
 	mu sync.Mutex // guards the spare segment
-	// whole is the id of the newest segment that has its full length, plus one; 0: of none
-	// is it known.
+	// whole is the id of the newest segment that has its full length, plus one; 0 if none is known.
 	whole atomic.Uint64
 	// short: there is no room for the next segment.
 	short atomic.Bool
-	// failed is why the newest segment could not be made; the library only logs it, and
-	// goes on to refuse writes to the one before.
+	// failed is why the newest segment could not be created. The library only logs that, and then
+	// refuses writes to the previous segment.
 	failed atomic.Pointer[error]
 }
 
-// explain says why no entry is taken where the library knows only that.
+// explain adds the cause to the library's error, which only says that the entry was refused.
 func (r *segmentRoom) explain(err error) error {
 	if r == nil || !errors.Is(err, types.ErrSealed) {
 		return err
@@ -61,8 +59,8 @@ func (r *segmentRoom) explain(err error) error {
 	return err
 }
 
-// take gives the spare segment its room, as far as there is some: it is as long as the
-// room that it has.
+// take allocates as much of the spare segment as the disk allows. The file's length equals its
+// allocated space.
 func (r *segmentRoom) take() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,7 +77,7 @@ func (r *segmentRoom) take() error {
 	return bolt.Refused("allocate", path, err)
 }
 
-// lend gives up so much of the spare segment's room.
+// lend releases size bytes of the spare segment's space.
 func (r *segmentRoom) lend(size int64) bool {
 	const block = 16 << 10 // file systems give back whole blocks
 	size = (size + block - 1) / block * block
@@ -91,7 +89,7 @@ func (r *segmentRoom) lend(size int64) bool {
 	return has > size && os.Truncate(path, has-size) == nil
 }
 
-// created is told how the making of a segment ended.
+// created is called with the outcome of creating a segment.
 func (r *segmentRoom) created(info types.SegmentInfo, err error) {
 	if err != nil {
 		err = bolt.Refused("create", filepath.Join(r.dir, segment.FileName(info)), err)
@@ -122,7 +120,7 @@ func (r *segmentRoom) Create(dir, name string, size uint64) (types.WritableFile,
 		return nil, err
 	}
 	f.File = file
-	// Without room it has its length all the same, and is refused what is written to it.
+	// Without space the file still gets its full length, but writes to it are refused.
 	if f.allocated < f.size {
 		if err = f.allocate(f.size); noRoomFor(err) {
 			err = f.lengthen()
@@ -150,7 +148,7 @@ func (r *segmentRoom) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if info.Size() >= f.size {
 		f.noteLength()
 	}
-	// Some file systems refuse on a full disk what a file has already.
+	// On a full disk, some file systems refuse to allocate space that a file already has.
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Blocks*512 >= info.Size() {
 		f.allocated = info.Size()
 	}
@@ -172,13 +170,13 @@ type segmentFile struct {
 	room *segmentRoom
 	path string
 	size int64
-	// allocated is up to where the disk is known to have given room.
+	// allocated is the offset up to which space is known to be allocated.
 	allocated int64
-	// named: the directory was synced, so that a loss of power leaves the file its name.
+	// named: the directory was synced, so the file's name survives a power loss.
 	named bool
 }
 
-// WriteAt implements types.WritableFile. What does not fit is refused as a whole.
+// WriteAt implements types.WritableFile. A write that does not fit is refused entirely.
 func (f *segmentFile) WriteAt(b []byte, at int64) (int, error) {
 	if end := at + int64(len(b)); end > f.allocated {
 		if err := f.makeRoom(end); noRoomFor(err) {
@@ -206,9 +204,8 @@ func (f *segmentFile) Sync() error {
 	return err
 }
 
-// makeRoom takes the room for all that the segment is to hold, or else for what is written
-// now. The last write to a segment goes beyond its end, with a segment's room still ahead:
-// then that lends some.
+// makeRoom allocates the whole segment, or failing that, the space for the current write. The last
+// write to a segment extends past its end; it may then borrow space from the spare segment.
 func (f *segmentFile) makeRoom(end int64) error {
 	err := f.allocate(max(end, f.size))
 	if err == nil {
@@ -237,7 +234,7 @@ func (f *segmentFile) allocate(end int64) error {
 	return err
 }
 
-// lengthen gives the file its full length, which takes no room.
+// lengthen gives the file its full length, which uses no space.
 func (f *segmentFile) lengthen() error {
 	info, err := f.Stat()
 	if err != nil || info.Size() >= f.size {
@@ -261,22 +258,22 @@ func segmentID(path string) (id uint64, err error) {
 	return id, nil
 }
 
-// boltRoom is what the files of term and vote, and of the list of segments, ever take.
+// boltRoom is the maximum size of the file for term and vote, and of the segment list.
 const boltRoom = 256 << 10
 
-// keepRoom takes the room for a small file of bbolt ahead, if there is any: a term that
-// cannot be kept ends the node.
+// keepRoom preallocates a small bbolt file if there is space, because failing to store a term stops
+// the node.
 func keepRoom(path string) {
 	const keepSize = 1 // of fallocate(2)
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return
 	}
-	_ = Fallocate(file, keepSize, 0, boltRoom) // not everywhere
+	_ = Fallocate(file, keepSize, 0, boltRoom) // not supported everywhere
 	_ = file.Close()                           // nothing was written
 }
 
-// lengthenFile makes a file longer, or a new one, with room for its length.
+// lengthenFile extends or creates a file, and allocates its space.
 func lengthenFile(path string, size int64) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -285,8 +282,8 @@ func lengthenFile(path string, size int64) error {
 	return errors.Join(allocate(file, fileSize(path), size), file.Close())
 }
 
-// allocate takes the room for a part of a file, as far as the file system can say that it
-// did, and makes the file as long.
+// allocate reserves the space for a part of a file, if the file system supports that, and extends
+// the file to end.
 func allocate(file *os.File, from, end int64) error {
 	for {
 		err := Fallocate(file, 0, from, end-from)
@@ -304,7 +301,7 @@ func allocate(file *os.File, from, end int64) error {
 	}
 }
 
-// noRoomFor reports whether err is that of a disk that is full, and may have room again.
+// noRoomFor reports whether err means a full disk, which may have space again later.
 func noRoomFor(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

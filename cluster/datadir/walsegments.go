@@ -20,14 +20,13 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// raft-wal mends what it opens, on the assumption that a disk never changes what was
-// synced: what it cannot read at the end of the newest segment it takes for a write
-// that a crash cut short, a newest segment that is missing for one that was about to be
-// made, and segments of which wal-meta.db knows nothing it removes. Each may as well be
-// the loss of entries that this node acknowledged. So the directory is looked at first,
-// and what no crash leaves is damage.
+// raft-wal repairs what it opens, assuming that a disk never changes synced data. It treats
+// unreadable data at the end of the newest segment as a torn write, and a missing newest segment as
+// not yet created. It removes segments that wal-meta.db does not list. But each case may also be
+// the loss of entries that this node acknowledged. So the directory is checked first, and anything
+// that a crash cannot explain counts as damage.
 
-// verifyWAL looks at the directory of raft-wal, and changes nothing.
+// verifyWAL checks the directory of raft-wal without changing it.
 func (d *Dir) verifyWAL() error {
 	if d.record.LogStore != LogStoreWAL || !d.exists(walDir) {
 		return nil
@@ -40,7 +39,7 @@ func (d *Dir) verifyWAL() error {
 		if len(files) > 0 || d.ClusterID() != "" {
 			return d.Damaged(walMeta, errors.New("it is missing, or has 0 bytes"), d.RejoinRemedy())
 		}
-		return nil // what is left of making it
+		return nil // left over from an interrupted creation
 	}
 	if err := d.verifyFile(walMeta); err != nil {
 		return d.Damaged(walMeta, err, d.RejoinRemedy())
@@ -106,9 +105,9 @@ func segmentFiles(dir string) ([]string, error) {
 	return names, nil
 }
 
-// knowsSegments refuses a list of segments that is older than the segments: one is
-// recorded before its file is made. A file without entries is no segment yet: earlier
-// releases left one where the disk was full.
+// knowsSegments refuses a segment list that is older than the segment files; a segment is always
+// listed before its file is created. Files without entries do not count, because earlier releases
+// left such files when the disk was full.
 func knowsSegments(state types.PersistentState, files []string) error {
 	for _, path := range files {
 		id, err := segmentID(path)
@@ -123,7 +122,7 @@ func knowsSegments(state types.PersistentState, files []string) error {
 			return err
 		}
 		if scan.entries > 0 || scan.followed {
-			return fmt.Errorf("it is older than segment %s, of which it does not know", filepath.Base(path))
+			return fmt.Errorf("it is older than segment %s, which it does not list", filepath.Base(path))
 		}
 	}
 	return nil
@@ -151,7 +150,7 @@ func (d *Dir) verifySegment(name string, info types.SegmentInfo, marks logMarks)
 		if sealed {
 			return 0, errors.New("it is missing")
 		}
-		return 0, nil // about to be made, if no entry of it is known to be there
+		return 0, nil // about to be created, unless it is known to have had entries
 	}
 	if err != nil {
 		return 0, err
@@ -176,30 +175,30 @@ func (d *Dir) verifySegment(name string, info types.SegmentInfo, marks logMarks)
 	case scan.entries == 0:
 		return 0, nil
 	case stat.Size() < int64(info.SizeLimit) && marks.whole == info.ID+1:
-		// Any other may be short: where the disk was full earlier releases gave it no length.
+		// Other segments may be short, because earlier releases did not extend them on a full disk.
 		return 0, fmt.Errorf("its end is missing: it has %d of %d bytes", stat.Size(), info.SizeLimit)
 	}
 	return info.BaseIndex + scan.entries - 1, nil
 }
 
-// The layout of a segment: a header, and frames of a kind, a length and that many
-// bytes, filled up to a multiple of eight. A batch ends with a frame that has its
-// CRC-32C for a length and no bytes; the header belongs to the first one.
+// The layout of a segment: a header, followed by frames. A frame has a kind, a length and that many
+// bytes, padded to a multiple of eight. A batch ends with a frame that has no bytes, and the
+// batch's CRC-32C in place of the length. The header belongs to the first batch.
 const (
 	walHeader = 32
 	walFrame  = 8
 )
 
-// segmentScan is how far a segment holds whole batches from its beginning on.
+// segmentScan describes the complete batches at the beginning of a segment.
 type segmentScan struct {
 	end     int64
 	entries uint64
-	// index is where the index of a segment that was filled begins, 0 in any other.
+	// index is the offset of the index in a full segment, and 0 in any other.
 	index int64
-	// used is where the last byte is that was written.
+	// used is the end of the written bytes.
 	used int64
-	// followed: a whole batch stands behind one that is not. A batch is written after
-	// the one before was synced, so what is not whole is not what a crash cut short.
+	// followed: a complete batch follows a broken one. A batch is written only after the previous
+	// one was synced, so the broken batch cannot be a torn write.
 	followed bool
 }
 
@@ -236,15 +235,15 @@ func scanSegment(file io.ReaderAt, size int64) (s segmentScan, err error) {
 	return s, err
 }
 
-// batch is what was appended at a time: so many entries, in so many bytes. index is where
-// the index of a segment begins that was filled with it.
+// batch describes one append: its number of entries and bytes. If the batch filled its segment,
+// index is the offset of the segment's index.
 type batch struct {
 	entries       uint64
 	length, index int64
 }
 
-// readBatch reads a batch whose bytes are added to sum; it has no length when it is not
-// whole. room is what the file still holds.
+// readBatch reads a batch and adds its bytes to sum. An incomplete batch has length 0. room is the
+// number of bytes left in the file.
 func readBatch(r io.Reader, sum interface {
 	io.Writer
 	Sum32() uint32
@@ -281,7 +280,7 @@ func readBatch(r io.Reader, sum interface {
 	return batch{}, nil
 }
 
-// holdsBatch looks for a whole batch anywhere.
+// holdsBatch searches for a complete batch at any offset.
 func holdsBatch(rest []byte) (bool, error) {
 	for at := 0; at+walFrame <= len(rest); at += walFrame {
 		if kind := rest[at]; kind != segment.FrameEntry && kind != segment.FrameIndex || rest[at+1]|rest[at+2]|rest[at+3] != 0 {
@@ -295,7 +294,7 @@ func holdsBatch(rest []byte) (bool, error) {
 	return false, nil
 }
 
-// endOfBytes is where the last byte that is not zero ends, at or behind from.
+// endOfBytes returns the end of the last non-zero byte, at or after from.
 func endOfBytes(file io.ReaderAt, from, size int64) (end int64, err error) {
 	buf, zeros := make([]byte, 1<<18), make([]byte, 1<<18)
 	for end = from; from < size; {
@@ -304,7 +303,7 @@ func endOfBytes(file io.ReaderAt, from, size int64) (end int64, err error) {
 		if err != nil && !(errors.Is(err, io.EOF) && n == len(part)) {
 			return end, err
 		}
-		// Most of a segment was never written to: as a whole that is told much faster.
+		// Most of a segment was never written, and comparing whole blocks detects that much faster.
 		if !bytes.Equal(part, zeros[:len(part)]) {
 			end = from + int64(len(bytes.TrimRight(part, "\x00")))
 		}
