@@ -1,10 +1,11 @@
-// Package raftfix works around faults of hashicorp/raft v1.7.3, at its transport and its stable store.
+// Package raftfix works around bugs of hashicorp/raft v1.7.3, in its transport and its stable
+// store.
 //
-// Each fault has one file, and a test that also runs the bare library. That test fails once the
-// library is mended, and the file can go: hashicorp/raft#695 (heartbeats), #697 (snapshots), and
-// persistVote in raft.go (votes).
+// Each bug has one file, and a test that also runs the bare library. That test fails once the
+// library is fixed, and the file can then be deleted: hashicorp/raft#695 (heartbeats), #697
+// (snapshots), and persistVote in raft.go (votes).
 //
-// What must not come in: anything for speed, and anything about nodes or their state.
+// Optimizations, and anything about nodes or their state, do not belong here.
 //
-// Goroutines: the owner of a Transport runs Run, which joins its own.
+// Goroutines: the owner of a Transport calls Run, which joins the goroutines that it starts.
 package raftfix

@@ -2,25 +2,24 @@ package raftfix
 
 import "github.com/hashicorp/raft"
 
-// The library takes heartbeats on the goroutine of their connection, so that a follower
-// whose main loop waits for its disk is not taken for dead. But it takes them like any
-// other message of a leader, and so changes term and state beside the main loop, which
-// may be anywhere: a leader that writes an entry finds itself in a term that another one
-// leads, and replicates the entry as one of that term (hashicorp/raft#695).
+// The library handles heartbeats on their connection's goroutine, so that a follower whose main
+// loop waits for the disk is not considered dead. But it handles them like any other message from a
+// leader, and so changes term and state concurrently with the main loop. A leader that is writing
+// an entry can find itself in another leader's term, and replicates the entry with that term
+// (hashicorp/raft#695).
 //
-// Here every heartbeat reaches Raft through its main loop. Only the answer to one is
-// given beside it, and only where it says what holds anyway: this node follows that
-// leader in that term. Nothing is changed for it. The heartbeat itself waits for the
-// main loop, where it restarts the follower's patience with its leader. As what the loop
-// was busy with ends with the same, a loop that was held up does not begin an election
-// for the heartbeats that it has not seen. One that waits is enough.
+// Here every heartbeat reaches Raft through its main loop. Only the response is sent early, and
+// only if it confirms what is already true: this node follows that leader in that term. That
+// changes no state. The heartbeat itself waits for the main loop, where it resets the follower's
+// heartbeat timeout. The work that delayed the loop also resets that timeout, so the loop starts no
+// election over heartbeats that it has not seen. One waiting heartbeat is enough.
 
-// SetHeartbeatHandler implements raft.Transport. The library's own handler is left out.
+// SetHeartbeatHandler implements raft.Transport. It ignores the library's handler.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(t.heartbeat)
 }
 
-// heartbeat takes one from its connection, whose goroutine then waits for the answer.
+// heartbeat receives a heartbeat from its connection, whose goroutine then waits for the response.
 func (t *Transport) heartbeat(rpc raft.RPC) {
 	a, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	if view := t.raft.Load(); ok && view != nil && followsIn(view, raft.ServerID(a.ID), a.Term) {
@@ -29,7 +28,7 @@ func (t *Transport) heartbeat(rpc raft.RPC) {
 		}, nil)
 		select {
 		case t.beats <- raft.RPC{Command: a, RespChan: make(chan raft.RPCResponse, 1)}:
-		default: // one waits already
+		default: // a heartbeat is already waiting
 		}
 		return
 	}

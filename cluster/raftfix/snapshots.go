@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower of the library does not compare a snapshot with its log (hashicorp/raft#697). So it
+// The library's follower does not compare a snapshot with its log (hashicorp/raft#697). So it
 //
-//   - refuses entries that follow its own snapshot once it has later ones, as after a lost answer;
-//   - installs a snapshot that it has no need of, and deletes acknowledged entries for it;
-//   - goes on counting entries that a snapshot has replaced.
+//   - refuses entries that follow its own snapshot if it has later ones, as after a lost response;
+//   - installs a snapshot that it does not need, and deletes acknowledged entries for it;
+//   - keeps counting entries that a snapshot has replaced.
 //
-// Each ends in snapshots without end, or in a panic.
+// Each case leads to an endless series of snapshots, or to a panic.
 
-// inLog tells whether the log has an entry.
+// inLog reports whether the log has an entry.
 func (t *Transport) inLog(index, term uint64) bool {
 	var entry raft.Log
 	return index <= t.raft.Load().LastIndex() && t.deps.Log.GetLog(index, &entry) == nil && entry.Term == term
@@ -33,14 +33,14 @@ func (t *Transport) newestSnapshot() snapshotEnd {
 	return snapshotEnd{list[0].Index, list[0].Term}
 }
 
-// covers tells whether the snapshot holds an entry of the leader. It holds only committed entries,
-// and every later leader has those too.
+// covers reports whether the snapshot includes an entry of the leader. A snapshot holds only
+// committed entries, and every later leader has those too.
 func (s snapshotEnd) covers(index, term uint64) bool {
 	return index < s.index && term <= s.term || index == s.index && term == s.term
 }
 
-// followSnapshot checks the beginning of a message against the snapshot, and then spares the
-// library its own check.
+// followSnapshot checks the beginning of a message against the snapshot, and then makes the library
+// skip its own check.
 func (t *Transport) followSnapshot(a *raft.AppendEntriesRequest) {
 	if a.PrevLogEntry == 0 && len(a.Entries) == 0 || a.PrevLogEntry > 0 && t.inLog(a.PrevLogEntry, a.PrevLogTerm) {
 		return
@@ -52,20 +52,20 @@ func (t *Transport) followSnapshot(a *raft.AppendEntriesRequest) {
 	if !snapshot.covers(index, term) {
 		return
 	}
-	// Entries beyond the message may be those of another leader.
+	// Entries beyond the message may come from another leader.
 	a.LeaderCommitIndex = min(a.LeaderCommitIndex, index+uint64(len(rest)))
 	a.PrevLogEntry, a.PrevLogTerm, a.Entries = 0, 0, rest
 }
 
-// install takes a snapshot from the leader, and reports whether Raft can go on.
+// install handles a snapshot from the leader, and reports whether Raft can continue.
 func (t *Transport) install(rpc raft.RPC, req *raft.InstallSnapshotRequest) bool {
 	r := t.raft.Load()
-	// Raft takes this empty message, and ignores it, once it has written the entries before.
+	// Raft receives and ignores this empty message only after it has written the earlier entries.
 	t.hand(raft.RPC{RespChan: make(chan raft.RPCResponse, 1)})
-	// The term comes first: from then on no earlier leader changes the log.
+	// Read the term first: from then on, no earlier leader can change the log.
 	if term := r.CurrentTerm(); t.inLog(req.LastLogIndex, req.LastLogTerm) || t.newestSnapshot().covers(req.LastLogIndex, req.LastLogTerm) {
-		// The leader reads the answer only after it has sent all. One of a later term tries again,
-		// by when its heartbeat has brought that term.
+		// The leader reads the response only after it has sent the whole snapshot. A leader of a
+		// later term retries, and by then its heartbeat has delivered that term.
 		t.draining.Go(func() {
 			_, err := io.Copy(io.Discard, rpc.Reader)
 			rpc.Respond(&raft.InstallSnapshotResponse{Term: term, Success: term == req.Term && err == nil}, err)

@@ -11,9 +11,9 @@ import (
 type Deps struct {
 	Log       raft.LogStore
 	Snapshots raft.SnapshotStore
-	// Seen is told of each message before Raft gets it.
+	// Seen is called for each message before Raft gets it.
 	Seen func(command any)
-	// Fatal must end the process. The next start mends the cause.
+	// Fatal must stop the process. The next start repairs the cause.
 	Fatal func(error)
 }
 

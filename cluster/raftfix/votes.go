@@ -6,30 +6,29 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Both faults here are in requestVote and persistVote of the library. The vote that is written in
-// two steps is hashicorp/raft#661; no issue is known for the vote by address.
+// Both bugs here are in the library's requestVote and persistVote. The vote that is written in two
+// steps is hashicorp/raft#661; no issue is known for the vote by address.
 //
-// A voter must vote for one server in a term. The library keeps, as the one that it
-// voted for, the address in a candidate's message, and takes whoever sends that address
-// in the same term for the same candidate. But addresses move: two servers that ask from
-// one address, one after the other, would both get the vote, and a term two leaders.
+// A voter must vote for at most one server per term. The library records its vote as the address in
+// the candidate's message, and treats any sender of that address in the same term as the same
+// candidate. But addresses move. Two servers that ask from one address, one after the other, would
+// both get the vote, and the term could have two leaders.
 //
-// So a candidate's message reaches the library with the server's id where its address
-// was, and the library's vote for its own server is kept by id, too. On the wire nothing
-// differs. A vote that was kept by address equals no id: in that term the voter votes
-// for nobody any more, which is always safe. The same holds for a release that kept
-// votes by address and finds one that is kept by id.
+// So the candidate's address is replaced with its server id before the message reaches the library,
+// and the library's vote for itself is stored by id too. Nothing changes on the wire. A vote that
+// was stored by address matches no id, so the voter grants no more votes in that term, which is
+// always safe. The same holds for an older release that finds a vote stored by id.
 
-// identify puts the candidate's id in the place of its address.
+// identify replaces the candidate's address with its id.
 func identify(h *raft.RPCHeader) {
 	if len(h.ID) > 0 {
 		h.Addr = h.ID
 	}
 }
 
-// DecodePeer implements raft.Transport. The library compares the candidate with the
-// leader that it knows by their addresses: a candidate that is that leader gets the
-// leader's, any other one its id, which is nobody's address.
+// DecodePeer implements raft.Transport. The library compares the candidate with the known leader by
+// address. So a candidate that is the leader gets the leader's address, and any other candidate
+// gets its id, which matches no address.
 func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 	if view := t.raft.Load(); view != nil && !bytes.ContainsRune(b, ':') {
 		if addr, leader := view.LeaderWithID(); leader != "" && string(leader) == string(b) {
@@ -39,24 +38,23 @@ func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 	return t.NetworkTransport.DecodePeer(b)
 }
 
-// The library's keys of whom it voted for, and when.
+// The library's keys for the candidate and the term of its last vote.
 const (
 	lastVote     = "LastVoteCand"
 	lastVoteTerm = "LastVoteTerm"
 )
 
-// votes is the store of term and vote. The library votes for its own server by the
-// address that it has just now.
+// votes is the store of term and vote. The library records a vote for itself by its current
+// address.
 //
-// It writes a vote in two parts, the term first. A crash in between would leave the vote
-// of an earlier term as one of this term, and whom it was for would get it without a look
-// at its log. So the term is written last: until then the vote counts for a term that is
-// over.
+// The library writes a vote in two parts, the term first. After a crash in between, the vote of an
+// earlier term would count for this term, and that candidate would get it without a check of its
+// log. So votes writes the term last: until then the vote counts for a term that is over.
 type votes struct {
 	raft.StableStore
 	id   raft.ServerID
 	addr raft.ServerAddress
-	// term is that of the vote whose candidate comes next. Only Raft's main loop votes.
+	// term belongs to the vote whose candidate is written next. Only Raft's main loop votes.
 	term uint64
 }
 
