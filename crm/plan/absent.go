@@ -2,14 +2,13 @@ package plan
 
 import "slices"
 
-// A place whose cluster is not registered is not given up: the others' units name
-// its node ids and count it, so giving it up would change all of them, and having
-// it again once more. As long as it is wanted it is kept open, without a unit,
-// until its cluster is back or another one takes it over.
+// A place is kept even if its cluster is not registered. The other units list its node ids and
+// count it, so dropping it would change all of them, and restoring it would change them again. As
+// long as the place is wanted, it stays open without a unit, until its cluster is back or another
+// cluster takes it over.
 
-// missed adds the clusters to w.clusters that are not registered, but that places
-// are about: those that they are in, and targets that they stand in for. It returns
-// their names.
+// missed adds to w.clusters the unregistered clusters that places refer to: the clusters of the
+// places, and the targets that they stand in for. It returns their names.
 func (w *work) missed() []string {
 	var absent []string
 	add := func(name string) {
@@ -42,15 +41,15 @@ func (w *work) registered(name string) int {
 	return -1
 }
 
-// isVacant tells whether a place is only kept open: its cluster is not registered,
-// so there is no unit in it.
+// isVacant reports whether a place is only kept open: its cluster is not registered, so it has no
+// unit.
 func (w *work) isVacant(p *place) bool { return w.states[p.cluster].absent }
 
-// isGone tells whether the cluster of a recorded place is not registered.
+// isGone reports whether the cluster of a recorded place is not registered.
 func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Cluster)].absent }
 
-// lostTarget tells what a target that names nothing was, as far as places tell: a
-// cluster, or an environment of which some had a place.
+// lostTarget infers from the places what an unknown target used to be: a cluster, or an environment
+// in which some clusters had a place.
 func (w *work) lostTarget(name string) (cluster, environment bool) {
 	wish, standing := "", 0
 	for at := range w.d.PlacedOn {
@@ -68,7 +67,7 @@ func (w *work) lostTarget(name string) (cluster, environment bool) {
 			standing++
 		}
 	}
-	// Only one cluster stands in for a cluster.
+	// A single cluster never has more than one stand-in.
 	environment = environment || standing > 1
 	return standing > 0 && !environment, environment
 }

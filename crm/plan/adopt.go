@@ -7,11 +7,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Adopt says of units that an earlier package manager made what they stand for: the unit
-// that the plan wants in their cluster, registered or not. It is the first plan after they
-// were taken over that decides; from then on they are units like any other. Those that their clusters have
-// lost are left out, so that a new unit takes the place under an id of ours. The records
-// that are given stay as they are.
+// Adopt matches each unit of the legacy package manager with the unit that the plan wants in its
+// cluster, whether or not the cluster is registered. The first plan after the takeover decides;
+// from then on they are ordinary units. Units that their clusters have lost are skipped, so that a
+// new unit with one of our ids takes the place. The given records are not modified.
 func Adopt(p Plan, have []model.UnitStatus) []model.UnitStatus {
 	if !slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Adoption != "" || lost(u) }) {
 		return have
@@ -23,20 +22,19 @@ func Adopt(p Plan, have []model.UnitStatus) []model.UnitStatus {
 		at := slices.IndexFunc(wanted, func(u model.DeploymentUnit) bool { return u.TargetCluster == record.Cluster })
 		if record.Adoption == model.AdoptionOpen && at >= 0 {
 			record.Adoption, record.StandsFor, record.Generation = "", wanted[at].ID, wanted[at].Generation
-			// Its cluster may be one that nobody knows yet; but no other kind has such units.
+			// The cluster may still be unknown, but only the platform's clusters have such units.
 			record.Grid, record.Stateful, record.Copies = GridOf(wanted[at]), p.Stateful, Copies(&wanted[at])
 		}
 	}
 	return adopted
 }
 
-// lost tells that a cluster does not have a unit any more that an earlier package manager
-// made.
+// lost reports whether a cluster no longer has a unit that the legacy package manager created.
 func lost(record model.UnitStatus) bool {
 	return record.CRMID == "" && record.Phase != model.UnitDeleting && (record.Adoption != "" || record.StandsFor != "" && !OwnID(record.ID))
 }
 
-// OwnID tells whether an id is of the form that unitID gives.
+// OwnID reports whether an id has the form that unitID produces.
 func OwnID(id string) bool {
 	hash := id[strings.LastIndexByte(id, '-')+1:]
 	return len(hash) == idHashLength && strings.Trim(hash, "abcdefghijklmnopqrstuvwxyz234567") == ""

@@ -9,19 +9,19 @@ import (
 
 // term is an affinity term with the clusters that it points at.
 type term struct {
-	// about is for people: what is there.
+	// about names what the term points at, for messages.
 	about string
-	// away: it is about being elsewhere.
+	// away marks an anti-affinity term.
 	away     bool
 	required bool
-	// weight of a term that is not required, next to that of the load.
+	// weight is the weight of an optional term, relative to the weight of the load.
 	weight   float64
 	clusters []string // sorted
 }
 
 type terms []term
 
-// holds tells whether a cluster is as the term wants it.
+// holds reports whether a cluster satisfies the term.
 func (t *term) holds(cluster string) bool {
 	_, there := slices.BinarySearch(t.clusters, cluster)
 	return there != t.away
@@ -33,8 +33,8 @@ const (
 	weightPerLoad = 25.0
 )
 
-// resolveTerms asks where the deployments are that the terms point at. A term
-// about the deployment itself says nothing.
+// resolveTerms looks up where the deployments run that the terms point at. A term about the
+// deployment itself is ignored.
 func (w *work) resolveTerms() terms {
 	if w.d.Placement == nil {
 		return nil
@@ -93,7 +93,7 @@ func (t terms) rejectOthers(w *work) {
 	}
 }
 
-// requirements identifies the required terms; empty when there are none.
+// requirements returns a string that identifies the required terms, or "" if there are none.
 func (t terms) requirements() string {
 	var all []string
 	for _, term := range t {

@@ -6,19 +6,19 @@ import (
 )
 
 const (
-	// mostAvailability is the most that is planned for: more would ask for
-	// clusters until the numbers run out.
+	// mostAvailability caps the planned availability. A higher value would keep adding clusters
+	// without ever being reached.
 	mostAvailability = 0.999999999
-	// tolerance makes up for rounding: 1-0.1*0.1 is to be enough for 0.99.
+	// tolerance allows for rounding errors: 1-0.1*0.1 must be enough for 0.99.
 	tolerance = 1e-12
-	// floorClusters bounds for how many further clusters it is worked out how
-	// available the next one must be; the quorum's probability is quadratic.
+	// floorClusters is the largest number of additional clusters for which floor computes a minimum
+	// availability. Computing a quorum's probability takes quadratic time.
 	floorClusters = 64
 )
 
-// reliability is the probability that enough clusters of a growing set are up:
-// one of them, or a majority when quorum is set. They are taken to fail
-// independently. The zero value is an empty set, which is never up.
+// reliability is the probability that enough clusters of a growing set are up: one of them, or a
+// majority if quorum is set. Clusters are assumed to fail independently. The zero value is an empty
+// set, which is never up.
 type reliability struct {
 	quorum bool
 	count  int
@@ -36,7 +36,7 @@ func newReliability(quorum bool) reliability {
 	return r
 }
 
-// clone returns a reliability that can grow on its own.
+// clone returns an independent copy.
 func (r reliability) clone() reliability {
 	r.up = slices.Clone(r.up)
 	return r
@@ -69,11 +69,11 @@ func (r reliability) value() float64 {
 	return min(sum, 1)
 }
 
-// reaches tells whether a set is available enough.
+// reaches reports whether the set reaches the target availability.
 func (r reliability) reaches(target float64) bool { return r.value() >= target-tolerance }
 
-// reachesWith tells whether the set would be available enough with p and as many
-// of best as are needed to make it grow by more.
+// reachesWith reports whether the set would reach target after adding p and the first more-1 values
+// of best.
 func (r reliability) reachesWith(p float64, best []float64, more int, target float64) bool {
 	grown := r.clone()
 	grown.add(p)
@@ -83,9 +83,9 @@ func (r reliability) reachesWith(p float64, best []float64, more int, target flo
 	return grown.reaches(target)
 }
 
-// floor returns how available the next cluster must be at least, if the set is
-// to grow by more and then reach target. candidates are those that it can grow
-// by, the best first. It returns 0 when no choice makes it reach target.
+// floor returns the minimum availability of the next cluster, if the set must reach target after
+// growing by the given number of clusters. candidates are the availabilities to choose from, best
+// first. It returns 0 if no choice reaches target.
 func (r reliability) floor(candidates []float64, more int, target float64) float64 {
 	if more < 1 || more > floorClusters || len(candidates) == 0 {
 		return 0
@@ -94,8 +94,8 @@ func (r reliability) floor(candidates []float64, more int, target float64) float
 	if !r.reachesWith(candidates[0], best, more, target) {
 		return 0
 	}
-	// The worst that will do: among the best themselves any will, they are all
-	// taken.
+	// Find the worst candidate that is good enough. Each of the best ones is, since they would all
+	// be selected.
 	low, high := min(more, len(candidates))-1, len(candidates)-1
 	for low < high {
 		middle := (low + high + 1) / 2
@@ -108,15 +108,15 @@ func (r reliability) floor(candidates []float64, more int, target float64) float
 	return candidates[low]
 }
 
-// majority raises a number of clusters so that a majority of them survives the
-// loss of as many as a majority of the smaller number would need.
+// majority raises a number of clusters so that a majority remains after losing half of the original
+// number, and at least one.
 func majority(clusters int) int {
 	survivable := max(clusters/2, 1)
 	return max(clusters, 2*survivable+1)
 }
 
-// availabilityOf is how likely a cluster is up: what its CRM says, else the share
-// of its nodes that are ready, else what the operator assumes.
+// availabilityOf returns the probability that a cluster is up: the value that its CRM reports, or
+// else the share of its nodes that are ready, or else the configured default.
 func availabilityOf(c *Cluster, assumed float64) float64 {
 	switch {
 	case c.Availability != nil && !math.IsNaN(*c.Availability):

@@ -12,12 +12,12 @@ type rejection uint8
 
 const (
 	fits rejection = iota
-	// The following are what the deployment requires.
+	// The following come from the deployment's requirements.
 	rejectedSelector
 	rejectedRequirement
 	rejectedAffinity
 	rejectedAntiAffinity
-	// The following are the cluster's state.
+	// The following come from the cluster's state.
 	rejectedAvoided
 	rejectedAbsent
 	rejectedDraining
@@ -35,54 +35,54 @@ const (
 // state is what planning works out about one cluster.
 type state struct {
 	availability float64
-	// label is the rejection by the cluster's labels, others that by where other
-	// deployments run.
+	// label is the rejection caused by the cluster's labels; others is the rejection caused by
+	// where other deployments run.
 	label, others rejection
 	avoided       bool
-	// absent: it is not registered. It is there for the places that were in it.
+	// absent means that the cluster is not registered. It is listed only because it had places.
 	absent bool
 	// placed is the index into PlacedOn, or -1.
 	placed int
-	// taken: it is selected. reserved: it stands in somewhere and may go on to.
+	// taken means that the cluster is selected. reserved means that it is a stand-in and may remain
+	// one.
 	taken, reserved bool
-	// self: it is selected for itself, not to stand in for another.
+	// self means that the cluster is selected in its own right, not as a stand-in.
 	self bool
-	// named by the deployment.
+	// named means that the deployment names the cluster.
 	named bool
-	// suitability orders clusters that fit as far as that does not depend on the
-	// rest of the selection, 0 to 1.
+	// suitability ranks eligible clusters from 0 to 1, ignoring the rest of the selection.
 	suitability float64
-	// score and last are for explanations: how it compared, and what kept it
-	// from being picked, when clusters were picked last.
+	// score and last are for explanations: the cluster's score in the last pick, and why it was
+	// rejected then.
 	score float64
 	last  rejection
-	// place and successor are, for explanations, the number of the place that is
-	// here and of the one that takes over from here, from 1; 0: none.
+	// place and successor are for explanations: the number of the place in this cluster, and of the
+	// place that takes over from it. They start at 1; 0 means none.
 	place, successor int
 }
 
 // work is one run of Make.
 type work struct {
-	// onVolume: one cluster is selected, whatever the availability.
+	// onVolume means that exactly one cluster is selected, regardless of availability.
 	onVolume bool
 
 	in     *Input
 	d      *model.Deployment
 	policy Policy
 	want   demand
-	// clusters that exist and those that the deployment's places are about,
-	// sorted by name; states are theirs, in the same order.
+	// clusters holds the existing clusters and those that the deployment's places refer to, sorted
+	// by name. states holds their states, in the same order.
 	clusters []Cluster
 	states   []state
 	terms    terms
 	spread   []spread
 	named    []target
 	groups   []group
-	// standIns are the clusters that may stand in for a named one; failover and
-	// failback are the deployment's settings, backups those that exist.
+	// standIns are the clusters that may stand in for a named one. failover and failback are the
+	// deployment's settings, and backups are its backup clusters that exist.
 	standIns           []int
 	standInScope       scope
-	fit                []int // of standIns, once asked for
+	fit                []int // the eligible standIns, computed on first use
 	backups            []int
 	failover, failback bool
 	namedWish          string
@@ -91,19 +91,18 @@ type work struct {
 	stranded []string
 	// dropped are named targets that cannot be used.
 	dropped []int
-	// memory is what the lists above are in, as far as they are long.
+	// memory backs the long lists above.
 	memory *scratch
 	words  words
 }
 
-// release gives back the memory of a work that is done.
+// release returns the memory of a finished work for reuse.
 func (w *work) release() {
 	w.memory.text = w.words.text
 	w.memory.release()
 }
 
-// namedTargets takes the part of a group's name in digests. No environment is
-// named so.
+// namedTargets is used instead of a group's name in digests. No environment can have this name.
 const namedTargets = "named targets"
 
 func newWork(in *Input, class model.Class, onVolume bool) *work {
@@ -148,8 +147,7 @@ func (w *work) find(name string) int {
 	return i
 }
 
-// judge works out the state of every cluster. absent are those of them that are
-// not registered.
+// judge computes the state of every cluster. absent lists the clusters that are not registered.
 func (w *work) judge(absent []string) {
 	w.states = w.memory.newStates(len(w.clusters))
 	w.terms.rejectOthers(w)
@@ -176,7 +174,7 @@ func (w *work) judge(absent []string) {
 	w.spread = w.newSpread()
 }
 
-// rejectLabels tells whether a cluster's labels are what a placement asks for.
+// rejectLabels checks a cluster's labels against a placement.
 func rejectLabels(p *model.Placement, labels map[string]string) rejection {
 	if p == nil {
 		return fits
@@ -194,8 +192,8 @@ func rejectLabels(p *model.Placement, labels map[string]string) rejection {
 	return fits
 }
 
-// satisfies tells whether labels satisfy a requirement. One with an operator that
-// is not known is not satisfied.
+// satisfies reports whether labels satisfy a requirement. A requirement with an unknown operator is
+// never satisfied.
 func satisfies(labels map[string]string, r model.LabelRequirement) bool {
 	value, exists := labels[r.Key]
 	switch r.Operator {
@@ -211,7 +209,7 @@ func satisfies(labels map[string]string, r model.LabelRequirement) bool {
 	return false
 }
 
-// weight is the cluster's, as the deployment sees it.
+// weight returns the cluster's weight for this deployment.
 func (w *work) weight(i int) uint32 {
 	if w.d.Placement != nil {
 		if weight, given := w.d.Placement.Weights[w.clusters[i].Name]; given {
@@ -221,9 +219,8 @@ func (w *work) weight(i int) uint32 {
 	return w.clusters[i].Weight
 }
 
-// rejectNew tells why a cluster cannot get a new place, apart from what depends
-// on the rest of the selection. asked: it was asked for by name, so neither its
-// weight nor its health counts.
+// rejectNew returns why a cluster cannot get a new place, ignoring the rest of the selection. asked
+// means that the cluster was requested by name, so its weight and health are ignored.
 func (w *work) rejectNew(i int, asked bool) rejection {
 	c, s := &w.clusters[i], &w.states[i]
 	switch {
@@ -251,7 +248,7 @@ func (w *work) rejectNew(i int, asked bool) rejection {
 
 func full(c *Cluster) bool { return c.Capacity > 0 && c.Units >= c.Capacity }
 
-// open tells whether a cluster takes anything new.
+// open reports whether a cluster accepts new places.
 func (w *work) open(i int) bool {
 	c := &w.clusters[i]
 	return !c.Draining && !c.Cordoned && !full(c)
@@ -267,10 +264,9 @@ func rejectHealth(c *Cluster) rejection {
 	return rejectedUnknown
 }
 
-// rejectPlaced tells why a place should be left. Health, capacity, weight and
-// being cordoned do not count; and where other deployments run does so only
-// when the wish has changed since the place was taken, or it never fitted: a
-// deployment does not follow others about.
+// rejectPlaced returns why a place should be left. Health, capacity, weight and cordoning are
+// ignored. Affinity counts only if the desired state has changed since the place was chosen, or if
+// the place never satisfied it: a deployment does not follow other deployments around.
 func (w *work) rejectPlaced(i int, place *model.PlacedCluster, wish string) rejection {
 	s := &w.states[i]
 	switch {

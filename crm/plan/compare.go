@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Compare lists the steps from the recorded units of a deployment to those of a
-// plan, sorted by cluster; what comes before what goes. It is pure. Without units
-// there is no plan, and everything stays.
+// Compare lists the steps from the recorded units of a deployment to the units of a plan. They are
+// sorted by cluster, with removals last. It is pure. A plan without units counts as no plan, and
+// everything stays.
 func Compare(p Plan, have []model.UnitStatus) []Change {
 	changes := make([]Change, 0, len(p.Units)+len(have))
 	wanted := make(map[string]*model.DeploymentUnit, len(p.Units)) // by cluster
@@ -22,7 +22,7 @@ func Compare(p Plan, have []model.UnitStatus) []Change {
 	}
 	for _, record := range have {
 		if record.Adoption != "" {
-			changes = append(changes, Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "of an earlier package manager, and not wanted here"})
+			changes = append(changes, Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID, Reason: "created by the legacy package manager, and not wanted here"})
 		} else if unit := wanted[record.Cluster]; unit == nil || unit.ID != record.ID {
 			changes = append(changes, departure(p, unit, record))
 		}
@@ -47,7 +47,7 @@ func b2i(b bool) int {
 	return 0
 }
 
-// arrival is what happens to a unit of the plan.
+// arrival returns what happens to a unit of the plan.
 func arrival(p Plan, n int, have []model.UnitStatus) Change {
 	unit, replaces := &p.Units[n], p.replaces(p.Units[n].TargetCluster)
 	change := Change{Action: ChangeCreate, Cluster: unit.TargetCluster, Unit: unit.ID, Reason: "new in this cluster"}
@@ -63,7 +63,7 @@ func arrival(p Plan, n int, have []model.UnitStatus) Change {
 			case record.Phase != model.UnitDeleting:
 				return Change{Action: ChangeKeep, Cluster: record.Cluster, Unit: record.ID}
 			}
-			change.Reason = "wanted again, while being removed"
+			change.Reason = "was being removed, but is wanted again"
 		case record.Phase == model.UnitDeleting:
 		case record.Cluster == unit.TargetCluster && (old == "" || record.Phase == model.UnitRunning):
 			old = record.ID
@@ -84,8 +84,8 @@ func arrival(p Plan, n int, have []model.UnitStatus) Change {
 	return change
 }
 
-// departure is what happens to a recorded unit that is not in the plan. unit is
-// what is wanted in its cluster; nil: nothing.
+// departure returns what happens to a recorded unit that is not in the plan. unit is the desired
+// unit in its cluster, or nil if there is none.
 func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Change {
 	change := Change{Action: ChangeRemove, Cluster: record.Cluster, Unit: record.ID}
 	isRecord := func(s Stake) bool { return s.Cluster == record.Cluster && s.Unit == record.ID }
@@ -109,11 +109,11 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 	switch {
 	case change.Action != ChangeRemove, !HoldsObjects(p, record, Manners{}), slices.ContainsFunc(p.Leaving, isRecord):
 	case p.TakesOver(&record):
-		change.Reason += ", which goes on with its objects"
+		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:
 		change.Reason += "; objects stay behind on claim " + record.Volume.Claim
 	default:
-		change.Reason += "; its data grid ends, with the objects that only it holds"
+		change.Reason += "; its data grid is deleted, with the objects that only it holds"
 	}
 	return change
 }

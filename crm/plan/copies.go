@@ -9,20 +9,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// CopyingShards is the type of shards that copy their objects to each other, over all
-// clusters: deployments have it unless they name another one. Data grids of other types
-// never do, or not with one that takes another's place.
+// CopyingShards is the type of shards that copy their objects to each other across clusters. It is
+// the default for deployments. Data grids of other types never copy, or at least not to a data grid
+// that replaces another.
 const CopyingShards = "mst"
 
-// Copies tells whether the data grids of a unit's deployment copy objects to each other.
+// Copies reports whether the data grids of a unit's deployment copy objects to each other.
 func Copies(unit *model.DeploymentUnit) bool {
 	return unit.ODGM != nil && unit.ODGM.ShardType != nil && *unit.ODGM.ShardType == CopyingShards
 }
 
-// carries tells whether a unit that is not wanted in its cluster any more can leave without
-// a loss: other units of the plan get its objects, and both can be asked how many they hold.
-// Within a cluster that does not work: gateways would go on asking the data grid that is
-// gone.
+// carries reports whether a unit that is no longer wanted in its cluster can leave without losing
+// objects. This requires that other units of the plan receive its objects, and that we can query
+// both sides. It does not work within one cluster: gateways would keep calling the deleted data
+// grid.
 func (p *Plan) carries(record *model.UnitStatus, manners func(string) Manners) bool {
 	if !record.Copies || !manners(record.Cluster).Seen() {
 		return false
@@ -38,8 +38,8 @@ func (p *Plan) carries(record *model.UnitStatus, manners func(string) Manners) b
 	return heirs
 }
 
-// ObjectPlaces is in how many data grids each object of a plan's units is at least, when only
-// those in some clusters hold any.
+// ObjectPlaces returns the minimum number of data grids that hold each object of a plan, if only
+// the data grids in the given clusters hold any.
 func (p *Plan) ObjectPlaces(holds map[string]bool) uint32 {
 	if len(p.Units) == 0 || p.Units[0].ODGM == nil {
 		return 1
@@ -67,15 +67,16 @@ func (p *Plan) ObjectPlaces(holds map[string]bool) uint32 {
 	return uint32(max(1, least))
 }
 
-// shardBits is the room for the number of a shard within its unit, see maxShards.
+// shardBits is the number of bits for a shard's number within its unit, see maxShards.
 const shardBits = 17
 
-// AsDeployed is a unit of the plan as its CRM is to get it. Units that exist have their ids
-// from how units are planned, so that stays; but where the platform goes by the numbers,
+// AsDeployed returns a unit of the plan in the form that is sent to its CRM. The planned form
+// cannot change, because the ids of existing units are derived from it. But the platform needs two
+// adjustments:
 //
-//   - data grids that copy need shards with ids of their own: they skip what comes from one
-//     with their own id, so a unit that takes another's place would get nothing;
-//   - the number of replicas must be that of the assignments, or these are dropped.
+//   - Data grids that copy need distinct shard ids. They skip data from a shard with their
+//     own id, so a unit that replaces another would receive nothing.
+//   - The number of replicas must match the assignments, or the assignments are dropped.
 func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 	if unit.ODGM == nil || len(unit.ODGM.CollectionAssignments) == 0 {
 		return unit
@@ -84,7 +85,7 @@ func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 	for _, rows := range grid.CollectionAssignments {
 		copies := uint32(len(rows[0].Replica))
 		grid.ReplicaCount = &copies
-		break // all collections have as many
+		break // the number is the same for all collections
 	}
 	if Copies(&unit) {
 		grid.CollectionAssignments = ownShards(grid.CollectionAssignments, p.owners())
@@ -93,7 +94,7 @@ func (p *Plan) AsDeployed(unit model.DeploymentUnit) model.DeploymentUnit {
 	return unit
 }
 
-// owners are the high bits of the shard ids of each node: a hash of its unit's id.
+// owners returns the high bits of each node's shard ids: a hash of its unit's id.
 func (p *Plan) owners() map[uint64]uint64 {
 	owners := map[uint64]uint64{}
 	for _, unit := range slices.Concat(p.Vacant, p.Units) {
@@ -125,8 +126,8 @@ func ownShards(assignments map[string][]model.ShardAssignment, owners map[uint64
 	return own
 }
 
-// ownRows are the partitions that a unit's data grid holds, of each collection. Where data
-// grids copy, it need not know of the others'.
+// ownRows returns the partitions that a unit's data grid holds, by collection. A data grid that
+// copies does not need to know the partitions of the others.
 func ownRows(unit *model.DeploymentUnit) map[string][]int {
 	held := map[string][]int{}
 	nodes := unit.ODGM.EnvNodeIDs[unit.TargetCluster]

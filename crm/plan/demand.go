@@ -9,14 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// demand is what a deployment asks of the selection, without regard to the
-// state of clusters.
+// demand is what a deployment requires of the selection, regardless of the state of clusters.
 type demand struct {
-	// availability to reach, by a majority of the clusters when quorum is set.
+	// availability is the target to reach. If quorum is set, a majority of the clusters must be up.
 	availability float64
 	quorum       bool
-	// fixed is the number of clusters that was asked for; 0: as many as the
-	// availability needs.
+	// fixed is the requested number of clusters; 0 means as many as the availability needs.
 	fixed int
 	most  int
 	notes []string
@@ -70,8 +68,8 @@ func (w *demand) note(format string, args ...any) {
 	w.notes = append(w.notes, fmt.Sprintf(format, args...))
 }
 
-// limit caps a number of clusters. A majority of an even number is no better
-// than of one less, so with a quorum the limit is odd.
+// limit caps a number of clusters. With a quorum the limit is odd, because an even number is no
+// better than one less.
 func (w *demand) limit(clusters int) int {
 	if clusters <= w.most {
 		return clusters
@@ -82,15 +80,15 @@ func (w *demand) limit(clusters int) int {
 	return w.most
 }
 
-// number is how many clusters are needed: the shortest beginning of the given
-// availabilities that reaches what is asked for; met tells whether there is one.
-// Without one it is all of them. A quorum is of 3 at least, and of an odd number.
+// number returns how many clusters are needed: the length of the shortest prefix of availabilities
+// that reaches the target. If there is none, it returns all of them and met is false. A quorum
+// needs an odd number, at least 3.
 func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 	sum := newReliability(w.quorum)
 	for i, p := range availabilities[:min(len(availabilities), w.most)] {
 		sum.add(p)
 		if w.quorum && (i < 2 || i%2 != 0) {
-			continue // a majority of an even number is worse than of one less
+			continue // for a quorum, an even number is worse than one less
 		}
 		if sum.reaches(w.availability) {
 			clusters, met = i+1, true
@@ -106,9 +104,9 @@ func (w *demand) number(availabilities []float64) (clusters int, met bool) {
 	return w.limit(clusters), met
 }
 
-// digest identifies what a place of a group is chosen by, as far as it must be
-// remembered: the environment, what the number of clusters is worked out from, and
-// the requirements that other deployments can break. Empty: nothing.
+// digest identifies the inputs that must be remembered for a group's places: the environment, the
+// inputs for the number of clusters, and the requirements that other deployments can break. It
+// returns "" if there are none.
 func (w *demand) digest(group, terms string) string {
 	sizing := ""
 	if w.fixed == 0 {
@@ -120,8 +118,8 @@ func (w *demand) digest(group, terms string) string {
 	return shortHash(sha256.Sum256(fmt.Appendf(nil, "%q %q %q", group, sizing, terms)))[:8]
 }
 
-// replicas is how many replicas of a function each of the units needs for the
-// throughput asked for; 0: none was asked for.
+// replicas returns how many replicas of a function each unit needs for the requested throughput, or
+// 0 if none was requested.
 func replicas(nfr model.NFRRequirements, units int, each uint32) uint32 {
 	if nfr.MinThroughputRPS == nil || *nfr.MinThroughputRPS == 0 || units == 0 {
 		return 0

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// explain writes the verdicts, if they are asked for.
+// explain fills in the verdicts, if they were requested.
 func (w *work) explain(p *Plan) {
 	if !w.in.Explain {
 		return
@@ -42,7 +42,7 @@ func (w *work) explain(p *Plan) {
 	}
 }
 
-// whyGone says what becomes of the place of a cluster that is not registered.
+// whyGone explains what happens to the place of a cluster that is not registered.
 func (w *work) whyGone(s *state) []string {
 	switch {
 	case s.successor > 0:
@@ -87,7 +87,7 @@ func (w *work) whyHere(p *place, scopes []scope) (float64, []string) {
 			say("the first of failover.backups that fits")
 		}
 	case whyFailback:
-		say("back in its own place: recovered")
+		say("has recovered, so the deployment moves back")
 	case whyStranded, whyLastResort:
 		value = 0
 		say("%s, but no other cluster fits, so the deployment stays", w.because(p.cluster, p.left))
@@ -100,7 +100,7 @@ func (w *work) whyHere(p *place, scopes []scope) (float64, []string) {
 	}
 	if p.why == whyNamed || p.why == whyKept {
 		if c.Status != model.ClusterHealthy {
-			say("%s: that alone moves nothing", healthText(c))
+			say("%s; this alone does not trigger a move", healthText(c))
 		}
 		if s.named {
 			value = 0
@@ -109,7 +109,7 @@ func (w *work) whyHere(p *place, scopes []scope) (float64, []string) {
 	return value, reasons
 }
 
-// lossOf says what is wrong with a target that another cluster stands in for.
+// lossOf describes what is wrong with a target that has a stand-in.
 func (w *work) lossOf(target string) string {
 	i := w.find(target)
 	if i < 0 {
@@ -129,7 +129,7 @@ func (w *work) whyNot(i int, scopes []scope) (float64, []string) {
 		if reason := w.rejectNew(i, s.named); w.candidate(i) && reason != fits {
 			return 0, w.say(w.appendDetail(text, i, reason))
 		}
-		return 0, w.say(append(text, "no longer among what the deployment asks for"...))
+		return 0, w.say(append(text, "the deployment no longer asks for this cluster"...))
 	}
 	if !w.candidate(i) {
 		return 0, w.notAsked(i)
@@ -145,20 +145,20 @@ func (w *work) whyNot(i int, scopes []scope) (float64, []string) {
 		value = w.settledScore(i, scopes)
 	}
 	if s.placed >= 0 {
-		return value, w.words.only("no longer needed: others are enough")
+		return value, w.words.only("no longer needed: the other clusters are enough")
 	}
 	text = strconv.AppendFloat(append(text, "score "...), value, 'f', 2, 64)
 	if s.score == 0 {
 		return value, w.say(append(text, ": not needed, the deployment keeps its places"...))
 	}
 	text = w.appendComparison(append(text, ": "...), i, nil)
-	return value, w.say(append(text, "; others are better or enough"...))
+	return value, w.say(append(text, "; other clusters are better or already enough"...))
 }
 
-// say makes a text that was put together the only reason.
+// say returns text as a list with a single reason.
 func (w *work) say(text []byte) []string { return w.words.only(w.words.keep(text)) }
 
-// candidate tells whether a cluster is one to choose from.
+// candidate reports whether a cluster is one of the candidates.
 func (w *work) candidate(i int) bool {
 	if w.states[i].named {
 		return true
@@ -183,7 +183,7 @@ func (w *work) notAsked(i int) []string {
 	return w.words.only("not among available_envs")
 }
 
-// settledScore is the score next to the finished selection.
+// settledScore returns a cluster's score against the finished selection.
 func (w *work) settledScore(i int, scopes []scope) float64 {
 	for g := range w.groups {
 		if w.groups[g].has(i) {
@@ -202,13 +202,13 @@ func (w *work) appendCause(dst []byte, i int, reason rejection) []byte {
 	return w.appendDetail(append(dst, "not eligible: "...), i, reason)
 }
 
-// detailOf says what is wrong with a cluster.
+// detailOf describes what is wrong with a cluster.
 func (w *work) detailOf(i int, reason rejection) string {
 	return string(w.appendDetail(nil, i, reason))
 }
 
-// appendDetail appends what is wrong with a cluster to dst. It is told of every
-// cluster that cannot be used, so it does without what fmt costs.
+// appendDetail appends what is wrong with a cluster to dst. It runs for every unusable cluster, so
+// it avoids the cost of fmt.
 func (w *work) appendDetail(dst []byte, i int, reason rejection) []byte {
 	c := &w.clusters[i]
 	switch reason {
@@ -236,12 +236,12 @@ func (w *work) appendDetail(dst []byte, i int, reason rejection) []byte {
 	case rejectedAvailability:
 		dst = appendFigure(append(dst, "availability "...), w.states[i].availability)
 		dst = appendFigure(append(dst, " is too low to reach "...), w.want.availability)
-		return append(dst, " with as few clusters"...)
+		return append(dst, " with this number of clusters"...)
 	}
 	return append(dst, "in use already"...)
 }
 
-// healthText is a cluster's status with since when and why.
+// healthText formats a cluster's status with its start time and reason.
 func healthText(c *Cluster) string { return string(appendHealth(nil, c)) }
 
 func appendHealth(dst []byte, c *Cluster) []byte {

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// appendLabels says which label keeps a cluster out. The first one in the order of
-// keys, so that it is always the same.
+// appendLabels appends the label that excludes a cluster. It picks the first in key order, so that
+// the text is stable.
 func (w *work) appendLabels(dst []byte, c *Cluster) []byte {
 	key, found := "", false
 	for asked, value := range w.d.Placement.Selector {
@@ -39,29 +39,29 @@ func appendLabel(dst []byte, c *Cluster, key string) []byte {
 	return append(append(dst, "no "...), key...)
 }
 
-// appendTerm says which required term keeps a cluster out.
+// appendTerm appends the required term that excludes a cluster.
 func (w *work) appendTerm(dst []byte, c *Cluster) []byte {
 	for k := range w.terms {
 		t := &w.terms[k]
 		switch {
 		case !t.required || t.holds(c.Name):
 		case t.away:
-			return append(append(dst, t.about...), " runs there, which is to be kept away from"...)
+			return append(append(dst, t.about...), " runs there, which the anti-affinity forbids"...)
 		default:
-			return append(append(dst, t.about...), " does not run there, which is required"...)
+			return append(append(dst, t.about...), " does not run there, but the affinity requires it"...)
 		}
 	}
 	return append(dst, "its neighbours"...)
 }
 
-// appendSpread says which required spread keeps a cluster out.
+// appendSpread appends the required spread that excludes a cluster.
 func (w *work) appendSpread(dst []byte, i int) []byte {
 	for k := range w.spread {
 		s := &w.spread[k]
 		switch {
 		case !s.required:
 		case s.domain[i] < 0:
-			return append(append(append(dst, "it has no "...), s.label...), ", over which the spread is required"...)
+			return append(append(append(dst, "it has no "...), s.label...), " label, which the required spread needs"...)
 		default:
 			dst = append(append(append(dst, s.label...), ' '), s.values[s.domain[i]]...)
 			dst = strconv.AppendInt(append(dst, " has "...), int64(s.counts[s.domain[i]]), 10)
@@ -72,14 +72,14 @@ func (w *work) appendSpread(dst []byte, i int) []byte {
 	return append(dst, "the required spread"...)
 }
 
-// comparison says what a cluster's score is made of. s is the scope that it was
-// compared in; nil leaves the spread out.
+// comparison describes the parts of a cluster's score. s is the scope that it was compared in; nil
+// omits the spread.
 func (w *work) comparison(i int, s *scope) string {
 	return string(w.appendComparison(nil, i, s))
 }
 
-// appendComparison appends a comparison to dst. It is told of every cluster that
-// was not chosen, so it does without what fmt costs.
+// appendComparison appends a comparison to dst. It runs for every cluster that was not chosen, so
+// it avoids the cost of fmt.
 func (w *work) appendComparison(dst []byte, i int, s *scope) []byte {
 	c := &w.clusters[i]
 	dst = strconv.AppendInt(append(dst, "load "...), int64(c.Units), 10)
@@ -108,7 +108,7 @@ func (w *work) appendComparison(dst []byte, i int, s *scope) []byte {
 		}
 		dst = append(append(dst, ", beside "...), t.about...)
 		if t.away {
-			dst = append(dst, ", rather not"...)
+			dst = append(dst, " (which it prefers to avoid)"...)
 		}
 	}
 	if c.Status == model.ClusterDegraded {

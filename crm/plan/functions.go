@@ -35,9 +35,8 @@ func resolveFunctions(d *model.Deployment, p *model.Package, class model.Class) 
 	return functions, nil
 }
 
-// unitFunctions returns functions as units carry them: with enough replicas for
-// the throughput asked for, within the limit that their owner set. What a
-// function was promised (its QoS) is no business of a CRM.
+// unitFunctions returns the functions in the form used in units: with enough replicas for the
+// requested throughput, within the owner's limit. A function's QoS is not sent to CRMs.
 func unitFunctions(resolved []model.FunctionDeploymentSpec, replicas *model.Replicas, least uint32) (functions []model.FunctionDeploymentSpec, notes []string) {
 	functions = slices.Clone(resolved)
 	for i := range functions {
@@ -52,8 +51,8 @@ func unitFunctions(resolved []model.FunctionDeploymentSpec, replicas *model.Repl
 	return functions, notes
 }
 
-// withReplicas returns a configuration with what the deployment says of replicas, where it says
-// nothing itself. It is not changed.
+// withReplicas returns a configuration whose unset replica settings are filled in from the
+// deployment. config is not modified.
 func withReplicas(config *model.ProvisionConfig, replicas *model.Replicas) *model.ProvisionConfig {
 	if replicas == nil {
 		return config
@@ -74,9 +73,9 @@ func withReplicas(config *model.ProvisionConfig, replicas *model.Replicas) *mode
 	return &filled
 }
 
-// scaled returns a configuration with at least so many replicas, as far as its
-// max_scale allows. max_scale is never raised: it is what its owner wants to pay
-// for. The configuration itself is not changed.
+// scaled returns a configuration with at least the given number of replicas, as far as its
+// max_scale allows. max_scale is never raised, because it is the owner's cost limit. config is not
+// modified.
 func scaled(config *model.ProvisionConfig, least uint32) (_ *model.ProvisionConfig, note string) {
 	var own, most *uint32
 	if config != nil {

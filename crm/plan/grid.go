@@ -9,16 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GridOf digests what the data grid of a unit is made with: all that CRMs put into
-// its environment. Another environment is another process, so a unit cannot be changed in
-// place to one with another digest.
+// GridOf returns a digest of the settings of a unit's data grid: everything that CRMs put into its
+// environment. A different environment means a new process, so a unit can be changed in place only
+// if the digest stays the same.
 //
-// Where data grids copy objects to each other, what one is told of the others does not
-// count: it goes on without knowing that another one came or went.
+// If data grids copy objects to each other, the information about the other data grids is left out:
+// a data grid keeps working without knowing that another one was added or removed.
 //
-// Besides the grid itself, that is the functions it calls, each by its position and
-// the address and fuel of its module; the URLs of their services follow from these. Their images,
-// variables and resources are not part of it.
+// Besides the grid's own settings, the digest covers the functions that it calls: the position of
+// each, and the address and fuel of its module. The URLs of their services follow from these. Their
+// images, variables and resources are not included.
 func GridOf(unit model.DeploymentUnit) string {
 	type function struct {
 		Key, Module string
@@ -60,9 +60,9 @@ func GridOf(unit model.DeploymentUnit) string {
 	return shortHash(sha256.Sum256(encoded))
 }
 
-// holdsObjects tells whether the data grid of a class's units may hold objects that somebody
-// would miss. Every unit has one that takes them, whatever the class says. So only a class all
-// of whose functions do without, and that describes no state, counts as one without objects.
+// holdsObjects reports whether the data grid of a class's units may hold objects that users would
+// miss. Every unit has a data grid that accepts objects, whatever the class declares. So a class
+// counts as having no objects only if it declares no state and all its functions are stateless.
 func holdsObjects(d *model.Deployment, class model.Class) bool {
 	stateful := func(b model.FunctionBinding) bool { return !b.Stateless }
 	return class.StateSpec != nil || d.ODGM != nil && len(d.ODGM.Collections) > 0 ||

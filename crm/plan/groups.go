@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// settleGroup decides which places of a group stay, and how many it wants. A
-// cluster that is selected already, for another target, counts.
+// settleGroup decides which places of a group stay, and how many places it needs. A cluster that is
+// already selected for another target counts too.
 func (w *work) settleGroup(g *group) {
 	standing := w.sortPlaces(g)
 	for _, i := range g.members {
@@ -22,7 +22,7 @@ func (w *work) settleGroup(g *group) {
 	w.number(g, standing)
 
 	if room := max(0, g.number-g.up.count); len(standing) > room {
-		// The healthiest stay; of equal ones the earliest.
+		// The healthiest places stay; on a tie, the earliest.
 		slices.SortStableFunc(standing, func(a, b int) int {
 			return cmp.Compare(healthRank(w.placedIn(a)), healthRank(w.placedIn(b)))
 		})
@@ -45,13 +45,12 @@ func (w *work) settleGroup(g *group) {
 
 func (w *work) placedIn(at int) *Cluster { return &w.clusters[w.find(w.d.PlacedOn[at].Cluster)] }
 
-// isStanding tells whether a place is one that stands in for members of a group.
+// isStanding reports whether a place stands in for members of a group.
 func (w *work) isStanding(g *group, at int) bool {
 	return g.environment != "" && w.d.PlacedOn[at].For == g.environment && !g.has(w.find(w.d.PlacedOn[at].Cluster))
 }
 
-// sortPlaces tells the places of a group that may stay from those that are to be
-// left and those that only stand in.
+// sortPlaces splits the places of a group into those that may stay, those to leave, and stand-ins.
 func (w *work) sortPlaces(g *group) (staying []int) {
 	for at := range w.d.PlacedOn {
 		record := &w.d.PlacedOn[at]
@@ -62,7 +61,7 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 		standing := w.isStanding(g, at)
 		switch reason := w.rejectPlaced(i, record, g.wish); {
 		case reason == rejectedAbsent:
-			// What its cluster was a member of is not known any more.
+			// It is no longer known which environments the cluster belonged to.
 			if standing || record.For == "" && (g.environment == "" || record.Wish == g.wish) {
 				g.leaving = append(g.leaving, at)
 			}
@@ -75,7 +74,7 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 			staying = append(staying, at)
 		}
 	}
-	// The lost are to be replaced first.
+	// Replace lost clusters first.
 	urgency := func(at int) int {
 		switch i := w.find(w.d.PlacedOn[at].Cluster); {
 		case w.states[i].absent:
@@ -91,18 +90,16 @@ func (w *work) sortPlaces(g *group) (staying []int) {
 	return staying
 }
 
-// belongsElsewhere tells whether a place stands in for another target that still
-// exists.
+// belongsElsewhere reports whether a place stands in for another target that still exists.
 func (w *work) belongsElsewhere(g *group, standsFor string) bool {
 	return standsFor != "" && standsFor != g.environment &&
 		(slices.ContainsFunc(w.named, func(t target) bool { return t.name == standsFor }) ||
 			slices.ContainsFunc(w.groups, func(other group) bool { return other.environment == standsFor }))
 }
 
-// number decides how many places a group wants. Once decided, a number stays
-// until the wish changes: that clusters come and go must not make a deployment
-// grow and shrink. While there are too few clusters for what is asked, it may
-// still grow.
+// number decides how many places a group needs. The number then stays until the desired state
+// changes, so that a deployment does not grow and shrink as clusters come and go. It may still grow
+// while there are too few clusters to meet the requirements.
 func (w *work) number(g *group, staying []int) {
 	if w.want.fixed > 0 {
 		g.number = w.want.fixed
@@ -115,8 +112,8 @@ func (w *work) number(g *group, staying []int) {
 			g.number, g.decided = w.want.limit(int(record.Needed)), true
 			return
 		}
-		// What another group has recorded tells that the wish is the same for this
-		// one, too.
+		// If another group's recorded digest still matches, the desired state is unchanged for this
+		// group too.
 		same = same || slices.ContainsFunc(w.groups, func(other group) bool { return other.wish == record.Wish })
 	}
 	availabilities := w.memory.availabilities[:0]
@@ -138,8 +135,8 @@ func (w *work) number(g *group, staying []int) {
 	}
 }
 
-// appendBest appends the availabilities of the members that could get a new place,
-// are not selected and hold none of some places, the greatest first.
+// appendBest appends, highest first, the availabilities of the members that could get a new place.
+// It skips members that are selected or hold one of the places in except.
 func (w *work) appendBest(list []float64, g *group, except []int) []float64 {
 	for _, i := range g.fit {
 		s := &w.states[i]
@@ -173,8 +170,7 @@ func (w *work) present(g *group) int {
 	return count
 }
 
-// counts tells whether a place counts for a group. A named target that is to be
-// left is nothing for others to count on.
+// counts reports whether a place counts toward a group. A named target that is being left does not.
 func (w *work) counts(g *group, p place) bool {
 	switch {
 	case p.standsFor != "":
@@ -186,8 +182,8 @@ func (w *work) counts(g *group, p place) bool {
 	return !toLeave && g.has(p.cluster)
 }
 
-// fill picks new places for a group: as many as are open, and one for each
-// stand-in if the members have recovered.
+// fill picks new places for a group: one for each missing place, and one for each stand-in if the
+// members have recovered.
 func (w *work) fill(g *group) {
 	for {
 		open := g.number - w.count(g)
@@ -215,8 +211,7 @@ func (w *work) fill(g *group) {
 	}
 }
 
-// predecessor returns the place that the next one of a group takes over, -1 for
-// none.
+// predecessor returns the place that a group's next place takes over, or -1 for none.
 func (w *work) predecessor(g *group) int {
 	from := -1
 	switch {
@@ -230,8 +225,8 @@ func (w *work) predecessor(g *group) int {
 	return from
 }
 
-// standInGroup settles what is open in an environment after all its members have
-// been tried: who stands in goes on to, and backups come.
+// standInGroup fills an environment's missing places after all its members have been tried:
+// existing stand-ins stay, and backups are added.
 func (w *work) standInGroup(g *group) {
 	for w.count(g) < g.number {
 		switch {
@@ -245,13 +240,13 @@ func (w *work) standInGroup(g *group) {
 	}
 }
 
-// firstToLeave returns which of a group's places to be left is the first whose
-// cluster exists, -1 for none.
+// firstToLeave returns the index of the first place in g.leaving whose cluster exists, or -1 for
+// none.
 func (w *work) firstToLeave(g *group) int {
 	return slices.IndexFunc(g.leaving, func(at int) bool { return !w.isGone(at) })
 }
 
-// keepGroup keeps places of a group that should be left but find no successor.
+// keepGroup keeps the places of a group that should be left but have no successor.
 func (w *work) keepGroup(g *group) {
 	for w.count(g) < g.number && len(g.leaving) > 0 {
 		w.strandLast(g)
@@ -275,7 +270,7 @@ func (w *work) takeBackup(g *group) bool {
 	if len(g.leaving) > 0 {
 		first := 0
 		if !w.failover {
-			first = w.firstToLeave(g) // only what is to be left moves then
+			first = w.firstToLeave(g) // without failover, only places in existing clusters move
 		}
 		p.from = g.leaving[first]
 		g.leaving = slices.Delete(g.leaving, first, first+1)
@@ -284,7 +279,7 @@ func (w *work) takeBackup(g *group) bool {
 	return true
 }
 
-// strandLast keeps the place that it matters least to leave.
+// strandLast keeps the place that is least urgent to leave.
 func (w *work) strandLast(g *group) {
 	at := g.leaving[len(g.leaving)-1]
 	g.leaving = g.leaving[:len(g.leaving)-1]

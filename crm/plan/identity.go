@@ -15,22 +15,22 @@ const (
 	// maxGridUnitID leaves room for what the platform appends: the service of a data grid
 	// is named ID-odgm-svc.
 	maxGridUnitID = 54
-	// maxHoldingUnitID is of units that can have a data grid at all: its pods are labelled
-	// ID-odgm. Earlier releases made longer ids, and the platform runs their functions alone.
+	// maxHoldingUnitID is the longest id with which a unit can have a data grid at all: its pods
+	// are labeled ID-odgm. Earlier releases created longer ids, and for those the platform runs
+	// only the functions.
 	maxHoldingUnitID = 58
-	// idHashLength characters of base32 are 80 bits: nobody finds two units
-	// with one id by trying.
+	// idHashLength characters of base32 are 80 bits, too many to find a collision by brute force.
 	idHashLength = 16
 )
 
-// hashCommon digests what the units of a plan share. Neither generation nor the id
-// itself counts, so an update leaves alone a unit that it does not change. Nor do
-// the names of the clusters that the data grid's nodes are in, only the ids of all
-// nodes (sorted): when one place moves, the others' units stay.
+// hashCommon returns a digest of what the units of a plan share. It excludes the generation and the
+// id, so an update does not touch a unit that it does not change. It includes the sorted ids of all
+// data grid nodes but not the names of their clusters, so when one place moves, the other units
+// stay.
 //
-// The digest is over JSON. A change of model.DeploymentUnit that changes this JSON
-// gives every unit a new id, and so replaces every unit there is when the release
-// is rolled out. A golden test guards against doing that unawares.
+// The digest is computed over JSON. If a change to model.DeploymentUnit changes this JSON, every
+// unit gets a new id, and the release replaces all existing units. A golden test guards against
+// doing this by accident.
 func hashCommon(unit model.DeploymentUnit, grid model.UnitODGM, nodes []uint64) [sha256.Size]byte {
 	unit.ID, unit.Generation = "", 0
 	grid.EnvNodeIDs, grid.NodeID = nil, 0
@@ -38,8 +38,8 @@ func hashCommon(unit model.DeploymentUnit, grid model.UnitODGM, nodes []uint64) 
 	return sha256.Sum256(fmt.Appendf(encode(unit, unit.DeploymentKey), "%d", nodes))
 }
 
-// hashTemplate digests what a deployment wants of its units, wherever and however
-// many they are.
+// hashTemplate returns a digest of what a deployment requires of its units, regardless of their
+// number and location.
 func hashTemplate(d *model.Deployment, class model.Class, functions []model.FunctionDeploymentSpec) string {
 	functions, _ = unitFunctions(functions, d.Replicas, 0)
 	grid := wishedGrid(d, class)
@@ -67,18 +67,18 @@ func hashTemplate(d *model.Deployment, class model.Class, functions []model.Func
 func encode(v any, deployment string) []byte {
 	content, err := json.Marshal(v)
 	if err != nil {
-		// Only a NaN or infinite number cannot be encoded, and none of them can
-		// have been decoded from the document that the plan is made of.
+		// Only NaN and infinite numbers fail to encode, and the document that the plan is based on
+		// cannot contain them.
 		panic(fmt.Sprintf("plan: encode units of deployment %s: %v", deployment, err))
 	}
 	return content
 }
 
-// unitID names a unit after its content: the same wish always has the same id,
-// and another wish another one. common is the hashCommon of all units of the plan;
-// what only this one has is added here, so that a plan for many clusters encodes
-// the common part once. differs is a digest of how its functions differ from theirs; empty:
-// they don't.
+// unitID derives a unit's id from its content: the same content always gives the same id, and
+// different content a different id. common is the hashCommon of the plan's units. The unit's own
+// fields are added here, so that a plan for many clusters encodes the common part only once.
+// differs is a digest of how the unit's functions differ from the common ones, or "" if they do
+// not.
 func unitID(common [sha256.Size]byte, unit model.DeploymentUnit, nodes []uint64, differs string) string {
 	content := fmt.Appendf(common[:], "%q %q %q %d", unit.TargetEnv, unit.TargetCluster, unit.SelectedTemplate, nodes)
 	sum := sha256.Sum256(append(content, differs...))
@@ -89,8 +89,7 @@ func shortHash(sum [sha256.Size]byte) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))[:idHashLength]
 }
 
-// idBase makes the readable part of a unit's id: lower case, DNS-safe, beginning
-// with a letter.
+// idBase returns the readable part of a unit's id: lower case, DNS-safe, starting with a letter.
 func idBase(classKey string) string {
 	clean := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {

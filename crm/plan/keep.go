@@ -10,36 +10,35 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Manners are how the CRM of a cluster treats its units.
+// Manners describes how the CRM of a cluster handles its units.
 type Manners struct {
-	// Platform: the units' data grids hold their objects in memory, and a unit that the
-	// CRM has is never changed by deploying it again.
+	// Platform means that the units' data grids hold their objects in memory, and that deploying an
+	// existing unit again never changes it.
 	Platform bool
-	// InPlace: what a unit runs can be changed under its id.
+	// InPlace means that a unit's content can be changed while it keeps its id.
 	InPlace bool
-	// Hindrance is why it cannot be done for now though the cluster allows it.
+	// Hindrance is why in-place changes are not possible yet, although the cluster supports them.
 	Hindrance string
 }
 
-// Seen tells whether units and their data grids can be looked at in Kubernetes.
+// Seen reports whether units and their data grids are visible in Kubernetes.
 func (m Manners) Seen() bool { return m.Platform && m.InPlace }
 
-// Stake is a recorded unit that a plan would end together with the objects in its data
-// grid. It stays until somebody allows that, and what would take its place waits.
+// Stake is a recorded unit that a plan would delete along with the objects in its data grid. The
+// unit stays, and its replacement waits, until a user allows the loss.
 type Stake struct {
 	Cluster, Unit string
-	// Way is another way on than losing the objects; empty: there is none.
+	// Way is an alternative to losing the objects, or "" if there is none.
 	Way string
-	// Claim has the objects, and Why says why the plan does not go on with it; empty: they are in
-	// memory.
+	// Claim holds the objects, and Why explains why the plan does not keep using it. Both are empty
+	// if the objects are in memory.
 	Claim, Why string
 }
 
-// Keep joins a plan with the units that are recorded. Units of the plan take the ids of
-// those that they go on with: which have the same content, or can be given it in place,
-// since their data grid stays what it is. Whose end would lose objects is in the plan's
-// Stakes, or in its Leaving where others get the objects first. The plan that is given
-// stays as it is.
+// Keep matches a plan with the recorded units. A planned unit takes the id of a recorded unit that
+// has the same content, or that can be changed in place because its data grid stays the same. Units
+// whose deletion would lose objects are listed in the plan's Stakes, or in Leaving if other units
+// receive the objects first. The given plan is not modified.
 func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners) Plan {
 	long := func(u model.DeploymentUnit) bool { return len(u.ID) > maxGridUnitID }
 	if len(p.Units) == 0 || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
@@ -89,7 +88,7 @@ func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners)
 	return p
 }
 
-// unitsIn returns the records of a cluster out of those that are sorted by cluster.
+// unitsIn returns the records of one cluster from a slice that is sorted by cluster.
 func unitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
 	start, found := slices.BinarySearchFunc(have, cluster, func(u model.UnitStatus, name string) int { return strings.Compare(u.Cluster, name) })
 	end := start
@@ -99,8 +98,9 @@ func unitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
 	return have[start:end]
 }
 
-// freeID is the id of a new unit: its content's, unless that is too long for the platform's
-// names, or a unit has it that was given another content since, and cannot be given this one.
+// freeID returns the id for a new unit. This is normally the id of its content. Another id is used
+// if that one is too long for the platform's names, or if it belongs to a unit that has since been
+// changed and cannot be given this content.
 func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Manners) string {
 	id := unit.ID
 	if of.Platform && of.Hindrance == "" && len(id) > maxGridUnitID {
@@ -114,16 +114,16 @@ func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Manners) st
 	return id
 }
 
-// predecessor finds the recorded unit that a unit of a plan goes on with: the one with
-// this content, else one that can be given it. Of several it is one that runs. there are
-// the units of its cluster.
+// predecessor finds the recorded unit that a planned unit continues: one with the same content, or
+// else one that can be changed to it. It prefers a running unit. there holds the units of the
+// cluster.
 func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners func(string) Manners) *model.UnitStatus {
 	var same, found *model.UnitStatus
 	grid := ""
 	for i := range there {
 		record := &there[i]
 		if record.Adoption != "" {
-			continue // nobody knows what it runs
+			continue // its content is unknown
 		}
 		of := manners(record.Cluster)
 		if of.Platform && of.Hindrance == "" && record.CRMID == "" && len(record.ID) > maxGridUnitID {
@@ -139,7 +139,7 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners f
 			continue
 		}
 		if of.Platform && len(record.ID) > maxHoldingUnitID {
-			continue // it has no data grid to go on with, and can get none
+			continue // it has no data grid to keep, and cannot get one
 		}
 		if grid == "" && of.Platform {
 			grid = GridOf(*unit)
@@ -154,18 +154,18 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners f
 	return found
 }
 
-// HoldsObjects tells whether a recorded unit may hold objects of a plan's deployment:
-// its cluster has it with a data grid, and it is not on its way out already. One that is
-// wanted again while it was on its way out is Pending.
+// HoldsObjects reports whether a recorded unit may hold objects of a plan's deployment: it exists
+// in its cluster with a data grid, and is not already being deleted. A unit that is wanted again
+// during its deletion is Pending.
 func HoldsObjects(p Plan, record model.UnitStatus, of Manners) bool {
 	if record.Volume != nil {
-		return record.Served && record.Phase != model.UnitDeleting // also while its cluster has lost the unit
+		return record.Served && record.Phase != model.UnitDeleting // even if its cluster has lost the unit
 	}
 	return record.CRMID != "" && !(of.Platform && len(record.ID) > maxHoldingUnitID) &&
 		record.Phase != model.UnitDeleting && record.Phase != model.UnitPending && (p.Stateful || record.Stateful)
 }
 
-// wayOn is how a unit could stay while what it runs changes.
+// wayOn returns what the user could do to keep a unit while its content changes.
 func (p Plan) wayOn(record *model.UnitStatus, manners func(string) Manners) string {
 	of := manners(record.Cluster)
 	access := "give access to the Kubernetes of its cluster, see oprc-pm clusters access " + record.Cluster
@@ -190,19 +190,19 @@ func (p Plan) wayOn(record *model.UnitStatus, manners func(string) Manners) stri
 	return ""
 }
 
-// Renames tells whether units of the plan have ids that are not their content's.
+// Renames reports whether any unit of the plan has an id that differs from the id of its content.
 func (p Plan) Renames() bool {
 	return slices.ContainsFunc(p.Units, func(u model.DeploymentUnit) bool { return u.StandsFor != "" })
 }
 
-// Allowance is what is noted in a deployment of this generation when somebody allows that the
-// plan loses objects. It holds for this very plan, and for units that there are: what comes to
-// be stored in others, while this plan is carried out or later, was not allowed to be lost.
+// Allowance returns the value to store in a deployment of this generation when a user allows the
+// plan to lose objects. It applies only to this exact plan and to existing units. It does not cover
+// objects that are stored in other units during or after the rollout.
 func (p Plan) Allowance(generation uint64) string {
 	return fmt.Sprintf("%s@%d", p.digest(), generation)
 }
 
-// allowedBy is the generation up to which units may be lost by what was noted.
+// allowedBy returns the generation up to which an allowance permits losing units.
 func (p Plan) allowedBy(allowance string) uint64 {
 	digest, text, _ := strings.Cut(allowance, "@")
 	generation, err := strconv.ParseUint(text, 10, 64)
@@ -212,12 +212,12 @@ func (p Plan) allowedBy(allowance string) uint64 {
 	return generation
 }
 
-// Allows tells whether the objects of a unit may be lost.
+// Allows reports whether the objects of a unit may be lost.
 func (p Plan) Allows(record model.UnitStatus) bool {
 	return p.Allowed > 0 && record.Generation <= p.Allowed
 }
 
-// digest names a plan by its units: which content in which cluster.
+// digest identifies a plan by the content and cluster of each unit.
 func (p Plan) digest() string {
 	var text strings.Builder
 	for i := range p.Units {
@@ -235,7 +235,7 @@ func (p Plan) StakeIn(cluster string) (Stake, bool) {
 	return p.Stakes[at], true
 }
 
-// StakesText says for people what a change would cost, so that it waits.
+// StakesText explains to users which objects a waiting change would lose.
 func (p Plan) StakesText() string {
 	clusters := make([]string, len(p.Stakes))
 	for i, s := range p.Stakes {
@@ -257,8 +257,8 @@ func (p Plan) VolumeStake() (Stake, bool) {
 	return p.Stakes[at], true
 }
 
-// Ways are the ways on for a change that waits for objects, each a line. lose is how to
-// allow the loss while the change is not stored; empty: it is stored.
+// Ways lists the user's options for a change that waits because of objects, one per line. If the
+// change is not stored yet, lose says how to allow the loss; otherwise it is empty.
 func (p Plan) Ways(lose string) []string {
 	if len(p.Stakes) == 0 {
 		return nil
@@ -276,7 +276,8 @@ func (p Plan) Ways(lose string) []string {
 	return append(ways, "lose the objects: "+lose)
 }
 
-// drop is how to end the wait of a stored change without a loss; empty: no file does.
+// drop returns how to withdraw a stored, waiting change without a loss, or "" if no file can do
+// that.
 func (p Plan) drop() string {
 	var left []string
 	for _, s := range p.Stakes {
@@ -288,8 +289,8 @@ func (p Plan) drop() string {
 			left = append(left, s.Cluster)
 		}
 	}
-	former := "apply the former file again"
-	if len(left) > 0 { // one that leaves the place open would not lead back
+	former := "apply the previous file again"
+	if len(left) > 0 { // a file that does not name the cluster would not move the deployment back
 		former += ", with " + model.NameList(slices.Compact(left)) + " in target_envs"
 	}
 	return former

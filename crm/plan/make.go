@@ -9,11 +9,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Make works out where a deployment belongs and the units that are to exist. It is
-// pure: the same input gives the same plan, ids included. The error, if any, is an
-// *Error; the plan then has no units, but says what is known: unknown targets,
-// requirements, verdicts. The plan shares memory with the input; treat it as
-// read-only. Safe for concurrent use.
+// Make computes where a deployment belongs and which units should exist. It is pure: the same input
+// gives the same plan, ids included. Any error is an *Error; the plan then has no units, but still
+// lists the unknown targets, requirements and verdicts. The plan shares memory with the input;
+// treat it as read-only. Safe for concurrent use.
 func Make(in Input) (Plan, error) {
 	d := &in.Deployment
 	d.NFRRequirements = d.NFRRequirements.Fractions()
@@ -67,7 +66,7 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	functions = in.rewordFunctions(functions)
 	w.assignNodeIDs()
 	if in.ShardType != "" && NeverPlaced(d) && isStrong(class) && len(w.places) == 1 {
-		in.ShardType = "raft" // as the platform's own package manager does
+		in.ShardType = "raft" // as the legacy package manager does
 	}
 	units, vacant, least, notes := w.buildUnits(class, functions)
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
@@ -90,17 +89,17 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	return plan, nil
 }
 
-// SaysNotWhere tells whether a deployment leaves open where it is to run.
+// SaysNotWhere reports whether a deployment does not specify where to run.
 func SaysNotWhere(d model.Deployment) bool {
 	return len(d.TargetEnvs) == 0 && len(d.AvailableEnvs) == 0 && d.Placement == nil
 }
 
-// onPlatform tells whether a selected cluster's data grids hold their objects in memory.
+// onPlatform reports whether a selected cluster's data grids hold their objects in memory.
 func (w *work) onPlatform() bool {
 	return slices.ContainsFunc(w.places, func(p place) bool { return w.clusters[p.cluster].Manners.Platform })
 }
 
-// shardTypeText names the type of shards of a plan's units for people.
+// shardTypeText returns the shard type of a plan's units, for messages.
 func shardTypeText(units []model.DeploymentUnit) string {
 	if len(units) == 0 || units[0].ODGM.ShardType == nil {
 		return "none"
@@ -108,7 +107,7 @@ func shardTypeText(units []model.DeploymentUnit) string {
 	return *units[0].ODGM.ShardType
 }
 
-// checkTargets says why there is nothing to choose from, if so.
+// checkTargets returns an error if there are no clusters to choose from.
 func (w *work) checkTargets(unknown []string) error {
 	switch {
 	case len(w.named)+len(w.groups) > 0:
@@ -125,7 +124,7 @@ func unknownError(names []string) *Error {
 	return Errorf(ReasonUnknownEnvironment, "no cluster and no environment has the name %s", model.NameList(names))
 }
 
-// presentPlaces is how many clusters are selected that exist.
+// presentPlaces returns how many of the selected clusters exist.
 func (w *work) presentPlaces() int {
 	count := 0
 	for n := range w.places {
@@ -136,8 +135,7 @@ func (w *work) presentPlaces() int {
 	return count
 }
 
-// stoodIn returns those of the targets that name nothing for which other clusters
-// stand in, for all of their places.
+// stoodIn returns the unknown targets that have stand-ins for all their places.
 func (w *work) stoodIn(unknown []string) []string {
 	var names []string
 	for _, name := range unknown {
@@ -159,7 +157,7 @@ func (w *work) stoodIn(unknown []string) []string {
 	return names
 }
 
-// requirements sums up what was asked for and what the selection gives.
+// requirements summarizes what was requested and what the selection provides.
 func (w *work) requirements() Requirements {
 	up := newReliability(w.want.quorum)
 	for _, p := range w.places {
@@ -182,7 +180,7 @@ func (r *Requirements) note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
-// figure shows a probability with as many nines as it has.
+// figure formats a probability without rounding away any nines.
 func figure(p float64) string { return string(appendFigure(nil, p)) }
 
 func appendFigure(dst []byte, p float64) []byte {

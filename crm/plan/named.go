@@ -2,21 +2,21 @@ package plan
 
 import "github.com/oprc/oprc-pm/model"
 
-// unsettled is a named target that wants another cluster to stand in for it.
+// unsettled is a named target that needs a stand-in.
 type unsettled struct {
 	target target
-	// holder is the index into PlacedOn of the place that is to be left, or whose
-	// cluster is gone; -1: the target has none yet.
+	// holder is the index into PlacedOn of the place that is being left or whose cluster is gone,
+	// or -1 if the target has no place yet.
 	holder int
-	// left is why the holder is left, or why the target is not taken.
+	// left is why the holder is being left, or why the target is not selected.
 	left rejection
 }
 
-// settleNamed decides about the named targets as far as that does not depend on
-// what else is selected, and returns those that want a stand-in.
+// settleNamed makes the decisions about named targets that do not depend on the rest of the
+// selection. It returns the targets that need a stand-in.
 //
-// A named target is taken whatever its health. What the deployment requires of a
-// cluster holds for it, too: one that does not meet it is no target.
+// A named target is selected regardless of its health. It must still meet the deployment's
+// requirements; otherwise it is dropped.
 func (w *work) settleNamed() []unsettled {
 	var pending []unsettled
 	for _, t := range w.named {
@@ -63,7 +63,7 @@ func (w *work) settlePlaced(t target, at int) (unsettled, bool) {
 	}
 }
 
-// settleStandIn decides about a target that another cluster stands in for.
+// settleStandIn decides about a target that has a stand-in.
 func (w *work) settleStandIn(t target, at int) (unsettled, bool) {
 	if w.states[t.cluster].label != fits {
 		w.dropped = append(w.dropped, t.cluster)
@@ -89,9 +89,9 @@ func (w *work) settleStandIn(t target, at int) (unsettled, bool) {
 	return unsettled{}, true
 }
 
-// standInOf returns the index into PlacedOn of the place that stands in for a
-// target, or -1. A cluster that is a target itself stands in for nothing. One that
-// is gone is returned only if there is no other.
+// standInOf returns the index into PlacedOn of the place that stands in for a target, or -1. A
+// cluster that is itself a target is never a stand-in. A stand-in whose cluster is gone is returned
+// only if there is no other.
 func (w *work) standInOf(name string) int {
 	gone := -1
 	for at := range w.d.PlacedOn {
@@ -114,9 +114,9 @@ func (w *work) namedPlace(t target, because why, was, from int) place {
 	return place{cluster: t.cluster, why: because, was: was, from: from, wish: w.namedWish}
 }
 
-// standIn finds a cluster for an unsettled target, and tells whether it did.
-// Targets that have no place to be left and cannot be taken right now (neither
-// avoided nor drained) are replaced only when the deployment wants failover.
+// standIn finds a cluster for an unsettled target, and reports whether it succeeded. If a target
+// has no place to leave and cannot be selected right now (but is neither avoided nor drained), it
+// is replaced only if the deployment enables failover.
 func (w *work) standIn(u unsettled) bool {
 	leaves := u.holder >= 0 && !w.isGone(u.holder) || u.left == rejectedAvoided || u.left == rejectedDraining
 	if !leaves && !w.failover {
@@ -149,8 +149,8 @@ func (w *work) fitStandIns() []int {
 	return w.fit
 }
 
-// pickBackup returns the first backup that can be used, the healthy before the
-// degraded, or -1. A backup was asked for by name, so its weight does not count.
+// pickBackup returns the first usable backup, preferring healthy over degraded clusters, or -1.
+// Backups are requested by name, so their weight is ignored.
 func (w *work) pickBackup() int {
 	best, bestHealth := -1, 0
 	scope := w.measure(w.standInScope)
@@ -170,7 +170,7 @@ func (w *work) pickBackup() int {
 	return best
 }
 
-// giveUp settles a target for which no stand-in was found: no fit means keep.
+// giveUp settles a target for which no stand-in was found: the deployment stays where it is.
 func (w *work) giveUp(u unsettled) {
 	t := u.target
 	switch {
@@ -185,8 +185,8 @@ func (w *work) giveUp(u unsettled) {
 		w.take(w.namedPlace(t, whyNamed, -1, u.holder))
 		return
 	case u.left == rejectedAvoided && w.open(t.cluster):
-		// There is no place to keep and none to go to. What was asked for by name
-		// is then better than nothing: it runs when the cluster is back.
+		// There is no place to keep and none to move to. The named cluster is then better than
+		// nothing: the unit runs when the cluster is back.
 		w.strand(w.namedPlace(t, whyLastResort, -1, u.holder), u.left)
 		return
 	case !w.states[t.cluster].absent:

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// assignNodeIDs gives every place its ids in the data grid: those that the user
-// gave for it, else those it had, else those of the place it takes over, else new
-// ones. No id is 0 or given twice.
+// assignNodeIDs gives every place its data grid node ids. In order of preference, these are the ids
+// that the user set, the place's previous ids, the ids of the place that it takes over, or new ids.
+// Ids are unique and never 0.
 func (w *work) assignNodeIDs() {
 	taken := map[uint64]bool{0: true}
 	claim := func(p *place, ids []uint64) {
@@ -21,8 +21,7 @@ func (w *work) assignNodeIDs() {
 			}
 		}
 	}
-	// In the order of names, so that a collision is resolved in the same way
-	// however the places are ordered.
+	// Sort by name, so that collisions are resolved the same way for any order of places.
 	byName := make([]*place, len(w.places))
 	for n := range w.places {
 		byName[n] = &w.places[n]
@@ -50,9 +49,9 @@ func (w *work) assignNodeIDs() {
 	}
 }
 
-// givenNodeIDs returns the ids that the user gave, by cluster: under its own name,
-// else under that of the target it stands in for, else under that of a targeted
-// environment, whose first place has them.
+// givenNodeIDs returns the ids that the user set, by cluster. It looks under the cluster's name,
+// then under the target that it stands in for, then under a targeted environment. An environment's
+// ids go to its first place.
 func (w *work) givenNodeIDs() map[int][]uint64 {
 	if w.d.ODGM == nil || len(w.d.ODGM.EnvNodeIDs) == 0 {
 		return nil
@@ -80,7 +79,7 @@ func (w *work) givenNodeIDs() map[int][]uint64 {
 	return given
 }
 
-// of tells whether a place is one of a group's, as a member or for members.
+// of reports whether a place belongs to a group, as a member or as a stand-in.
 func (w *work) of(g *group, p *place) bool {
 	if p.standsFor == "" && w.isVacant(p) {
 		return p.wish == g.wish
@@ -88,12 +87,12 @@ func (w *work) of(g *group, p *place) bool {
 	return p.standsFor == g.environment || g.has(p.cluster)
 }
 
-// environment tells whether a name is that of a targeted environment.
+// environment reports whether name is a targeted environment.
 func (w *work) environment(name string) bool {
 	return slices.ContainsFunc(w.groups, func(g group) bool { return g.environment == name })
 }
 
-// nodeID is 32 bits wide: existing data grids were given no wider ones.
+// nodeID returns a 32-bit id, because existing data grids never got wider ids.
 func nodeID(deployment, cluster string, try int) uint64 {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%d", deployment, cluster, try))
 	return uint64(binary.BigEndian.Uint32(sum[:]))

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wordedFor finds what the user says for a place: by the name of its cluster, else by that of
-// the target it stands in for, else by a targeted environment that it is in.
+// wordedFor finds the user's setting for a place. It looks under the cluster's name, then under the
+// target that it stands in for, then under a targeted environment that contains it.
 func wordedFor[T any](w *work, p place, said map[string]T) (found T, given bool) {
 	if len(said) == 0 {
 		return found, false
@@ -28,8 +28,8 @@ func wordedFor[T any](w *work, p place, said map[string]T) (found T, given bool)
 	return found, false
 }
 
-// override gives a unit the functions that the deployment wants in its place. What is returned
-// is a digest of them for the unit's id; empty where they are those of all units.
+// override gives a unit the functions that the deployment specifies for its place. It returns their
+// digest for the unit's id, or "" if they are the same as for all units.
 func (w *work) override(p place, unit *model.DeploymentUnit, resolved []model.FunctionDeploymentSpec, least uint32) (digest string, notes []string) {
 	own, given := wordedFor(w, p, w.d.EnvOverrides)
 	if !given {
@@ -46,7 +46,7 @@ func (w *work) override(p place, unit *model.DeploymentUnit, resolved []model.Fu
 	return shortHash(sha256.Sum256(encode(functions, w.d.Key))), notes
 }
 
-// rewordOverrides is reword for what differs between clusters.
+// rewordOverrides is reword for the per-cluster overrides.
 func rewordOverrides(overrides, before map[string]model.EnvOverride) map[string]model.EnvOverride {
 	if len(overrides) == 0 || len(before) == 0 {
 		return overrides

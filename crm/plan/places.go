@@ -15,13 +15,13 @@ func (p Plan) SelectedClusters() []string {
 	return clusters
 }
 
-// Missing returns the targets that name nothing and for which nothing stands in.
+// Missing returns the unknown targets that have no stand-in.
 func (p Plan) Missing() []string {
 	return slices.DeleteFunc(slices.Clone(p.UnknownEnvs), func(name string) bool { return slices.Contains(p.StoodIn, name) })
 }
 
-// SuccessorOf returns the unit that takes the place of what ran in a cluster
-// that is not selected any more. Until that unit runs, the old one should.
+// SuccessorOf returns the unit that replaces the unit of a cluster that is no longer selected. The
+// old unit should keep running until the successor runs.
 func (p Plan) SuccessorOf(cluster string) (model.DeploymentUnit, bool) {
 	if cluster == "" {
 		return model.DeploymentUnit{}, false
@@ -34,7 +34,7 @@ func (p Plan) SuccessorOf(cluster string) (model.DeploymentUnit, bool) {
 	return model.DeploymentUnit{}, false
 }
 
-// replaces returns the cluster that a selected one takes the place of, "" for none.
+// replaces returns the cluster that a selected cluster replaces, or "" for none.
 func (p Plan) replaces(cluster string) string {
 	for _, place := range p.Placed {
 		if place.Cluster == cluster {
@@ -44,8 +44,7 @@ func (p Plan) replaces(cluster string) string {
 	return ""
 }
 
-// SamePlaces tells whether two lists of places are equal in every respect, so
-// that there is nothing to record.
+// SamePlaces reports whether two lists of places are identical, so that there is nothing to record.
 func SamePlaces(a, b []model.PlacedCluster) bool {
 	return slices.EqualFunc(a, b, func(a, b model.PlacedCluster) bool {
 		return a.Cluster == b.Cluster && a.For == b.For && a.Replaces == b.Replaces && a.Unfit == b.Unfit &&

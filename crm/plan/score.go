@@ -11,17 +11,17 @@ const (
 	// and how little of its CPU and memory is in use.
 	loadWeight = 3.0
 	useWeight  = 1.0
-	// unknownUse is assumed where a CRM does not say.
+	// unknownUse is assumed if a CRM does not report its resource usage.
 	unknownUse = 50
-	// unitsPerNode is how many units make a node of a cluster without capacity
-	// half suitable. usualNodes are assumed where a CRM does not say.
+	// unitsPerNode is the number of units per node at which a cluster without a capacity is half
+	// suitable. usualNodes is assumed if a CRM does not report its nodes.
 	unitsPerNode = 10.0
 	usualNodes   = 3
 	usualWeight  = 100.0
 )
 
-// suitability is how good a cluster is for one more unit, from 0 to 1, the rest
-// of the selection aside: the mean of its parts by their weights.
+// suitability rates a cluster for one more unit from 0 to 1, ignoring the rest of the selection. It
+// is the weighted mean of its parts.
 func (w *work) suitability(i int) float64 {
 	sum := loadWeight*freeness(&w.clusters[i], w.weight(i)) + useWeight*(1-use(&w.clusters[i]))
 	total := loadWeight + useWeight
@@ -38,8 +38,8 @@ func (w *work) suitability(i int) float64 {
 	return sum / total
 }
 
-// freeness falls from 1 as units come to a cluster; it is a half when there are
-// as many as its size and weight stand for.
+// freeness starts at 1 and falls as a cluster gets more units. It is 0.5 when the number of units
+// matches the cluster's size and weight.
 func freeness(c *Cluster, weight uint32) float64 {
 	if weight == 0 {
 		return 0
@@ -70,8 +70,8 @@ func use(c *Cluster) float64 {
 	return float64(min(most, 100)) / 100
 }
 
-// rank is what clusters are picked by, the highest first: suitability, less what
-// the spread loses. Whole steps of spread outweigh any suitability.
+// rank is the value by which clusters are picked, highest first: the suitability minus a penalty
+// for the spread. One full step of spread outweighs any suitability.
 func (w *work) rank(i int, s scope) float64 {
 	rank := w.states[i].suitability
 	for k := range w.spread {
@@ -82,8 +82,8 @@ func (w *work) rank(i int, s scope) float64 {
 	return rank
 }
 
-// score maps a rank to the range from 0 to 1 so that the order stays. The
-// healthy are all above the degraded.
+// score maps a rank to the range 0 to 1, preserving the order. All healthy clusters score above all
+// degraded ones.
 func score(rank float64, status string) float64 {
 	value := 0.5 + rank/2
 	if rank < 0 {
@@ -95,9 +95,8 @@ func score(rank float64, status string) float64 {
 	return 0.2 + 0.8*value
 }
 
-// before tells whether cluster i is picked before cluster j, of the same rank.
-// Which of two equal clusters comes first differs from deployment to deployment,
-// or all of them would go to the same.
+// before reports whether cluster i is picked before cluster j if their ranks are equal. The order
+// differs between deployments, or they would all go to the same cluster.
 func (w *work) before(i, j int) bool {
 	a, b := w.lot(i), w.lot(j)
 	if a != b {
@@ -118,7 +117,7 @@ func (w *work) lot(i int) uint64 {
 	return sum ^ sum>>33
 }
 
-// healthRank orders clusters by how alive they are: the lower, the better.
+// healthRank orders clusters by health: the lower, the better.
 func healthRank(c *Cluster) int {
 	switch c.Status {
 	case model.ClusterHealthy:

@@ -2,20 +2,20 @@ package plan
 
 import "sync"
 
-// scratch is the memory that a plan is worked out in, as far as its size goes with
-// the number of clusters. None of it is part of a plan, so the next one uses it
-// again: a dry run over a thousand clusters is bound by what is allocated.
+// scratch holds the buffers whose size depends on the number of clusters. They never become part of
+// a plan, so the next plan reuses them. This matters because allocation dominates a dry run over a
+// thousand clusters.
 type scratch struct {
 	states []state
 	ints   []int
-	// availabilities and text are for one use at a time.
+	// availabilities and text can serve only one use at a time.
 	availabilities []float64
 	text           []byte
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// newStates returns so many states, all zero.
+// newStates returns n zeroed states.
 func (s *scratch) newStates(n int) []state {
 	if cap(s.states) < n {
 		s.states = make([]state, n)
@@ -25,8 +25,8 @@ func (s *scratch) newStates(n int) []state {
 	return s.states
 }
 
-// newInts returns an empty list with room for n, cut from a block. A block that is
-// too small is replaced; what was cut from it stays with who has it.
+// newInts returns an empty slice with capacity n, cut from a block. A block that is too small is
+// replaced; slices that were cut from it stay valid.
 func (s *scratch) newInts(n int) []int {
 	start := len(s.ints)
 	if cap(s.ints)-start < n {

@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// why a place is in the selection.
+// why is the reason that a place is in the selection.
 type why uint8
 
 const (
@@ -18,7 +18,7 @@ const (
 	whyFailback
 	whyStranded
 	whyLastResort
-	// whyOpen: its cluster is not registered, the place is kept for it.
+	// whyOpen: the cluster is not registered, and the place is kept for it.
 	whyOpen
 )
 
@@ -26,8 +26,8 @@ const (
 type place struct {
 	cluster int
 	why     why
-	// was is the record of the same place, from that of the one it takes over;
-	// -1: none.
+	// was is the index of this place's record, and from is the index of the record of the place
+	// that it takes over; -1 means none.
 	was, from int
 	// standsFor is the target that it stands in for.
 	standsFor string
@@ -58,10 +58,10 @@ func (w *work) strand(p place, left rejection) {
 	w.stranded = append(w.stranded, w.clusters[p.cluster].Name)
 }
 
-// choose makes the selection. The named targets come first, since groups count on
-// them. In groups, what may stay is settled first, then what is new, then who
-// stands in, and what is to be left but finds no successor last. New places are
-// tried for again as long as there are any: one may let the spread allow another.
+// choose makes the selection. Named targets come first, because they count toward groups. Groups
+// are then settled in this order: places that may stay, new places, stand-ins, and places that
+// should be left but have no successor. Picking new places is repeated until none is added, because
+// one place may let the spread allow another.
 func (w *work) choose() {
 	pending := w.settleNamed()
 	if len(pending) > 0 {
@@ -94,8 +94,9 @@ func (w *work) choose() {
 	}
 }
 
-// reserveGroups keeps stand-ins for named targets (count 1) away from the clusters
-// in which groups have places, and makes those count for the spread; -1 undoes it.
+// reserveGroups, with count 1, reserves the clusters in which groups have places, so that they are
+// not picked as stand-ins for named targets. It also counts them for the spread. A count of -1
+// undoes this.
 func (w *work) reserveGroups(count int) {
 	for at := range w.d.PlacedOn {
 		i := w.find(w.d.PlacedOn[at].Cluster)
@@ -109,8 +110,8 @@ func (w *work) reserveGroups(count int) {
 	}
 }
 
-// remember notes on a group's places how many there are to be, once that is
-// enough for what was asked.
+// remember stores the required number of places in a group's places, once that number meets the
+// requirements.
 func (w *work) remember(g *group) {
 	if w.want.fixed > 0 {
 		return
@@ -132,8 +133,8 @@ func (w *work) remember(g *group) {
 	}
 }
 
-// order puts the places where they were, each successor where its predecessor
-// was, and what is new after them.
+// order keeps the places in their previous order. A successor takes its predecessor's position, and
+// new places come last.
 func (w *work) order() {
 	position := func(p place) int {
 		switch {
@@ -147,8 +148,8 @@ func (w *work) order() {
 	slices.SortStableFunc(w.places, func(a, b place) int { return cmp.Compare(position(a), position(b)) })
 }
 
-// succeed lets new places take over from places that vanish without a successor:
-// whatever makes a deployment move, the others' node ids stay.
+// succeed makes new places the successors of places that disappear without one. So the other units
+// keep their node ids, whatever causes a move.
 func (w *work) succeed() {
 	gone := make([]bool, len(w.d.PlacedOn))
 	for i := range gone {
@@ -182,8 +183,8 @@ func (w *work) succeed() {
 	}
 }
 
-// pick returns the best of some clusters for a new place, or -1. floor is the
-// least availability, healthy excludes the degraded.
+// pick returns the best of the given clusters for a new place, or -1. floor is the minimum
+// availability; healthy excludes degraded clusters.
 func (w *work) pick(fit []int, s scope, floor float64, healthy bool) int {
 	w.measure(s)
 	best, bestRank, bestHealth := -1, 0.0, 0
@@ -214,7 +215,7 @@ func (w *work) pick(fit []int, s scope, floor float64, healthy bool) int {
 	return best
 }
 
-// compared says how a cluster was picked, if that is asked for.
+// compared describes how a cluster was picked, if an explanation was requested.
 func (w *work) compared(i int, s scope) string {
 	if !w.in.Explain {
 		return ""

@@ -10,10 +10,9 @@ import (
 // a unit. Each unit carries all of them.
 const maxShards = 100_000
 
-// assignShards spreads the partitions of all collections over the data grid's
-// nodes, by turns. A partition has as many replicas as there are nodes, at most:
-// two replicas in one node protect from nothing. Shard ids are unique over all
-// collections. It returns nil when that is more than can be assigned.
+// assignShards spreads the partitions of all collections over the data grid's nodes, round-robin. A
+// partition has at most one replica per node, since a second one would add no protection. Shard ids
+// are unique across all collections. It returns nil if there are too many shards to assign.
 func assignShards(collections []string, partitions, replicas uint32, nodes []uint64) map[string][]model.ShardAssignment {
 	copies := min(uint64(max(1, replicas)), uint64(len(nodes)))
 	total := uint64(len(collections)) * uint64(max(1, partitions)) * copies
@@ -49,8 +48,8 @@ func assignShards(collections []string, partitions, replicas uint32, nodes []uin
 	return assignments
 }
 
-// routes tell the data grid where to send the calls of a class's bindings. It is
-// nil for a class without any; what binds a function that is not deployed has none.
+// routes tells the data grid where to send the calls of a class's bindings. It returns nil for a
+// class without bindings. A binding whose function is not deployed gets no route.
 func routes(class model.Class, functions []model.FunctionDeploymentSpec) map[string]model.FunctionRoute {
 	if len(class.FunctionBindings) == 0 {
 		return nil

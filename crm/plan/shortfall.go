@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// missing is how many places are wanted and could not be had, without those of
-// targets that name nothing: these are told of as such.
+// missing returns how many required places could not be filled. Unknown targets are not counted,
+// because they are reported separately.
 func (w *work) missing() int {
 	missing := len(w.dropped)
 	for n := range w.groups {
@@ -18,8 +18,8 @@ func (w *work) missing() int {
 	return missing
 }
 
-// shortfall says why fewer clusters were selected than are wanted; empty when as
-// many were.
+// shortfall explains why fewer clusters were selected than required, or returns "" if there are
+// enough.
 func (w *work) shortfall() string {
 	var parts []string
 	if len(w.dropped) > 0 {
@@ -56,7 +56,7 @@ func (w *work) shortfall() string {
 	return strings.Join(parts, "; ")
 }
 
-// whyStays says why no other cluster takes the place of those that should be left.
+// whyStays explains why no other cluster replaces the clusters that should be left.
 func (w *work) whyStays() string {
 	if len(w.stranded) == 0 {
 		return ""
@@ -103,7 +103,7 @@ func (w *work) tally(clusters []int) string {
 	return strings.Join(parts, ", ")
 }
 
-// brief says in a word why clusters are not used.
+// brief returns a short reason why clusters are not used.
 func (r rejection) brief() string {
 	switch r {
 	case rejectedSelector, rejectedRequirement:

@@ -1,21 +1,21 @@
 package plan
 
-// spread is a spread constraint with how far it has come.
+// spread is a spread constraint with its current counts.
 type spread struct {
 	label    string
 	required bool
 	maxSkew  int
-	// weight of one step of skew, if the spread is not required.
+	// weight is the penalty for one step of skew, if the spread is not required.
 	weight float64
-	// domain of each cluster, -1 for one without the label; value and count of
-	// selected places by domain.
+	// domain is the domain of each cluster, or -1 if it lacks the label. values and counts hold
+	// each domain's label value and number of selected places.
 	domain []int
 	values []string
 	counts []int
 }
 
-// stepWeight makes a constraint matter more than those after it. It is more than
-// a skew usually is; past the first maxSteps constraints it is given up.
+// stepWeight makes a constraint outweigh those after it, since it is larger than any usual skew.
+// Only the first maxSteps constraints are ranked this way.
 const (
 	stepWeight = 64
 	maxSteps   = 4
@@ -55,9 +55,9 @@ func (w *work) newSpread() []spread {
 	return all
 }
 
-// scope is what the spread constraints are measured over: for each, the domains
-// of the clusters that may be used, as far as labels say; with the fewest and the
-// most places that any of them has.
+// scope is what the spread constraints are measured over. For each constraint it holds the domains
+// of the clusters whose labels are eligible, and the lowest and highest number of places among
+// them.
 type scope struct {
 	domains       [][]int
 	lowest, upper []int
@@ -97,8 +97,8 @@ func (w *work) measure(s scope) scope {
 	return s
 }
 
-// excess is by how many places a cluster's domain has more than the one with
-// fewest of constraint k. A cluster without the label is as bad as it gets.
+// excess returns how many more places a cluster's domain has than the emptiest domain of constraint
+// k. A cluster without the label gets the worst value.
 func (w *work) excess(k, i int, s scope) int {
 	domain := w.spread[k].domain[i]
 	if domain < 0 {
@@ -107,8 +107,7 @@ func (w *work) excess(k, i int, s scope) int {
 	return w.spread[k].counts[domain] - s.lowest[k]
 }
 
-// spreads tells whether the required constraints allow one more place in a
-// cluster.
+// spreads reports whether the required constraints allow one more place in a cluster.
 func (w *work) spreads(i int, s scope) bool {
 	for k := range w.spread {
 		c := &w.spread[k]
@@ -119,7 +118,7 @@ func (w *work) spreads(i int, s scope) bool {
 	return true
 }
 
-// countSpread takes note of so many more places in a cluster.
+// countSpread adds the given number of places to the counts of a cluster's domains.
 func (w *work) countSpread(i, more int) {
 	for k := range w.spread {
 		if domain := w.spread[k].domain[i]; domain >= 0 {

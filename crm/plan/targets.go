@@ -8,26 +8,26 @@ type target struct {
 	cluster int
 }
 
-// group is a set of clusters of which a number is chosen: those of a targeted
-// environment, or all candidates when nothing is targeted.
+// group is a set of clusters to choose from: the members of a targeted environment, or all
+// candidates if there are no targets.
 type group struct {
 	// environment is empty when nothing is targeted.
 	environment string
-	// members exist; there are none when the environment is only known from the
-	// places that it had.
+	// members are existing clusters. There are none if the environment is known only from its
+	// former places.
 	members []int // sorted
 	wish    string
 	scope   scope
-	// number of places that are wanted; decided is to be remembered.
+	// number is how many places are needed; decided means that the number should be recorded.
 	number  int
 	decided bool
-	// up is how available the selected members are together.
+	// up is the combined availability of the selected members.
 	up reliability
-	// fit are the members that could get a new place, apart from what depends on
-	// the rest of the selection; the most available first.
+	// fit are the members that could get a new place, ignoring the rest of the selection. The most
+	// available come first.
 	fit []int
-	// leaving are the places that are to be left, standing those of clusters that
-	// stand in for members: indices into PlacedOn, those first that matter most.
+	// leaving are the places to leave, and standing are the places of stand-ins. Both hold indices
+	// into PlacedOn, most important first.
 	leaving, standing []int
 }
 
@@ -36,9 +36,9 @@ func (g *group) has(i int) bool {
 	return found
 }
 
-// readTargets works out between what clusters there is a choice. unknown are the
-// targets that name nothing now. Being available is an offer, not a wish: what is
-// not known of available_envs is passed over.
+// readTargets determines the clusters to choose from. unknown lists the targets that match no
+// cluster or environment. available_envs is an offer, not a requirement, so unknown names in it are
+// ignored.
 func (w *work) readTargets() (unknown []string) {
 	available := w.available()
 	if len(w.d.TargetEnvs) == 0 {
@@ -67,8 +67,8 @@ func (w *work) readTargets() (unknown []string) {
 	return unknown
 }
 
-// addLost takes a target that names nothing for what its places tell that it was,
-// so that they are kept.
+// addLost treats an unknown target as the cluster or environment that its places show it to have
+// been, so that the places are kept.
 func (w *work) addLost(name string) {
 	if cluster, environment := w.lostTarget(name); cluster {
 		w.addNamed(name, w.find(name))

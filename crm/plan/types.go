@@ -7,31 +7,30 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Input is all that a plan depends on. Nothing else does: the same input gives
-// the same plan, on every node.
+// Input is everything that a plan depends on: the same input gives the same plan on every node.
 type Input struct {
-	// Deployment with its observed part: where it is placed (PlacedOn) and which
-	// clusters it must avoid (AvoidedClusters) are facts that planning honours.
+	// Deployment includes its observed part: planning respects where it is placed (PlacedOn) and
+	// which clusters it must avoid (AvoidedClusters).
 	Deployment model.Deployment
 	Package    model.Package
-	// Before is the deployment's newest revision, in whose words is planned what has not
-	// changed since; nil: there is none.
+	// Before is the deployment's newest revision, or nil. Settings that have not changed since are
+	// planned exactly as written there.
 	Before *model.Revision
 	// Clusters that exist, sorted by name.
 	Clusters []Cluster
-	// Neighbours tell where other deployments run; nil: nowhere.
+	// Neighbours reports where other deployments run; nil means nowhere.
 	Neighbours Neighbours
 	Policy     Policy
-	// ShardType of the data grid where the deployment names none; empty: the platform's
+	// ShardType is used for the data grid if the deployment sets none; empty means the platform's
 	// default.
 	ShardType string
-	// DefaultCluster is where the deployment belongs while it does not say where; empty: the
-	// clusters are chosen.
+	// DefaultCluster is used if the deployment does not specify a placement. If it is empty, the
+	// planner chooses the clusters.
 	DefaultCluster string
-	// NoVolume is why a persistent class must run in memory; empty: no reason is known.
+	// NoVolume is why a persistent class must run in memory, or "" if no reason is known.
 	NoVolume string
-	// Explain asks for a verdict about every cluster. It costs time; the
-	// dispatcher does without.
+	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
+	// it.
 	Explain bool
 }
 
@@ -48,55 +47,53 @@ type Cluster struct {
 	Reason  string
 	Message string
 	Since   *time.Time
-	// Availability as the CRM reports it; nil: worked out from the nodes.
+	// Availability is the value that the CRM reports. If it is nil, it is computed from the nodes.
 	Availability      *float64
 	Nodes, ReadyNodes *uint32
-	// Units are those recorded there, of all deployments. Capacity is the most
-	// that may be; 0: no limit.
+	// Units counts the units of all deployments recorded in the cluster. Capacity is the limit; 0
+	// means no limit.
 	Units    int
 	Capacity int
-	// CPU and Memory are the shares in use, in hundredths; negative: unknown.
+	// CPU and Memory are the usage in percent; negative means unknown.
 	CPU, Memory int
-	// Cordoned: nothing new here. Draining: what is here goes, when it fits
-	// elsewhere.
+	// Cordoned means that nothing new is placed here. Draining means that deployments also leave if
+	// they fit elsewhere.
 	Cordoned bool
 	Draining bool
-	// ToLeave: it is drained, and the deployment, which is placed there, is yet to be asked to
-	// leave. Until then it counts as cordoned.
+	// ToLeave means that the cluster is being drained, but the deployment placed there has not been
+	// asked to leave yet. Until then the cluster counts as cordoned.
 	ToLeave bool
-	// Manners are how its CRM treats units; they do not count for a place.
+	// Manners describes how its CRM handles units. It does not affect placement.
 	Manners Manners
-	// Undetected: access to its Kubernetes may yet be found.
+	// Undetected means that access to the cluster's Kubernetes may still be detected.
 	Undetected bool
 }
 
-// Neighbours tell where deployments run, for affinity.
+// Neighbours reports where deployments run, for affinity.
 type Neighbours interface {
-	// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS)
-	// that belongs to another deployment than except, sorted.
+	// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores
+	// the units of the deployment except.
 	ClassClusters(class, except string) []string
 	// DeploymentClusters returns the clusters with a unit of a deployment,
 	// sorted.
 	DeploymentClusters(deployment string) []string
 }
 
-// Policy is how an operator wants plans to be made where deployments do not say.
+// Policy holds the operator's planning defaults for settings that deployments leave out.
 type Policy struct {
-	// Availability that a deployment is planned for when it asks for none.
+	// Availability is the target for deployments that request none.
 	Availability float64
-	// ClusterAvailability is assumed of a cluster that reports nothing to work
-	// it out from.
+	// ClusterAvailability is assumed for a cluster that reports nothing to compute it from.
 	ClusterAvailability float64
-	// MaxClusters bounds in how many clusters a deployment runs that does not
-	// name them.
+	// MaxClusters limits the number of clusters for a deployment that does not name its clusters.
 	MaxClusters int
 	// ReplicaThroughput is how many requests per second one replica of a
 	// function is assumed to serve.
 	ReplicaThroughput uint32
-	// DefaultCluster is where new deployments go that do not say where; empty: the clusters
-	// are chosen.
+	// DefaultCluster is used for new deployments that do not specify a placement. If it is empty,
+	// the planner chooses the clusters.
 	DefaultCluster string
-	// Failover settings for deployments that opted in without saying more.
+	// Failover defaults for deployments that opted in without further settings.
 	Toleration time.Duration
 }
 
@@ -108,54 +105,53 @@ func DefaultPolicy() Policy {
 	}
 }
 
-// Plan is what a deployment asks for, worked out: the units that are to exist,
-// one per selected cluster.
+// Plan is the result of planning a deployment: the units that should exist, one per selected
+// cluster.
 type Plan struct {
-	// Units in the order of the selection. Placed is what to record as
-	// model.Deployment.PlacedOn: in the same order where the units go, and between
-	// them the places that are kept open for clusters that are not registered.
+	// Units are in the order of the selection. Placed is the value to record as
+	// model.Deployment.PlacedOn. It lists the units' places in the same order, mixed with the
+	// places that are kept open for unregistered clusters.
 	Units  []model.DeploymentUnit
 	Placed []model.PlacedCluster
-	// Vacant are the units that would be in those places. They are not to be made.
+	// Vacant are the units that would be in those open places. They must not be created.
 	Vacant []model.DeploymentUnit
-	// UnknownEnvs are targets that are neither a cluster nor an environment now.
-	// Nothing new is planned for them; the places they had are kept. StoodIn are
-	// those of them for which other clusters stand in.
+	// UnknownEnvs are targets that are now neither a cluster nor an environment. Nothing new is
+	// planned for them, but their places are kept. StoodIn lists the ones that have stand-ins.
 	UnknownEnvs []string
 	StoodIn     []string
 	// Stranded are clusters that the deployment should leave and cannot: they
 	// are drained or avoided, and no other cluster fits. They stay selected.
 	Stranded []string
-	// Stays says why it cannot leave them.
+	// Stays explains why the deployment cannot leave them.
 	Stays string
-	// Shortfall says why fewer clusters were selected than are needed; empty
-	// when as many were.
+	// Shortfall explains why fewer clusters were selected than needed. It is empty if there are
+	// enough.
 	Shortfall    string
 	Requirements Requirements
 	// Template is a digest of what the units have in common, see
 	// model.Revision.
 	Template string
-	// Functions are those that the deployment names, or else those that its class
-	// binds, before the throughput asked for raised their scale.
+	// Functions are the functions that the deployment names, or else those that its class binds,
+	// before scaling for the requested throughput.
 	Functions []model.FunctionDeploymentSpec
-	// Grid is what the deployment asks of its data grid and Bindings name those of its
-	// class, both as they were planned: in the words of Input.Before.
+	// Grid is the deployment's data grid spec, and Bindings names the bindings of its class. Both
+	// are in the form that was planned, which follows the wording of Input.Before.
 	Grid     *model.ODGMDataSpec
 	Bindings []string
-	// Verdicts about all clusters, and those that places are about without being
-	// registered, sorted by name; only with Input.Explain.
+	// Verdicts covers all clusters, including unregistered ones that places refer to, sorted by
+	// name. It is set only with Input.Explain.
 	Verdicts []Verdict
-	// Deployment is planned, and Class (PACKAGE.CLASS) is what it runs. Stateful:
-	// units of it hold objects.
+	// Deployment is the planned deployment, and Class (PACKAGE.CLASS) is what it runs. Stateful
+	// means that its units hold objects.
 	Deployment, Class string
 	Stateful          bool
-	// Allowed: somebody allowed that this plan loses the objects of units up to this
-	// generation, see Allowance; 0: nobody did. Stakes are what it would lose otherwise;
-	// Keep fills them in.
+	// Allowed is the generation up to which a user has allowed this plan to lose the objects of
+	// units, or 0; see Allowance. Stakes are the units whose objects it would lose without
+	// permission; Keep fills them in.
 	Allowed uint64
 	Stakes  []Stake
-	// Leaving are units that go as soon as others of the plan have their objects; Keep
-	// fills them in.
+	// Leaving are units that are deleted as soon as other units of the plan have their objects;
+	// Keep fills them in.
 	Leaving []Stake
 	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
@@ -165,20 +161,19 @@ type Plan struct {
 	Avoided []model.AvoidedCluster
 }
 
-// Requirements are what planning made of the deployment's non-functional
-// requirements.
+// Requirements is the planner's interpretation of the deployment's non-functional requirements.
 type Requirements struct {
 	// Clusters is how many the deployment needs.
 	Clusters int `json:"clusters"`
-	// Availability that was asked for, and that the selection reaches.
+	// Availability is the requested value; the next field is the value that the selection reaches.
 	Availability         float64 `json:"availability"`
 	AchievedAvailability float64 `json:"achieved_availability"`
 	// Quorum: a majority of the clusters must be up, not just one.
 	Quorum bool `json:"quorum"`
-	// MinScale is the smallest number of replicas of each function in each
-	// cluster, from the throughput asked for; 0: nothing was asked for.
+	// MinScale is the minimum number of replicas of each function in each cluster, derived from the
+	// requested throughput; 0 if none was requested.
 	MinScale uint32 `json:"min_scale"`
-	// Notes explain the figures to people.
+	// Notes explain the numbers to users.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -189,19 +184,19 @@ type Verdict struct {
 	// Score orders the eligible clusters, the highest first; 0 when the cluster
 	// is not eligible or was named.
 	Score float64 `json:"score"`
-	// Reasons say what counted: why here, or why not.
+	// Reasons explain why the cluster was or was not selected.
 	Reasons []string `json:"reasons"`
 }
 
-// Change is one step from what is recorded to what a plan wants.
+// Change is one step from the recorded units to the planned ones.
 type Change struct {
 	Action  ChangeAction `json:"action"`
 	Cluster string       `json:"cluster"`
 	Unit    string       `json:"unit"`
-	// Replaces is the unit that goes when this one runs.
+	// Replaces is the unit that is deleted once this one runs.
 	Replaces string `json:"replaces,omitempty"`
 	Reason   string `json:"reason,omitempty"`
-	// Waits: it is not done before somebody allows that objects are lost.
+	// Waits means that the step waits until a user allows the loss of objects.
 	Waits bool `json:"waits,omitempty"`
 }
 
@@ -217,7 +212,7 @@ const (
 	ChangeRemove  ChangeAction = "remove"
 )
 
-// Reasons for which there is no plan, or one with gaps.
+// Reasons why there is no plan, or only an incomplete one.
 const (
 	ReasonUnknownEnvironment = "UnknownEnvironment"
 	ReasonNoEnvironment      = "NoEnvironment"
@@ -228,7 +223,7 @@ const (
 	ReasonFunctionNotFound   = "FunctionNotFound"
 )
 
-// Error says why there is no plan. What is there stays as it is.
+// Error explains why there is no plan. Existing units stay as they are.
 type Error struct {
 	// Reason is one of the constants above; Message is for people.
 	Reason  string

@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// buildUnits makes the units of the places. vacant are those of places that are only kept
+// buildUnits builds the units of the places. vacant are the units of places that are only kept
 // open.
 func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeploymentSpec) (units, vacant []model.DeploymentUnit, least uint32, notes []string) {
 	least = replicas(w.d.NFRRequirements, len(w.places), w.policy.ReplicaThroughput)
@@ -51,8 +51,8 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 	return units, vacant, least, notes
 }
 
-// dataGrid is what the object data grid of every unit needs. The same grid is sent
-// to all clusters: its members must agree on who they are.
+// dataGrid returns the data grid settings for every unit. All clusters get the same settings,
+// because the members must agree on the membership.
 func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentSpec) (grid model.UnitODGM, note string) {
 	grid = wishedGrid(w.d, class)
 	if w.in.ShardType != "" {
@@ -79,13 +79,13 @@ func (w *work) dataGrid(class model.Class, functions []model.FunctionDeploymentS
 	return grid, note
 }
 
-// quietLog is the log level of data grids that nobody named one for. The platform's stop
-// taking writes under load, for good, when they log more: their tracing then fails in the
-// middle of one.
+// quietLog is the default log level of data grids. If the platform's data grids log more, they
+// permanently stop accepting writes under load: their tracing then fails in the middle of a write.
 const quietLog = "warn"
 
-// newDefaults are those of deployments that are new since Input.ShardType is known. Others
-// keep theirs, or all their data grids would have to be made anew.
+// newDefaults applies the defaults for deployments that were created after Input.ShardType was
+// introduced. Older deployments keep their defaults, or all their data grids would have to be
+// recreated.
 func (w *work) newDefaults(grid *model.UnitODGM) {
 	if grid.ShardType == nil {
 		grid.ShardType = &w.in.ShardType
@@ -96,7 +96,7 @@ func (w *work) newDefaults(grid *model.UnitODGM) {
 	}
 }
 
-// wishedGrid is the data grid as the deployment and its class want it, with defaults.
+// wishedGrid returns the data grid that the deployment and its class ask for, with defaults.
 func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	grid := model.UnitODGM{}
 	if odgm := d.ODGM; odgm != nil {
@@ -118,7 +118,7 @@ func wishedGrid(d *model.Deployment, class model.Class) model.UnitODGM {
 	return grid
 }
 
-// fillTelemetry makes explicit that telemetry which is configured is enabled.
+// fillTelemetry explicitly marks configured telemetry as enabled.
 func fillTelemetry(t *model.TelemetryConfig) *model.TelemetryConfig {
 	if t == nil || t.Enabled != nil {
 		return t

@@ -22,7 +22,7 @@ const (
 // StartedInMemory is Plan.NoVolume for a deployment that exists without a volume.
 const StartedInMemory = "only a new deployment gets a volume"
 
-// NeverPlaced tells whether a deployment is yet to get its first plan.
+// NeverPlaced reports whether a deployment has not had its first plan yet.
 func NeverPlaced(d *model.Deployment) bool { return d.Revision == 0 && len(d.PlacedOn) == 0 }
 
 // makePersistent plans a persistent class on a volume if it can have one, else in memory.
@@ -45,7 +45,8 @@ func makePersistent(in Input, class model.Class) (Plan, error) {
 	return p, err
 }
 
-// volumeObstacle says why a deployment gets no volume in any cluster; empty: it may get one.
+// volumeObstacle returns why a deployment cannot get a volume in any cluster, or "" if it may get
+// one.
 func volumeObstacle(in *Input, class model.Class) string {
 	d := &in.Deployment
 	grid := wishedGrid(d, class)
@@ -67,8 +68,8 @@ func volumeObstacle(in *Input, class model.Class) string {
 
 const severalClusters = "it runs in several clusters, and a volume needs a deployment in one"
 
-// clusterObstacle says why the selected cluster gives no volume, as far as that is known without
-// asking its Kubernetes.
+// clusterObstacle returns why the selected cluster cannot provide a volume, as far as this is known
+// without asking its Kubernetes.
 func clusterObstacle(in *Input, p *Plan) (string, error) {
 	if len(p.Placed) > 1 {
 		return severalClusters, nil
@@ -78,7 +79,7 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 	case c.Manners.Seen(), in.Deployment.VolumeClaim != "":
 		return "", nil
 	case c.Undetected:
-		// The choice of memory is final, so it waits for the facts.
+		// Falling back to memory is final, so wait until the facts are known.
 		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
 	case !c.Manners.Platform:
 		return fmt.Sprintf("the CRM of cluster %s is not the platform's", c.Name), nil
@@ -89,8 +90,8 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 	}
 }
 
-// backToVolume plans from the cluster that has the volume while a move away from it is not done.
-// So the move is dropped when its cause ends.
+// backToVolume plans from the cluster that has the volume, as long as a move away from it is
+// unfinished. So the move is canceled when its cause disappears.
 func backToVolume(in Input) Input {
 	if placed := in.Deployment.PlacedOn; len(placed) == 1 && placed[0].Replaces != "" && placed[0].For == "" {
 		home := placed[0]
@@ -102,8 +103,8 @@ func backToVolume(in Input) Input {
 	return in
 }
 
-// ClaimOf names the claim of a deployment. The name must never change: a deployment that is applied
-// again finds its objects by it.
+// ClaimOf returns the name of a deployment's claim. The name must never change: a deployment that
+// is applied again uses it to find its objects.
 func ClaimOf(d *model.Deployment) string {
 	return idBase(d.Key) + "-" + shortHash(sha256.Sum256(fmt.Appendf(nil, "%q %q %q", d.Key, d.PackageName, d.ClassKey)))
 }
@@ -122,13 +123,13 @@ func volumeOf(d *model.Deployment, grid *model.UnitODGM) *model.UnitVolume {
 	return v
 }
 
-// putOnVolume makes a data grid write to its volume and exchange objects with no other one.
+// putOnVolume makes a data grid write to its volume and not exchange objects with other data grids.
 func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 	options := map[string]string{}
 	maps.Copy(options, grid.Options)
 	options[backendOption], options[pathOption] = diskBackend, v.Path
 	grid.Options, grid.ShardType, grid.ReplicaCount = options, new("none"), new(uint32(1))
-	// Gateways go on asking a peer that is gone.
+	// Gateways keep calling a peer that is gone.
 	grid.ZenohMode = cmp.Or(grid.ZenohMode, new("client"))
 	grid.CollectionAssignments = make(map[string][]model.ShardAssignment, len(v.Collections))
 	for _, collection := range v.Collections {
@@ -141,14 +142,14 @@ func putOnVolume(grid *model.UnitODGM, v *model.UnitVolume, node uint64) {
 	}
 }
 
-// diskShard is the id of a shard on disk. The data grid names the shard's folder after it, so it
-// must never change. It has 53 bits, which every reader of JSON keeps exactly.
+// diskShard returns the id of a shard on disk. The data grid names the shard's folder after it, so
+// it must never change. It has 53 bits, which every JSON parser preserves exactly.
 func diskShard(collection string, partition uint32) uint64 {
 	sum := sha256.Sum256([]byte(collection))
 	return binary.BigEndian.Uint64(sum[:])>>(64-53+shardBits)<<shardBits | uint64(partition+1)
 }
 
-// Volume returns the volume of the plan's only unit; nil: objects are in memory.
+// Volume returns the volume of the plan's only unit, or nil if objects are in memory.
 func (p *Plan) Volume() *model.UnitVolume {
 	if len(p.Units) == 0 {
 		return nil
@@ -156,12 +157,12 @@ func (p *Plan) Volume() *model.UnitVolume {
 	return p.Units[0].Volume
 }
 
-// TakesOver tells whether the plan's unit goes on with all objects on the volume of a recorded one.
+// TakesOver reports whether the plan's unit keeps all objects on the volume of a recorded unit.
 func (p *Plan) TakesOver(record *model.UnitStatus) bool {
 	return p.Volume().Covers(record.Volume) && p.Units[0].TargetCluster == record.Cluster
 }
 
-// whyNotTakenOver says why the plan does not go on with the volume of a recorded unit.
+// whyNotTakenOver explains why the plan does not reuse the volume of a recorded unit.
 func (p *Plan) whyNotTakenOver(record *model.UnitStatus) string {
 	switch v, old := p.Volume(), record.Volume; {
 	case v == nil:
@@ -179,7 +180,7 @@ func (p *Plan) whyNotTakenOver(record *model.UnitStatus) string {
 	}
 }
 
-// ObjectsText says for people where the plan's objects are; empty: the class has none.
+// ObjectsText tells users where the plan's objects are kept. It returns "" if the class has none.
 func (p *Plan) ObjectsText() string {
 	switch {
 	case p.Volume() != nil:
@@ -187,7 +188,7 @@ func (p *Plan) ObjectsText() string {
 	case !p.Stateful || len(p.Units) == 0:
 		return ""
 	case len(p.Units) > 1 && Copies(&p.Units[0]):
-		return "in memory, copied between the data grids; they end with the last pod that has them"
+		return "in memory, copied between the data grids; they are lost with the last pod that has them"
 	}
-	return "in memory; they end with the pod of their data grid"
+	return "in memory; they are lost when the pod of their data grid stops"
 }

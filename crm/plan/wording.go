@@ -7,16 +7,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The same wish can be written in several ways: 1 CPU or 1000m, functions in this order or in
-// that one, a default written out or left out. Units are named after how it was written, and
-// those that run have their names. So what has not changed since the last revision is planned
-// in that revision's words; then it is the same to the byte, and units stay.
+// The same desired state can be written in several ways: 1 CPU or 1000m, functions in any order, a
+// default spelled out or omitted. Unit ids depend on the exact wording, and running units already
+// have their ids. So whatever has not changed in meaning is planned with the wording of the last
+// revision. The result is then identical byte for byte, and the units stay.
 
-// defaultPort is the port that the platform gives to the pods of functions that name none.
+// defaultPort is the port that the platform uses for the pods of functions that set none.
 const defaultPort = 80
 
-// reword puts what a deployment and its class say in the words of the last revision, as far
-// as that means the same. What it is given stays as it is.
+// reword rewrites a deployment and its class in the wording of the last revision, wherever the
+// meaning is the same. The original values are not modified.
 func (in *Input) reword(class *model.Class) {
 	if in.Before == nil {
 		return
@@ -31,8 +31,9 @@ func (in *Input) reword(class *model.Class) {
 	class.FunctionBindings = inOrder(class.FunctionBindings, order, func(b model.FunctionBinding) string { return b.Name })
 }
 
-// bindingsBy works out in which order bindings were, from the functions that were resolved from
-// them: revisions of earlier releases have only these. nil: they are in that order.
+// bindingsBy infers the previous order of bindings from the functions that were resolved from them,
+// because revisions of earlier releases store only the functions. It returns nil if the bindings
+// are already in that order.
 func bindingsBy(bindings []model.FunctionBinding, functions []model.FunctionDeploymentSpec) []string {
 	at := func(b model.FunctionBinding) int {
 		return slices.IndexFunc(functions, func(f model.FunctionDeploymentSpec) bool { return f.FunctionKey == b.FunctionKey })
@@ -42,7 +43,7 @@ func bindingsBy(bindings []model.FunctionBinding, functions []model.FunctionDepl
 	for _, b := range bindings {
 		i := at(b)
 		if i < 0 {
-			return nil // bound since
+			return nil // this function was bound later
 		}
 		moved = moved || i > last+1
 		last = max(last, i)
@@ -63,7 +64,8 @@ func namesOf(bindings []model.FunctionBinding) []string {
 	return names
 }
 
-// inOrder returns a list in the order of names when it has just these, else as it is.
+// inOrder returns list in the order of names if it has exactly these names, and unchanged
+// otherwise.
 func inOrder[T any](list []T, names []string, name func(T) string) []T {
 	if len(list) != len(names) {
 		return list
@@ -110,7 +112,7 @@ func rewordFunction(f model.FunctionDeploymentSpec, before *model.FunctionDeploy
 	if len(f.Config) == 0 && len(before.Config) == 0 {
 		f.Config = before.Config
 	}
-	// Another description alone is no reason to touch what runs.
+	// A changed description alone is no reason to touch running units.
 	described := f
 	described.Description, described.QoSRequirement = before.Description, before.QoSRequirement
 	if reflect.DeepEqual(described, *before) {
@@ -119,7 +121,8 @@ func rewordFunction(f model.FunctionDeploymentSpec, before *model.FunctionDeploy
 	return f
 }
 
-// rewordProvision takes amounts that are equal from before, and leaves out what is left out there.
+// rewordProvision uses the wording of before for equal amounts, and omits the defaults that before
+// omits.
 func rewordProvision(p, before *model.ProvisionConfig) *model.ProvisionConfig {
 	if p == nil && before == nil {
 		return nil
@@ -158,7 +161,7 @@ func sameAmount(a, b *model.Quantity) bool {
 	return errA == nil && errB == nil && one == other
 }
 
-// rewordDefault returns before when both mean the same; nil means usual.
+// rewordDefault returns before if both values mean the same. A nil value stands for usual.
 func rewordDefault[T comparable](is, before *T, usual T) *T {
 	value := func(v *T) T {
 		if v == nil {
@@ -172,8 +175,8 @@ func rewordDefault[T comparable](is, before *T, usual T) *T {
 	return is
 }
 
-// rewordGrid is reword for the wishes about the data grid. In which order collections stand
-// decides only about the numbers of their shards.
+// rewordGrid is reword for the data grid spec. The order of collections only affects the numbers of
+// their shards.
 func rewordGrid(grid, before *model.ODGMDataSpec) *model.ODGMDataSpec {
 	var worded, was model.ODGMDataSpec
 	if grid != nil {

@@ -2,16 +2,14 @@ package plan
 
 import "strings"
 
-// words keeps the texts of a plan's verdicts. There are a thousand of them when
-// there are a thousand clusters, and each would be two allocations; they share
-// blocks instead.
+// words stores the texts of a plan's verdicts in shared blocks. A thousand clusters mean a thousand
+// texts, and each would otherwise cost two allocations.
 type words struct {
-	// text is where a text is put together.
+	// text is the buffer in which a text is built.
 	text    []byte
 	block   strings.Builder
 	reasons []string
-	// recent are the last texts that were kept: many clusters are out for the same
-	// reason.
+	// recent holds the last stored texts, because many clusters are rejected for the same reason.
 	recent [8]string
 	kept   int
 }
@@ -21,7 +19,7 @@ const (
 	reasonsPerBlock = 256
 )
 
-// keep returns a text as a string of its own.
+// keep copies text into a string.
 func (x *words) keep(text []byte) string {
 	x.text = text[:0]
 	for _, known := range x.recent {
