@@ -25,28 +25,28 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is the part of a storage.Store that the parts need.
+// Store is the part of storage.Store that the components use.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
 }
 
-// Fleet is the way to the CRMs of all clusters, as crm.Fleet is.
+// Fleet gives access to the CRMs of all clusters, like crm.Fleet.
 type Fleet interface {
 	Client(name string) (crm.Client, bool)
 	// Concurrency is how many calls may be in flight to a cluster.
 	Concurrency(name string) int
-	// Sync brings it in step with the clusters that exist.
+	// Sync updates the fleet to match the existing clusters.
 	Sync(clusters []model.Cluster) error
 }
 
-// Config is the settings of the parts.
+// Config holds the settings of the components.
 type Config struct {
-	// Local are the clusters of this node's configuration, which it registers
-	// when it leads.
+	// Local are the clusters in this node's configuration. The node registers them when it becomes
+	// the leader.
 	Local []model.Cluster
-	// Guessed are those of Local whose protocol was set by nobody.
+	// Guessed names the clusters in Local whose protocol is not configured.
 	Guessed  []string
 	Policy   plan.Policy
 	Health   health.Config
@@ -68,24 +68,25 @@ func DefaultConfig() Config {
 	}
 }
 
-// Deps are what a Control works with; all but Now and Tracer are required.
+// Deps holds a Control's dependencies; all but Now and Tracer are required.
 type Deps struct {
 	Store Store
-	// Fleet follows the clusters while Follow is on.
+	// Fleet is kept in sync with the clusters while Follow runs.
 	Fleet Fleet
 	// Inventory is run by its owner, on every node.
 	Inventory *inventory.Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// KnowVolumes says which node would plan without volumes; nil: none would.
+	// KnowVolumes returns an error that names a node that would plan without volumes, or nil if
+	// there is none.
 	KnowVolumes func() error
-	// Tracer makes the spans of calls to CRMs; nil: there are none.
+	// Tracer creates spans for calls to CRMs. If it is nil, no spans are created.
 	Tracer *tracing.Tracer
-	// Now is the clock of what is recorded; nil means time.Now.
+	// Now is the clock for recorded times; nil means time.Now.
 	Now func() time.Time
 }
 
-// Control joins the parts of a leader run.
+// Control connects the components of a leader run.
 type Control struct {
 	cfg        Config
 	deps       Deps
@@ -94,17 +95,18 @@ type Control struct {
 	failover   *failover.Controller
 	drift      *drift.Controller
 	runtimes   *runtimes.Reporter
-	// standing is what CRMs know this control plane by, as of the present run.
+	// standing is how CRMs identify this control plane in the current run.
 	standing atomic.Pointer[standing]
 
-	// detected are clusters of which a probe found out what their documents leave open.
+	// detected holds the clusters for which a probe detected settings that their documents leave
+	// unset.
 	detected *changedClusters
 
-	// syncing is held while the fleet is brought in step.
+	// syncing is held while the fleet is being synced.
 	syncing sync.Mutex
 }
 
-// New makes the parts. It does no I/O.
+// New creates the components. It does no I/O.
 func New(cfg Config, deps Deps) (*Control, error) {
 	if deps.Store == nil || deps.Fleet == nil || deps.Inventory == nil || deps.Logger == nil || deps.Metrics == nil {
 		return nil, errors.New("control needs a store, a fleet, an inventory, a logger and metrics")
@@ -120,14 +122,14 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Configured: c.configured, Admitted: c.admitted, Detected: c.detected.add, Standing: c.ownTerm,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
 	}); err != nil {
-		return nil, fmt.Errorf("make health monitor: %w", err)
+		return nil, fmt.Errorf("create health monitor: %w", err)
 	}
 	if c.dispatcher, err = dispatch.New(cfg.Dispatch, dispatch.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Gate: c.monitor,
 		Policy: cfg.Policy, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Tracer: deps.Tracer, KnowVolumes: deps.KnowVolumes,
 	}); err != nil {
-		return nil, fmt.Errorf("make dispatcher: %w", err)
+		return nil, fmt.Errorf("create dispatcher: %w", err)
 	}
 	cfg.Failover.Confirm = max(cfg.Failover.Confirm, cfg.Health.Confirm())
 	cfg.Failover.Relook = max(cfg.Failover.Relook, cfg.Health.Relook())
@@ -135,46 +137,44 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		Store: deps.Store, Inventory: deps.Inventory, Mover: c.dispatcher,
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
 	}); err != nil {
-		return nil, fmt.Errorf("make failover: %w", err)
+		return nil, fmt.Errorf("create failover controller: %w", err)
 	}
 	if c.runtimes, err = runtimes.New(cfg.Runtimes, runtimes.Deps{
 		Store: deps.Store, Inventory: deps.Inventory, Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now,
 	}); err != nil {
-		return nil, fmt.Errorf("make reporter: %w", err)
+		return nil, fmt.Errorf("create reporter: %w", err)
 	}
 	if c.drift, err = drift.New(cfg.Drift, drift.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory, Sink: findings{c.dispatcher},
 		Logger: deps.Logger, Metrics: deps.Metrics, Now: deps.Now, Fence: c.fence, Heard: c.monitor.Heard,
 		Listed: c.runtimes.Heard,
 	}); err != nil {
-		return nil, fmt.Errorf("make search for drift: %w", err)
+		return nil, fmt.Errorf("create drift controller: %w", err)
 	}
 	return c, nil
 }
 
-// Monitor returns the health monitor, which also answers readers on nodes that
-// do not lead.
+// Monitor returns the health monitor, which also serves readers on nodes that are not the leader.
 func (c *Control) Monitor() *health.Monitor { return c.monitor }
 
-// PlanInput is what a deployment would be planned from now, on any node.
+// PlanInput returns the input that would be used to plan a deployment now. It works on any node.
 func (c *Control) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
 	return c.dispatcher.PlanInput(deployment, pkg)
 }
 
-// admitted passes on that a cluster may be called again.
+// admitted tells the dispatcher that a cluster may be called again.
 func (c *Control) admitted(cluster string) { c.dispatcher.WakeCluster(cluster) }
 
-// configured tells whether this node can speak for a cluster: not for one that
-// other nodes' configuration made and its own does not name.
+// configured reports whether this node has the settings for a cluster. It does not if the cluster
+// comes from the configuration of other nodes and is missing from its own.
 func (c *Control) configured(cluster model.Cluster) bool {
 	return cluster.ManagedBy != model.ManagedByConfig || slices.ContainsFunc(c.cfg.Local, func(local model.Cluster) bool {
 		return local.Name == cluster.Name
 	})
 }
 
-// Run does the leader's work until ctx ends; it has all stopped when Run returns.
-// term is that of the leadership. One Run must have returned before the next
-// begins.
+// Run does the leader's work for term until ctx ends. All work has stopped when Run returns. One
+// Run must have returned before the next begins.
 func (c *Control) Run(ctx context.Context, term uint64) {
 	select {
 	case <-c.deps.Inventory.Ready():
@@ -184,8 +184,8 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 	if !c.readStanding(ctx) {
 		return
 	}
-	// Clusters first: a dispatcher that does not know them would tell every
-	// deployment that its targets do not exist.
+	// Register clusters first. Otherwise the dispatcher would report for every deployment that its
+	// targets do not exist.
 	if !c.register(ctx, term) {
 		return
 	}
@@ -199,7 +199,7 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 	}
 }
 
-// findings hands what drift finds to the dispatcher.
+// findings passes the findings of package drift to the dispatcher.
 type findings struct{ dispatcher *dispatch.Dispatcher }
 
 func (f findings) Lost(cluster string, unit inventory.UnitRef) {

@@ -115,8 +115,9 @@ func TestClustersComeAndGo(t *testing.T) {
 	}
 }
 
-// Fault: Nothing changes, be all well or much amiss.
-// Expected: Nothing is written, except for each try of what is refused and each turn of what flaps.
+// Fault: Nothing changes, whether all is well or much is broken.
+// Expected: Nothing is written, except for each try of what is refused and each turn of what
+// flaps.
 func TestSteadyStateWritesNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 10)
@@ -344,8 +345,7 @@ func TestDriftOverGRPC(t *testing.T) {
 
 // TestRunEndsWhileCallsHang: a leadership that is lost must not wait for CRMs.
 //
-// Fault: A CRM is slow, hangs, answers 5xx or throttles while leadership is lost or the node
-// stops.
+// Fault: Calls to a CRM hang while leadership is lost or the node stops.
 // Expected: All calls are cancelled; the run ends at once.
 func TestRunEndsWhileCallsHang(t *testing.T) {
 	t.Parallel()

@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Where nobody says how a cluster's CRM is spoken to, it is HTTP until the CRM turns out to speak
-// gRPC; where nobody names access to its Kubernetes, the clients look for one. What was found out
-// is written into the cluster's document, so that all nodes know it, whoever leads, and it stays.
+// If no protocol is configured for a cluster's CRM, HTTP is used until the CRM turns out to speak
+// gRPC. If no Kubernetes access is configured, the clients try to detect it. The results are stored
+// in the cluster's document, so that all nodes know them and they survive a change of leader.
 
-// runDetection writes down what probes have found out, until ctx ends.
+// runDetection stores the settings that probes have detected, until ctx ends.
 func (c *Control) runDetection(ctx context.Context, term uint64) {
 	for {
 		select {
@@ -24,15 +24,15 @@ func (c *Control) runDetection(ctx context.Context, term uint64) {
 			return
 		}
 		for _, name := range c.detected.take() {
-			// What fails is tried again after the next probe.
+			// A failed write is retried after the next probe.
 			if err := c.writeDetected(ctx, term, name); err != nil && ctx.Err() == nil {
-				c.deps.Logger.Warn("what was found out about a cluster was not written down", "cluster", name, "error", err)
+				c.deps.Logger.Warn("cannot store the detected settings of a cluster", "cluster", name, "error", err)
 			}
 		}
 	}
 }
 
-// writeDetected completes the document of one cluster, unless somebody said how it is.
+// writeDetected adds the detected settings to a cluster's document, unless a user has set them.
 func (c *Control) writeDetected(ctx context.Context, term uint64, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -61,6 +61,6 @@ func (c *Control) writeDetected(ctx context.Context, term uint64, name string) e
 	if _, err := c.deps.Store.Apply(ctx, storage.Request{LeaderTerm: term, Command: put}); err != nil {
 		return fmt.Errorf("write cluster %s: %w", name, err)
 	}
-	c.deps.Logger.Info("found out how a cluster is spoken to", "cluster", name, "protocol", cluster.Protocol, "kubernetes", cluster.Kubernetes != nil)
+	c.deps.Logger.Info("detected how to connect to a cluster", "cluster", name, "protocol", cluster.Protocol, "kubernetes", cluster.Kubernetes != nil)
 	return nil
 }

@@ -1,13 +1,9 @@
-// Package control is what a leader run consists of. It registers the clusters of
-// the leader's configuration and runs the health monitor, the dispatcher,
-// failover and the search for drift together, each told of what concerns it. On
-// every node it keeps the fleet of CRM clients in step with the clusters that
-// exist.
+// Package control puts a leader run together. It registers the clusters in the leader's
+// configuration, and runs and connects the health monitor, the dispatcher, failover and drift
+// detection. On every node it keeps the fleet of CRM clients in sync with the existing clusters.
 //
-// It decides nothing: what a cluster's status is, what runs where, when something
-// moves and what is lost is for the parts to say. It must not grow logic of its
-// own beyond who starts before whom.
+// It makes no decisions: the components decide a cluster's status, what runs where, when something
+// moves and what is lost. It must not gain logic of its own beyond the start order.
 //
-// Run and Follow own the goroutines of the parts and have joined them when they
-// return.
+// Run and Follow own the goroutines of the components and wait for them before returning.
 package control

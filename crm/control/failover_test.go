@@ -241,8 +241,8 @@ func (w *world) moved(placed map[string][]string, dead []string) {
 // TestLeaderChangeDuringTheToleration: the next leader moves what the first one
 // would have, and no later.
 //
-// Fault: It dies during a toleration, or the next one's clock is wrong.
-// Expected: The next one moves what the first would have, and no later.
+// Fault: The leader dies during a toleration, or the next leader's clock is wrong.
+// Expected: The next leader moves what the first would have, and no later.
 func TestLeaderChangeDuringTheToleration(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 4)

@@ -7,23 +7,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// standing is what CRMs know a control plane by: its name, and what is added to its terms
-// for all of them.
+// standing is how CRMs identify a control plane: its name, and the base that is added to its terms
+// for all CRMs.
 type standing struct {
 	self     string
 	termBase uint64
 }
 
-// ownTerm is what is shown to a CRM that has seen no other control plane.
+// ownTerm returns the term to send to a CRM that has seen no other control plane.
 func (c *Control) ownTerm(term uint64) (self string, own uint64) {
 	s := c.standing.Load()
 	return s.self, s.termBase + term
 }
 
-// fence is what a cluster's CRM is shown instead of a term. It refuses whoever shows less than it
-// has seen: the state may come from a cluster that counted further, and the CRM may have
-// obeyed another control plane, whose terms are recorded with the health of the cluster.
-// They are added for this one only, so that no CRM has a say in what others are shown.
+// fence returns the value to send to a cluster's CRM instead of the Raft term. A CRM refuses any
+// term below the highest that it has seen, and there are two ways for it to have seen more. Our
+// state may come from a Raft cluster with higher terms. Or the CRM may have obeyed another control
+// plane, whose terms are recorded with the cluster's health. These are added for this cluster only,
+// so that no CRM can affect the terms sent to other CRMs.
 func (c *Control) fence(cluster string, term uint64) uint64 {
 	_, own := c.ownTerm(term)
 	if view, known := c.deps.Inventory.Cluster(cluster); known && view.Health.Fence != nil {
@@ -32,8 +33,8 @@ func (c *Control) fence(cluster string, term uint64) uint64 {
 	return own
 }
 
-// readStanding reads what the present state makes of this control plane. It repeats what fails
-// until ctx ends, and tells whether it is done. A restore begins another run.
+// readStanding reads this control plane's standing from the current state. It retries until ctx
+// ends, and reports whether it succeeded. A restore starts a new run.
 func (c *Control) readStanding(ctx context.Context) bool {
 	for {
 		err := c.tryStanding(ctx)
@@ -43,7 +44,7 @@ func (c *Control) readStanding(ctx context.Context) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		c.deps.Logger.Warn("fence for CRMs will be read again", "error", err)
+		c.deps.Logger.Warn("reading the fence for CRMs failed, will retry", "error", err)
 		wait.For(ctx, registerPause)
 	}
 }

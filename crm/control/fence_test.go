@@ -194,8 +194,8 @@ func takeOver(t *testing.T, old *world, oldTerm, newTerm uint64) {
 // TestCRMsWithoutTerms: they obey whoever calls. Nobody is refused, nobody claims anything.
 //
 // Fault: A CRM knows no terms, has two names, or names an absurd term.
-// Expected: It obeys whoever calls; its names do not fence each other off; what others are shown
-// does not depend on it.
+// Expected: The first obeys any caller. The names of the second do not fence each other off. The
+// third does not affect the terms that other CRMs are shown.
 func TestCRMsWithoutTerms(t *testing.T) {
 	t.Parallel()
 	old := newWorld(t, 1)

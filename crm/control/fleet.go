@@ -9,8 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// changedClusters collects clusters of which something changed, until somebody takes
-// care of them.
+// changedClusters collects changed clusters until they are handled.
 type changedClusters struct {
 	wake chan struct{}
 
@@ -27,7 +26,7 @@ func (s *changedClusters) add(name string) {
 	s.mu.Unlock()
 	select {
 	case s.wake <- struct{}{}:
-	default: // told already
+	default: // already signaled
 	}
 }
 
@@ -39,8 +38,8 @@ func (s *changedClusters) take() []string {
 	return names
 }
 
-// Follow keeps the fleet in step with the clusters that exist until ctx ends. It
-// is for every node: whoever does not lead still reads from CRMs.
+// Follow keeps the fleet in sync with the existing clusters until ctx ends. It runs on every node,
+// because followers also read from CRMs.
 func (c *Control) Follow(ctx context.Context) {
 	changed := newChangedClusters()
 	unsubscribe := c.deps.Inventory.Subscribe(func(change inventory.Change) {
@@ -53,7 +52,7 @@ func (c *Control) Follow(ctx context.Context) {
 		names := changed.take()
 		c.syncFleet()
 		for _, name := range names {
-			// Probes and calls that found no client, or the one before, are made anew.
+			// Retry probes and calls that found no client, or the previous one.
 			c.monitor.Renewed(name)
 			c.dispatcher.WakeCluster(name)
 		}
@@ -69,9 +68,8 @@ func sameSpec(change inventory.Change) bool {
 	return change.Before != nil && change.After != nil && reflect.DeepEqual(change.Before.Spec, change.After.Spec)
 }
 
-// syncFleet has the fleet make, replace and drop clients. A leader run and Follow
-// may both do so; one after the other, so that none uses an older view than the one
-// before.
+// syncFleet makes the fleet create, replace and drop clients. Both a leader run and Follow call it.
+// The calls are serialized, so that none uses an older view than the previous one.
 func (c *Control) syncFleet() {
 	c.syncing.Lock()
 	defer c.syncing.Unlock()
@@ -81,8 +79,8 @@ func (c *Control) syncFleet() {
 		clusters[i] = views[i].Spec
 	}
 	if err := c.deps.Fleet.Sync(clusters); err != nil {
-		// The clients of the others are made all the same, and calls to the ones
-		// concerned say what is wrong.
+		// The other clusters still get their clients, and calls to the affected clusters report the
+		// problem.
 		c.deps.Logger.Warn("some clusters cannot be called from this node", "error", err)
 	}
 }

@@ -15,16 +15,15 @@ import (
 const (
 	// storeTimeout bounds one read or write while clusters are registered.
 	storeTimeout = 10 * time.Second
-	// registerPause is the time before registering is tried again.
+	// registerPause is the delay before registration is retried.
 	registerPause = time.Second
-	// registerTries is how often one cluster is written before others may go
-	// first: each try fails only when somebody else wrote it at that moment.
+	// registerTries is how often writing one cluster is attempted before other clusters get their
+	// turn. An attempt fails only if someone else wrote the cluster at the same moment.
 	registerTries = 5
 )
 
-// register writes the configured clusters that differ from what is stored, and
-// waits until the inventory has them. It repeats what fails until ctx ends, and
-// tells whether it is done.
+// register writes the configured clusters that differ from the stored ones, and waits until the
+// inventory has them. It retries until ctx ends, and reports whether it succeeded.
 func (c *Control) register(ctx context.Context, term uint64) bool {
 	waiting := c.cfg.Local
 	for {
@@ -34,12 +33,12 @@ func (c *Control) register(ctx context.Context, term uint64) bool {
 			switch {
 			case err == nil:
 			case refused(err):
-				// The same again would be refused again, and the others must go on.
+				// A retry would be refused too, and the other clusters must not be blocked.
 				c.deps.Logger.Error("configured cluster was refused", "cluster", cluster.Name, "error", err)
 			case ctx.Err() != nil:
 				return false
 			default:
-				c.deps.Logger.Warn("configured cluster will be registered again", "cluster", cluster.Name, "error", err)
+				c.deps.Logger.Warn("registering a configured cluster failed, will retry", "cluster", cluster.Name, "error", err)
 				failed = append(failed, cluster)
 			}
 		}
@@ -57,7 +56,7 @@ func (c *Control) register(ctx context.Context, term uint64) bool {
 	}
 }
 
-// refused tells whether a write was rejected for what it says.
+// refused reports whether a write was rejected because of its content.
 func refused(err error) bool {
 	switch model.CodeOf(err) {
 	case model.CodeInvalid, model.CodeTooLarge:
@@ -67,7 +66,7 @@ func refused(err error) bool {
 	}
 }
 
-// registerOne writes one configured cluster, unless it is stored like that.
+// registerOne writes one configured cluster, unless the stored one is identical.
 func (c *Control) registerOne(ctx context.Context, term uint64, cluster model.Cluster) error {
 	var err error
 	for range registerTries {
@@ -92,7 +91,7 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 	}
 	cluster.SetDefaults()
 	if stored.exists {
-		// These two are people's, whoever manages the rest.
+		// These two fields are always set by users, even if the configuration manages the rest.
 		cluster.Cordoned, cluster.Draining = stored.cluster.Cordoned, stored.cluster.Draining
 		cluster.KeepDetected(stored.cluster)
 	}
@@ -113,7 +112,7 @@ func (c *Control) tryRegister(ctx context.Context, term uint64, cluster model.Cl
 	}
 	c.deps.Logger.Info("configured cluster was registered", "cluster", cluster.Name)
 	if stored.units > 0 && stored.cluster.BaseURL != cluster.BaseURL {
-		c.deps.Logger.Warn("the address of a cluster has changed: if another CRM answers there, its units go on at the former one and have to be ended by hand",
+		c.deps.Logger.Warn("the address of a cluster has changed: if it leads to a different CRM, the units keep running at the old CRM and must be deleted by hand",
 			"cluster", cluster.Name, "units", stored.units, "former", stored.cluster.BaseURL)
 	}
 	return nil
@@ -124,7 +123,7 @@ type storedCluster struct {
 	exists  bool
 	cluster model.Cluster
 	user    []byte
-	// units are those recorded there.
+	// units counts the units recorded in the cluster.
 	units int
 }
 
@@ -152,7 +151,7 @@ func (c *Control) stored(ctx context.Context, name string) (storedCluster, error
 	return stored, nil
 }
 
-// catchUp waits until the inventory includes all that is committed here now.
+// catchUp waits until the inventory includes everything committed on this node so far.
 func (c *Control) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()

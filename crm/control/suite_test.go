@@ -108,6 +108,10 @@ func always(f sim.Faults) []sim.Step { return []sim.Step{{Faults: f}} }
 // transitions of the suite.
 var transitions = []string{"create", "change", "move", "delete", "leave alone"}
 
+// Fault: One cluster fails in each way, over both protocols, while deployments of each placement
+// strategy are created, changed, moved, deleted or left alone.
+// Expected: Work that does not depend on that cluster is done meanwhile. Afterwards the clusters
+// hold exactly what is planned and recorded, and untouched deployments keep their units.
 func TestStrategiesAndTransitionsWhileAClusterFails(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []model.ClusterProtocol{model.ProtocolHTTP, model.ProtocolGRPC} {
