@@ -8,30 +8,29 @@ import (
 
 // Config tunes failover.
 type Config struct {
-	// Toleration is how long a cluster must have been unhealthy before
-	// deployments leave it that opted in without saying how long.
+	// Toleration is how long a cluster must be unhealthy before deployments leave it. It is the
+	// default for deployments that opted in without their own value.
 	Toleration time.Duration
-	// MaxEvictionsPerMinute bounds how many deployments are moved in a minute,
-	// both away and back. A tenth of all deployments may go at once, as long as
-	// that is no more than a minute's worth.
+	// MaxEvictionsPerMinute limits how many deployments are moved per minute, both away and back. A
+	// tenth of all deployments may move at once, but never more than this limit.
 	MaxEvictionsPerMinute int
 	// Recovery is how long a cluster must have been healthy before deployments
 	// that left it may come back.
 	Recovery time.Duration
-	// BrakeHoldOff is how long most clusters must look alive again, and no
-	// further one have returned, before evictions go on.
+	// BrakeHoldOff is how long most clusters must look alive again, with no further cluster
+	// returning, before evictions resume.
 	BrakeHoldOff time.Duration
-	// Confirm is how long a cluster must have been lost before deployments leave
-	// it, whatever the toleration: so long that others that were lost at the same
-	// moment show. Relook is how long a new leader must have looked at the
-	// clusters before deployments leave or return for what was recorded before
-	// it. Both follow from how clusters are probed, see health.Config.
+	// Confirm is the minimum time that a cluster must be lost before deployments leave it,
+	// regardless of the toleration. It is long enough to notice other clusters that were lost at
+	// the same moment. Relook is how long a new leader must watch the clusters before it moves
+	// deployments based on an earlier leader's records. Both follow from the probe settings, see
+	// health.Config.
 	Confirm, Relook time.Duration
-	// RetryInterval is the time before the dispatcher is asked again for a move
-	// that it has not made, because no cluster fitted for instance.
+	// RetryInterval is the delay before the dispatcher is asked again for a move that it has not
+	// made, for example because no cluster was eligible.
 	RetryInterval time.Duration
-	// SettleDelay is how long changes are collected before they are judged, so
-	// that clusters lost together are seen together.
+	// SettleDelay is how long changes are collected before a decision, so that clusters lost
+	// together are seen together.
 	SettleDelay time.Duration
 	// StoreTimeout bounds one read or write of the store.
 	StoreTimeout time.Duration

@@ -16,54 +16,51 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is what failover reads facts from and records events in.
+// Store is where failover reads its facts and records its events.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
 }
 
-// Inventory tells how the clusters are.
+// Inventory reports the state of the clusters.
 type Inventory interface {
 	// Clusters is a snapshot, sorted by name.
 	Clusters() []inventory.ClusterView
-	// DeploymentsOn are those with a unit in a cluster, in whatever phase, sorted.
+	// DeploymentsOn returns the deployments with a unit in a cluster, in any phase, sorted.
 	DeploymentsOn(cluster string) []string
-	// Subscribe has fn called after every change; it must not block.
+	// Subscribe calls fn after every change; fn must not block.
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
 
-// Mover carries decisions out. Both calls only note what is asked for and may be
-// repeated.
+// Mover carries out decisions. Both methods only queue a request and may be called repeatedly.
 type Mover interface {
-	// Evict asks that a deployment leaves a cluster, if it fits elsewhere.
+	// Evict asks a deployment to leave a cluster, if it fits elsewhere.
 	Evict(deployment, cluster, reason, message string)
-	// Readmit lets a deployment use a cluster again, and takes back an Evict
-	// that was not carried out yet.
+	// Readmit lets a deployment use a cluster again, and cancels a pending Evict.
 	Readmit(deployment, cluster string)
 }
 
-// Deps are what a Controller works with.
+// Deps holds a Controller's dependencies.
 type Deps struct {
 	Store     Store
 	Inventory Inventory
 	Mover     Mover
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// Now is the clock of what is recorded; nil means time.Now. How long
-	// something lasts is measured by time that does not jump.
+	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
 }
 
-// Controller watches clusters and deployments while it leads, decides, and has
-// the dispatcher carry out what it decided.
+// Controller runs on the leader. It watches clusters and deployments, makes decisions, and asks the
+// dispatcher to carry them out.
 type Controller struct {
 	cfg     Config
 	deps    Deps
 	figures *figures
 }
 
-// New makes a Controller. It does no I/O.
+// New creates a Controller. It does no I/O.
 func New(cfg Config, deps Deps) (*Controller, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("check failover settings: %w", err)
@@ -77,36 +74,33 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
-// run is the work of one leadership.
+// run is the state of one leader run.
 type run struct {
 	*Controller
 	term  uint64
 	known *deployments
-	// wake tells that something changed; loaded is closed once the deployments
-	// are known.
+	// wake signals that something changed; loaded is closed once the deployments are loaded.
 	wake   chan struct{}
 	loaded chan struct{}
 
-	// What follows belongs to the deciding goroutine.
+	// The fields below belong to the deciding goroutine.
 	begun  time.Time
 	memory Memory
-	// inherited are the beginnings of statuses that are older than this node's
-	// inventory.
+	// inherited holds the start times of statuses that are older than this node's inventory.
 	inherited map[string]beginning
-	// waiting and drains are Decisions.Waiting and Drains of the round before.
+	// waiting and drains are Decisions.Waiting and Drains of the previous round.
 	waiting map[string]int
 	drains  map[string]Drain
-	// drained is what was told of drains that are on.
+	// drained holds what was reported about the drains in progress.
 	drained map[string]drainTold
-	// unwritten events; sending of them are in the request requestID, which is
-	// repeated until it is answered.
+	// unwritten holds the events not yet recorded. The first sending of them are in the request
+	// requestID, which is retried until it gets a response.
 	unwritten []model.Event
 	sending   int
 	requestID string
 }
 
-// Run decides as the leader of term until ctx ends. The inventory must have
-// loaded before.
+// Run makes decisions as the leader of term until ctx ends. The inventory must already be loaded.
 func (c *Controller) Run(ctx context.Context, term uint64) {
 	r := &run{
 		Controller: c, term: term, known: newDeployments(c.deps.Store, c.cfg.StoreTimeout),
@@ -130,13 +124,13 @@ func (c *Controller) Run(ctx context.Context, term uint64) {
 	}
 }
 
-// matters tells whether a change of a cluster can change a decision. How many
-// units it holds changes all the time and cannot.
+// matters reports whether a change to a cluster can affect a decision. The number of units changes
+// constantly and has no effect.
 func matters(change inventory.Change) bool {
 	if change.Before == nil || change.After == nil {
 		return true
 	}
-	// A drain may have been taken back and asked for again meanwhile.
+	// A drain may have been canceled and requested again meanwhile.
 	another := change.After.Spec.Draining && change.Before.Spec.ResourceVersion != change.After.Spec.ResourceVersion
 	return another || summarize(*change.Before) != summarize(*change.After)
 }
@@ -144,14 +138,14 @@ func matters(change inventory.Change) bool {
 func (r *run) nudge() {
 	select {
 	case r.wake <- struct{}{}:
-	default: // told already
+	default: // already signaled
 	}
 }
 
-// retryPause is the time before a read or a write that failed is tried again.
+// retryPause is the delay before a failed read or write is retried.
 const retryPause = time.Second
 
-// follow keeps up what is known of deployments.
+// follow keeps the table of deployments up to date.
 func (r *run) follow(ctx context.Context) {
 	var once sync.Once
 	for {
@@ -161,7 +155,7 @@ func (r *run) follow(ctx context.Context) {
 		}
 		var compaction *storage.CompactedError
 		if !errors.As(err, &compaction) {
-			r.deps.Logger.Warn("deployments will be read again", "error", err)
+			r.deps.Logger.Warn("reading deployments failed, will retry", "error", err)
 			wait.For(ctx, retryPause)
 		}
 	}
@@ -178,7 +172,7 @@ func (r *run) decideUntil(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.deps.Logger.Warn("failover will begin later", "error", err)
+		r.deps.Logger.Warn("starting failover failed, will retry", "error", err)
 		wait.For(ctx, retryPause)
 	}
 	timer := time.NewTimer(0)
@@ -207,12 +201,12 @@ func (r *run) decideUntil(ctx context.Context) {
 	}
 }
 
-// decide is one round: look, decide, tell, act. It returns when the next one is
-// due at the latest; zero: at the next change.
+// decide runs one round: gather facts, decide, record events, act. It returns the latest time for
+// the next round, or zero to wait for the next change.
 func (r *run) decide(ctx context.Context) time.Time {
 	state, views := r.look()
 	d := r.cfg.Decide(state, time.Now())
-	// Told first: who looks why a deployment moves must find the reason.
+	// Record the events first, so that a user who sees a deployment move can find the reason.
 	events := r.tell(ctx, state, d, views)
 	ended, unclear := r.tellDrains(ctx, d, views)
 	r.record(ctx, append(events, ended...)...)
@@ -244,18 +238,17 @@ func (r *run) look() (State, map[string]inventory.ClusterView) {
 	return state, views
 }
 
-// beginning is when a recorded status began, by the clock of whoever recorded it
-// and by ours.
+// beginning is when a recorded status began, both by the recording node's clock and by ours.
 type beginning struct {
 	status   string
 	recorded time.Time
 	local    time.Time
 }
 
-// since is when a cluster's status began, by the clock of this process, which does
-// not jump: as this node saw it, else as the record tells. The record's clock may
-// have been another node's, and wrong; there is no better one for what began
-// before this node was there.
+// since returns when a cluster's status began, on this process's monotonic clock. It uses the time
+// at which this node saw the change, or else the recorded time. The recorded time may come from
+// another node's wrong clock, but there is nothing better for a status that began before this node
+// started.
 func (r *run) since(view inventory.ClusterView) time.Time {
 	name := view.Spec.Name
 	switch {
@@ -274,10 +267,10 @@ func (r *run) since(view inventory.ClusterView) time.Time {
 	return known.local
 }
 
-// reasonProbeFailed is the reason of a cluster of which the last probes failed.
+// reasonProbeFailed is the reason of a cluster whose last probes failed.
 const reasonProbeFailed = "ProbeFailed"
 
-// summarize reduces a cluster to what is decided by.
+// summarize reduces a cluster to the fields that decisions use.
 func summarize(view inventory.ClusterView) Cluster {
 	cluster := Cluster{
 		Status:   view.Health.Status,

@@ -10,11 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Decide works out what is to be done at now. It is pure: the same state and
-// time give the same decisions, and in is not changed.
+// Decide computes what to do at time now. It is pure: the same state and time give the same
+// decisions, and in is not modified.
 //
-// Nothing is queued: what waits is found anew each time from the facts, so an
-// eviction whose cluster returned is not there any more.
+// Nothing is queued. Pending moves are derived from the facts each time, so an eviction disappears
+// when its cluster returns.
 func (c Config) Decide(in State, now time.Time) Decisions {
 	r := &round{cfg: c, in: in, now: now}
 	r.out.Waiting, r.out.Drains = map[string]int{}, map[string]Drain{}
@@ -36,7 +36,7 @@ func (c Config) Decide(in State, now time.Time) Decisions {
 	return r.out
 }
 
-// round is one decision in the making.
+// round is one decision in progress.
 type round struct {
 	cfg Config
 	in  State
@@ -44,10 +44,9 @@ type round struct {
 	out Decisions
 	// leaving and returning are the moves that are due.
 	leaving, returning []move
-	// wanted are the places of leaving.
+	// wanted holds the places in leaving.
 	wanted map[Place]bool
-	// hold: the brake is on, or would be if the clusters that are suspect now
-	// were lost.
+	// hold means that the brake is on, or would be if the currently suspect clusters were lost.
 	hold bool
 }
 
@@ -59,14 +58,14 @@ type move struct {
 	due     time.Time
 }
 
-// minBrakeClusters is how many clusters there must be to speak of a majority.
-// With fewer, a deployment of a lost one finds at most one other place, and the
-// planner's rule that it stays when nothing fits is enough.
+// minBrakeClusters is the minimum number of clusters for the brake to apply. With fewer, a
+// deployment in a lost cluster has at most one other place to go, and it is enough that the planner
+// keeps it in place if nothing fits.
 const minBrakeClusters = 3
 
-// judgeBrake puts the brake on at once and takes it off after the hold-off. That
-// begins anew with each cluster that returns: after an outage they come one by
-// one, and those that are still to come must not be emptied meanwhile.
+// judgeBrake applies the brake at once and releases it after the hold-off. Each returning cluster
+// restarts the hold-off: after an outage clusters return one by one, and the late ones must not be
+// emptied meanwhile.
 func (r *round) judgeBrake() {
 	suspects := 0
 	for _, cluster := range r.in.Clusters {
@@ -108,9 +107,9 @@ func (r *round) judge(d Deployment) {
 	for _, name := range d.Placed {
 		place := Place{d.Key, name}
 		if slices.ContainsFunc(d.Avoided, func(a model.AvoidedCluster) bool { return a.Cluster == name }) {
-			continue // it is on its way out
+			continue // the deployment is already leaving
 		}
-		// A cluster that is gone from the list is left by planning itself.
+		// If a cluster was removed, the planner itself moves the deployment away.
 		if cluster, exists := r.in.Clusters[name]; exists {
 			r.judgeStay(d, place, cluster)
 		}
@@ -150,9 +149,8 @@ func (r *round) judgeStay(d Deployment, place Place, cluster Cluster) {
 	r.leaving = append(r.leaving, m)
 }
 
-// noteDrain counts a deployment that has a place in a cluster that is being
-// drained. It stays there once it was asked to leave, there was time to answer, and
-// the answer is that nothing else fits.
+// noteDrain counts a deployment that has a place in a draining cluster. It counts as staying if it
+// was asked to leave, the dispatcher had time to respond, and no other cluster is eligible.
 func (r *round) noteDrain(d Deployment, place Place) {
 	drain := r.out.Drains[place.Cluster]
 	ask, asked := r.in.Memory.Asked[place]
@@ -166,8 +164,8 @@ func (r *round) noteDrain(d Deployment, place Place) {
 	r.out.Drains[place.Cluster] = drain
 }
 
-// confirmed is when a cluster that stays as it is has been found so for long
-// enough by this leader itself.
+// confirmed returns when this leader will itself have seen a cluster's status for long enough, if
+// the status does not change.
 func (r *round) confirmed(cluster Cluster) time.Time {
 	return later(cluster.Since.Add(r.cfg.Confirm), r.in.Begun.Add(r.cfg.Relook))
 }
@@ -179,8 +177,7 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// judgeReturn finds out whether a deployment may use a cluster again that it
-// left.
+// judgeReturn decides whether a deployment may return to a cluster that it left.
 func (r *round) judgeReturn(d Deployment, avoided model.AvoidedCluster) {
 	m := move{place: Place{d.Key, avoided.Cluster}, reason: avoided.Reason, due: r.now}
 	cluster, exists := r.in.Clusters[avoided.Cluster]
@@ -204,8 +201,8 @@ func (r *round) judgeReturn(d Deployment, avoided model.AvoidedCluster) {
 	r.returning = append(r.returning, m)
 }
 
-// withdraw takes back what was asked for and is not due any more: the cluster
-// returned, the deployment opted out, the brake came on.
+// withdraw cancels requests that are no longer due because the cluster returned, the deployment
+// opted out, or the brake came on.
 func (r *round) withdraw() {
 	r.wanted = map[Place]bool{}
 	for _, m := range r.leaving {
@@ -229,9 +226,8 @@ func (r *round) withdraw() {
 	slices.SortFunc(r.out.Withdraw, comparePlaces)
 }
 
-// spend makes as many of the due moves as the budget allows: first those who
-// leave, then those who return, then those that the dispatcher could not make
-// when it was asked before.
+// spend makes as many of the due moves as the budget allows: first evictions, then readmissions,
+// then retries of moves that the dispatcher could not make earlier.
 func (r *round) spend() {
 	budget := r.refill()
 	spent := func(m move, back bool) bool {
@@ -267,8 +263,8 @@ func (r *round) spend() {
 	r.out.Memory.Budget = budget
 }
 
-// split orders due moves and parts those that were never asked for from those
-// whose answer was waited for long enough.
+// split sorts the due moves and separates those never requested from those whose earlier request
+// has timed out.
 func (r *round) split(moves []move) (first, again []move) {
 	slices.SortFunc(moves, func(a, b move) int {
 		return cmp.Or(a.due.Compare(b.due), comparePlaces(a.place, b.place))
@@ -285,19 +281,18 @@ func (r *round) split(moves []move) (first, again []move) {
 		}
 		again = append(again, m)
 	}
-	// Who was asked for longest ago is next, so that all get their turn.
+	// The oldest request goes first, so that every move gets its turn.
 	slices.SortStableFunc(again, func(a, b move) int {
 		return r.in.Memory.Asked[a.place].At.Compare(r.in.Memory.Asked[b.place].At)
 	})
 	return first, again
 }
 
-// firstPatience is how long a first answer is waited for.
+// firstPatience is how long to wait for the result of a first request.
 const firstPatience = 2 * time.Second
 
-// patience is how long an answer is waited for. The first time it is short: the
-// dispatcher may have begun to lead a moment later than we did, and then has not
-// heard what it was asked for.
+// patience returns how long to wait for the result of a request. The first wait is short, because
+// the dispatcher may have started a moment after us and missed the request.
 func (c Config) patience(ask Ask) time.Duration {
 	if ask.Again {
 		return c.RetryInterval
@@ -305,7 +300,7 @@ func (c Config) patience(ask Ask) time.Duration {
 	return min(firstPatience, c.RetryInterval)
 }
 
-// rate is how many moves a second adds to the budget.
+// rate returns how many moves are added to the budget per second.
 func (c Config) rate() float64 { return float64(c.MaxEvictionsPerMinute) / 60 }
 
 // burst is how many moves may be made at once.
@@ -326,7 +321,7 @@ func (r *round) refill() Budget {
 	return budget
 }
 
-// lookAgain notes when something will be due.
+// lookAgain schedules another round for the given time.
 func (r *round) lookAgain(at time.Time) {
 	if r.out.Next.IsZero() || at.Before(r.out.Next) {
 		r.out.Next = at

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deployments is what failover needs to know of all deployments, kept up by a
-// watch. Those that have no place and avoid nothing are not kept.
+// deployments holds what failover needs to know about all deployments; a watch keeps it up to date.
+// Deployments that have no place and avoid no cluster are omitted.
 type deployments struct {
 	store   Store
 	timeout time.Duration
@@ -23,12 +23,12 @@ type deployments struct {
 	table *table
 }
 
-// table is what is known of the deployments at one time.
+// table is the known state of the deployments at one time.
 type table struct {
 	byKey    map[string]Deployment
 	placed   int
 	avoiding map[string]bool
-	// placedOn leads from a cluster to the deployments with a place there.
+	// placedOn maps a cluster to the deployments with a place there.
 	placedOn map[string]map[string]bool
 }
 
@@ -44,8 +44,8 @@ func newDeployments(store Store, timeout time.Duration) *deployments {
 // until ctx ends or the watch does. changed is called after each change and must
 // not block.
 func (d *deployments) follow(ctx context.Context, loaded, changed func()) error {
-	// The watch comes first: what changes while loading is then in it, and at
-	// worst noted twice.
+	// Start the watch first, so that it includes changes made during loading. At worst they are
+	// applied twice.
 	watcher, err := d.store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindDeployment}})
 	if err != nil {
 		return fmt.Errorf("watch deployments: %w", err)
@@ -68,12 +68,11 @@ func (d *deployments) follow(ctx context.Context, loaded, changed func()) error 
 	}
 }
 
-// loadPage is the number of deployments read in one view, so that none is held
-// long.
+// loadPage is the number of deployments read per view, so that no view stays open long.
 const loadPage = 500
 
-// load reads all deployments, page by page. Until it is done what was known stays:
-// a deployment that is not read yet must not look like one that is gone.
+// load reads all deployments, page by page. The old table stays until it is done, so that an unread
+// deployment does not look deleted.
 func (d *deployments) load(ctx context.Context) error {
 	fresh := newTable()
 	prefix := []byte(storage.DeploymentPrefix)
@@ -134,7 +133,7 @@ type document struct {
 	Conditions          []model.Condition      `json:"conditions"`
 }
 
-// note takes over a deployment's document; nil: it is gone.
+// note updates the table from a deployment's document; nil means that it was deleted.
 func (t *table) note(key string, data []byte) error {
 	var doc document
 	if data != nil {
@@ -143,7 +142,7 @@ func (t *table) note(key string, data []byte) error {
 		}
 	}
 	next := Deployment{Key: key}
-	// One that is being deleted moves nowhere any more.
+	// A deployment that is being deleted is never moved.
 	if doc.DeletionRequestedAt == nil {
 		next.Avoided = doc.AvoidedClusters
 		next.Stranded = slices.ContainsFunc(doc.Conditions, func(c model.Condition) bool {
@@ -164,7 +163,7 @@ func (t *table) note(key string, data []byte) error {
 	return nil
 }
 
-// replace puts a deployment in the place of its predecessor.
+// replace replaces the previous entry of a deployment.
 func (t *table) replace(next Deployment) {
 	if before, known := t.byKey[next.Key]; known {
 		for _, cluster := range before.Placed {
@@ -197,9 +196,8 @@ func (t *table) replace(next Deployment) {
 	}
 }
 
-// concerned returns the deployments with a place in one of clusters and those
-// that avoid any, and how many have a place at all. They are in no order and
-// must not be modified.
+// concerned returns the deployments that have a place in one of clusters or avoid any cluster. The
+// list is unordered and must not be modified. placed counts all deployments that have a place.
 func (d *deployments) concerned(clusters []string) (list []Deployment, placed int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -219,7 +217,7 @@ func (d *deployments) concerned(clusters []string) (list []Deployment, placed in
 	return list, d.table.placed
 }
 
-// recentMoves counts the moves away that were recorded after begin.
+// recentMoves counts the evictions recorded after begin.
 func (d *deployments) recentMoves(begin time.Time) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,19 +1,16 @@
-// Package failover decides when deployments leave a cluster: one that was lost,
-// when the deployment opted in and its toleration is over, or one that is
-// drained. It also decides when they may come back.
+// Package failover decides when deployments leave a cluster, and when they may come back. A
+// deployment leaves a draining cluster. It also leaves a lost cluster if it opted in and its
+// toleration has expired.
 //
-// It owns the brake: when most clusters look lost at once, what was lost is more
-// likely our own sight of them, and moving everything into the few that are left
-// would finish what the outage began. Then nothing is evicted, and an alarm asks
-// for a person.
+// The package owns the brake. If most clusters look lost at once, the cause is more likely our own
+// connection to them, and moving everything into the few remaining clusters would make the outage
+// complete. So nothing is evicted, and an alarm calls for an operator.
 //
-// It must never call a CRM, choose where a deployment goes, or write to a
-// deployment: it asks the dispatcher, which moves a deployment only when the
-// planner finds it a place. Decide is pure; everything that it knows across
-// leaders (since when a cluster is lost, what was moved when) is replicated, so
-// a change of leader restarts no clock.
+// It must never call a CRM, choose where a deployment goes, or write to a deployment. It asks the
+// dispatcher, which moves a deployment only if the planner finds a place for it. Decide is pure.
+// Everything that must outlive a leader (since when a cluster is lost, what was moved when) is
+// replicated, so a leader change restarts no timer.
 //
-// Run owns two goroutines, the follower of deployments and itself, and has
-// joined them when it returns. One mutex guards what is known of deployments;
-// none is held over I/O.
+// Run uses two goroutines, its own and the one that follows deployments, and waits for the latter
+// before it returns. One mutex guards the table of deployments; it is never held during I/O.
 package failover

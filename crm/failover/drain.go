@@ -11,19 +11,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// drainLook is the time between two looks at a drain of which only units are
-// left that are being removed: that they go is announced to nobody here.
+// drainLook is the poll interval for a drain that only waits for units to be removed. This package
+// gets no notification of their removal.
 const drainLook = 2 * time.Second
 
-// drainTold is what was told of the end of a drain when the cluster's document
-// was of a version; the message is empty when nothing was.
+// drainTold is what was reported about the end of a drain, for one version of the cluster's
+// document. The message is empty if nothing was reported.
 type drainTold struct {
 	version uint64
 	message string
 }
 
-// tellDrains words the ends of drains as events. unclear tells that one may have
-// come to its end without anybody saying so.
+// tellDrains returns events for finished drains. unclear means that a drain may finish without a
+// notification, so it must be checked again.
 func (r *run) tellDrains(ctx context.Context, d Decisions, views map[string]inventory.ClusterView) (events []model.Event, unclear bool) {
 	maps.DeleteFunc(r.drained, func(name string, _ drainTold) bool {
 		_, on := d.Drains[name]
@@ -44,7 +44,8 @@ func (r *run) tellDrains(ctx context.Context, d Decisions, views map[string]inve
 		case !known:
 			unclear = true
 		case told.message == message, told.message != "" && len(drain.Staying) > 0:
-			// What stays is told once, and that all has left after all.
+			// Deployments that stay are reported once. Another event follows only if they all leave
+			// after all.
 		case going:
 			unclear = true
 		default:
@@ -64,16 +65,16 @@ func drainMessage(cluster string, staying []string) string {
 		model.Counted(len(staying), "deployment"), cluster, model.NameList(staying))
 }
 
-// toldOfDrain returns what was told of the end of the drain that is on, by this
-// leader or one before: nothing since the drain began. It is looked up again when
-// the cluster's document has changed, since the drain may then be another one.
+// toldOfDrain returns what this or an earlier leader reported about the end of the current drain,
+// ignoring events from before it began. It reads the events again if the cluster's document has
+// changed, since this may be a new drain.
 func (r *run) toldOfDrain(ctx context.Context, view inventory.ClusterView) (told drainTold, known bool) {
 	name, version := view.Spec.Name, view.Spec.ResourceVersion
 	if told, known = r.drained[name]; known && told.version == version {
 		return told, true
 	}
 	if slices.ContainsFunc(r.unwritten, func(e model.Event) bool { return e.Name == name }) {
-		return drainTold{}, false // the store does not know all yet
+		return drainTold{}, false // the store does not have all events yet
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()

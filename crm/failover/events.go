@@ -13,15 +13,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Reasons of the events that failover records. Those about deployments (Evicted,
-// NoFit, Failback) are the dispatcher's, who knows what came of a decision.
+// Reasons of the events that failover records. Events about deployments (Evicted, NoFit, Failback)
+// come from the dispatcher, which knows the result of a decision.
 const (
 	// ReasonBraked and ReasonResumed are about AllClusters.
 	ReasonBraked  = model.EventFailoverBraked
 	ReasonResumed = model.EventFailoverResumed
-	// ReasonStarted: deployments begin to leave a lost cluster; ReasonDropped:
-	// it returned before all had left. That a drain begins or is taken back is
-	// told with the change itself, by the store.
+	// ReasonStarted: deployments begin to leave a lost cluster. ReasonDropped: the cluster returned
+	// before all had left. The store itself records the start or cancellation of a drain, along
+	// with the change.
 	ReasonStarted = "FailoverStarted"
 	ReasonDropped = "FailoverDropped"
 )
@@ -36,9 +36,8 @@ func (r *run) event(kind model.EventType, cluster, reason, format string, args .
 	}
 }
 
-// record keeps an event to be written, and writes all that are kept. What cannot
-// be written now is kept: a decision must not go untold because the store was
-// busy when it was taken.
+// record queues events and writes all queued events. Events that cannot be written now stay queued:
+// a decision must not go unreported because the store was busy.
 func (r *run) record(ctx context.Context, events ...model.Event) {
 	for _, event := range events {
 		r.deps.Logger.Info("failover decided", "reason", event.Reason, "cluster", event.Name, "message", event.Message)
@@ -62,7 +61,7 @@ func (r *run) record(ctx context.Context, events ...model.Event) {
 	if err != nil {
 		r.figures.failures.Inc()
 		if ctx.Err() == nil {
-			r.deps.Logger.Warn("events will be recorded again", "events", r.sending, "error", err)
+			r.deps.Logger.Warn("recording events failed, will retry", "events", r.sending, "error", err)
 		}
 		return
 	}
@@ -70,8 +69,8 @@ func (r *run) record(ctx context.Context, events ...model.Event) {
 	r.requestID = ""
 }
 
-// newest returns the newest event about a cluster that accept takes, and whether
-// there is one.
+// newest returns the newest event about a cluster for which accept returns true, and whether there
+// is one.
 func newest(ctx context.Context, store Store, cluster string, accept func(model.Event) bool) (found model.Event, exists bool, err error) {
 	_, err = store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
 		return storage.ByEventSubject.Scan(reader, model.EventAboutCluster+"/"+cluster, "", func(name string) (bool, error) {
@@ -96,9 +95,8 @@ func newest(ctx context.Context, store Store, cluster string, accept func(model.
 	return found, exists, err
 }
 
-// Recall works out the memory that a leader run begins with: whether the brake
-// was on is what the newest event about it says, and what was moved in the last
-// minute is not in the budget any more.
+// recall builds the memory that a leader run starts with. The newest brake event shows whether the
+// brake is on, and the moves of the last minute are deducted from the budget.
 func (r *run) recall(ctx context.Context) (Memory, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
@@ -116,8 +114,7 @@ func (r *run) recall(ctx context.Context) (Memory, error) {
 	}, nil
 }
 
-// told tells whether an event about a cluster was recorded after begin, by this
-// leader or one before.
+// told reports whether this or an earlier leader recorded an event about a cluster after begin.
 func (r *run) told(ctx context.Context, cluster, reason string, begin time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()

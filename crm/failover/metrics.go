@@ -2,7 +2,7 @@ package failover
 
 import "github.com/VictoriaMetrics/metrics"
 
-// figures are the metrics. The gauges are 0 on a node that does not lead.
+// figures holds the metrics. The gauges are 0 on a node that is not the leader.
 type figures struct {
 	braked, waiting, held             *metrics.Gauge
 	evictions, drains                 *metrics.Counter
@@ -36,7 +36,7 @@ func (f *figures) show(d Decisions) {
 	f.held.Set(float64(d.Held))
 }
 
-// rest sets the gauges to what a node shows that does not lead.
+// rest resets the gauges to the values of a node that is not the leader.
 func (f *figures) rest() {
 	f.braked.Set(0)
 	f.waiting.Set(0)

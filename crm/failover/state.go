@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// State is all that decisions are made from.
+// State holds all inputs of a decision.
 type State struct {
 	// Clusters that exist, by name.
 	Clusters map[string]Cluster
@@ -15,40 +15,39 @@ type State struct {
 	Deployments []Deployment
 	// Placed is how many deployments have a place at all.
 	Placed int
-	// Begun is when this leader began to look.
+	// Begun is when this leader started to watch.
 	Begun  time.Time
 	Memory Memory
 }
 
-// Cluster is what is decided by of a cluster.
+// Cluster holds the fields of a cluster that decisions use.
 type Cluster struct {
 	// Status is one of model.ClusterHealthy and so on.
 	Status string
-	// Since is when Status became what it is, by the clock of whoever decides;
-	// zero when it was never known.
+	// Since is when Status last changed, by the deciding node's clock; zero if it was never known.
 	Since time.Time
-	// Seen: the cluster has answered at some time. One that never did may be
-	// configured wrongly, and says nothing about an outage.
+	// Seen means that the cluster has answered at least once. A cluster that never did may be
+	// misconfigured, and is no sign of an outage.
 	Seen bool
-	// Suspect: probes fail, but not yet for long enough to call it lost.
+	// Suspect means that probes fail, but not yet for long enough to call the cluster lost.
 	Suspect  bool
 	Cordoned bool
 	Draining bool
 }
 
-// lost tells whether a cluster is out of action that was in action before.
+// lost reports whether a cluster that once worked is down.
 func (c Cluster) lost() bool {
 	return c.Seen && (c.Status == model.ClusterUnhealthy || c.Status == model.ClusterUnknown)
 }
 
-// Deployment is what is decided by of a deployment.
+// Deployment holds the fields of a deployment that decisions use.
 type Deployment struct {
 	Key string
-	// Failover: the deployment opted in. Toleration is its own, nil means the
-	// configured one.
+	// Failover means that the deployment opted in. Toleration is its own value; nil means the
+	// configured default.
 	Failover   bool
 	Toleration *time.Duration
-	// Stranded: it was asked to leave a cluster, and no other one fits.
+	// Stranded means that it was asked to leave a cluster, but no other cluster is eligible.
 	Stranded bool
 	// Placed are the clusters in which it has a place, Avoided those that it
 	// left.
@@ -59,11 +58,11 @@ type Deployment struct {
 // Place is a deployment in a cluster.
 type Place struct{ Deployment, Cluster string }
 
-// Memory is what one decision leaves to the next. A leader's first one comes
-// from what is replicated, see Recall.
+// Memory is the state that one decision passes to the next. A new leader builds it from the
+// replicated state, see recall.
 type Memory struct {
 	Brake Brake
-	// Budget is what is left to be moved.
+	// Budget is how many moves are still allowed.
 	Budget Budget
 	// Asked are the moves that the dispatcher was asked for and has not
 	// recorded yet.
@@ -73,26 +72,26 @@ type Memory struct {
 // Brake holds back evictions while most clusters look lost.
 type Brake struct {
 	On bool
-	// ClearSince is since when most clusters look alive again and no further one
-	// has returned; zero while most look lost.
+	// ClearSince is the time since which most clusters look alive again and no further cluster has
+	// returned. It is zero while most look lost.
 	ClearSince time.Time
 	// Lost is how many clusters looked lost then.
 	Lost int
 }
 
-// Budget is a bucket of moves, filled at a steady rate.
+// Budget is a token bucket of moves, filled at a steady rate.
 type Budget struct {
 	Moves float64
-	// At is when Moves was worked out; zero: never, the bucket is full.
+	// At is when Moves was computed. Zero means never, and the bucket is full.
 	At time.Time
 }
 
 // Ask is a move that the dispatcher was asked for.
 type Ask struct {
 	At time.Time
-	// Back: the deployment may return, else it is to leave.
+	// Back is true for a readmission and false for an eviction.
 	Back bool
-	// Again: it was asked for before.
+	// Again means that the move was requested before.
 	Again bool
 }
 
@@ -102,29 +101,28 @@ type Decisions struct {
 	Evict []Eviction
 	// Readmit lets deployments come back.
 	Readmit []Readmission
-	// Withdraw takes back evictions that were asked for and whose reason has
-	// gone before they were made.
+	// Withdraw cancels requested evictions whose reason disappeared before they were carried out.
 	Withdraw []Place
-	// Waiting counts, by cluster, the deployments that are to leave it and have
-	// not: those asked for included, those held by the brake not.
+	// Waiting counts, by cluster, the deployments that still have to leave it. It includes
+	// requested evictions, but not those held by the brake.
 	Waiting map[string]int
-	// Drains tells of each cluster that is being drained how far that is.
+	// Drains holds the progress of each draining cluster.
 	Drains map[string]Drain
 	// Held is how many evictions the brake holds back.
 	Held int
-	// Lost of Known clusters look lost.
+	// Lost is how many of the Known clusters look lost.
 	Lost, Known int
 	// Memory for the next decision.
 	Memory Memory
-	// Next is when something is due that no change announces; zero: nothing is.
+	// Next is when another decision is due even without a change; zero means never.
 	Next time.Time
 }
 
-// Drain is how far a cluster is that is being drained.
+// Drain is the progress of a draining cluster.
 type Drain struct {
 	// Leaving counts the deployments that are placed there and may still leave.
 	Leaving int
-	// Staying are those that were asked to leave and fit nowhere else, sorted.
+	// Staying lists the deployments that were asked to leave but fit nowhere else, sorted.
 	Staying []string
 }
 

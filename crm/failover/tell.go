@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// tell words what changed with a decision as events: the brake, and clusters
-// that deployments begin to leave or need not leave any more.
+// tell returns events for the changes in a decision: the brake, and clusters that deployments start
+// to leave or no longer need to leave.
 func (r *run) tell(ctx context.Context, in State, d Decisions, views map[string]inventory.ClusterView) []model.Event {
 	var events []model.Event
 	switch before, after := in.Memory.Brake.On, d.Memory.Brake.On; {
@@ -25,7 +25,7 @@ func (r *run) tell(ctx context.Context, in State, d Decisions, views map[string]
 	for _, name := range slices.Sorted(maps.Keys(d.Waiting)) {
 		view, exists := views[name]
 		if r.waiting[name] > 0 || !exists || view.Spec.Draining || r.told(ctx, name, ReasonStarted, begun(view)) {
-			continue // told already; a drain when it was asked for
+			continue // already reported; a drain is reported when it is requested
 		}
 		events = append(events, r.event(model.EventWarning, name, ReasonStarted,
 			"cluster %s has been lost for too long: %s to leave it where another cluster fits", name, model.Counted(d.Waiting[name], "deployment")))
@@ -34,7 +34,7 @@ func (r *run) tell(ctx context.Context, in State, d Decisions, views map[string]
 		cluster, exists := in.Clusters[name]
 		_, drain := r.drains[name]
 		if !exists || d.Waiting[name] > 0 || drain || cluster.Draining || cluster.Status == model.ClusterUnhealthy {
-			continue // gone, not done, told when the drain was taken back, or done: all have left
+			continue // removed, unfinished, reported when the drain was canceled, or all have left
 		}
 		if count := r.waiting[name] - r.left(d, name); count > 0 {
 			events = append(events, r.event(model.EventNormal, name, ReasonDropped,
@@ -44,7 +44,7 @@ func (r *run) tell(ctx context.Context, in State, d Decisions, views map[string]
 	return events
 }
 
-// begun is when a cluster was lost.
+// begun returns when a cluster was lost.
 func begun(view inventory.ClusterView) time.Time {
 	if view.Health.Since != nil {
 		return *view.Health.Since
@@ -52,8 +52,8 @@ func begun(view inventory.ClusterView) time.Time {
 	return time.Time{}
 }
 
-// left counts the deployments that were asked to leave a cluster and did since
-// the last round.
+// left counts the deployments that were asked to leave a cluster and have left since the last
+// round.
 func (r *run) left(d Decisions, cluster string) int {
 	count := 0
 	for place, ask := range r.memory.Asked {
