@@ -1,9 +1,9 @@
-// Package runtimes writes the runtime states of units: how each is, how healthy, and its
-// figures, from the unit records and from what CRMs tell of their units.
+// Package runtimes writes the runtime state of each unit: its status, health and metrics. The
+// sources are the unit records and what CRMs report about their units.
 //
-// Most of that changes all the time, and each write is one on every node. So states are
-// compared on the leader in rounds, changes of a round go together, and figures alone are
-// written seldom and only when they differ much. While nothing changes, nothing is written.
+// Most of this changes constantly, and each write goes to every node. So the leader compares states
+// in rounds and writes the changes of a round together. Changes to metrics alone are written
+// rarely, and only if they are large. While nothing changes, nothing is written.
 //
-// A Reporter may be used by many goroutines; Run is a leader's and has one of its own.
+// A Reporter is safe for concurrent use. Only the leader calls Run, in a goroutine of its own.
 package runtimes

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// state is what a runtime state says, without what follows from its unit.
+// state is a runtime state without the fields that follow from its unit.
 type state struct {
 	cluster, status, health string
 	metrics                 model.RuntimeMetrics
@@ -17,11 +17,11 @@ type state struct {
 	at time.Time
 }
 
-// report is what a CRM told of a unit.
+// report is what a CRM reported about a unit.
 type report struct {
-	// short: a function is not ready, or less is served than was asked for.
+	// short means that a function is not ready, or that less is served than was requested.
 	short bool
-	// metrics are nil when it tells none.
+	// metrics is nil if the CRM reports none.
 	metrics *model.RuntimeMetrics
 }
 
@@ -29,8 +29,8 @@ func reportOf(record model.DeploymentRecord) report {
 	var told report
 	switch strings.ToLower(record.Status.Condition) {
 	case "pending", "provisioning", "deploying":
-		// What is not ready yet says nothing of a unit that runs by now, and the next list may
-		// be half a minute away.
+		// Ignore functions that are not ready yet: the unit may be running by now, and the next
+		// list may be half a minute away.
 	default:
 		for _, function := range record.Status.Functions {
 			told.short = told.short || function.Ready != nil && !*function.Ready
@@ -45,8 +45,8 @@ func reportOf(record model.DeploymentRecord) report {
 	return told
 }
 
-// judge makes the state of a unit. told is nil while its CRM has told nothing; then what was
-// written before stays, as far as it can still be true. before is nil when there is none.
+// judge computes the state of a unit. told is nil if its CRM has not reported yet; the previous
+// state is then kept where it can still be true. before is nil if there is no previous state.
 func judge(unit inventory.UnitRef, lost bool, told *report, before *state) state {
 	now := state{cluster: unit.Cluster, status: string(unit.Phase), health: model.RuntimeUnknown}
 	if before != nil {
@@ -69,28 +69,28 @@ func judge(unit inventory.UnitRef, lost bool, told *report, before *state) state
 	return now
 }
 
-// worth tells whether a state is worth a write in place of the one before.
+// worth reports whether a state differs enough from the previous one to be written.
 func (c Config) worth(before *state, now state, at time.Time) bool {
 	if before == nil || before.cluster != now.cluster || before.status != now.status || before.health != now.health {
 		return true
 	}
 	if before.metrics == (model.RuntimeMetrics{}) && now.metrics != before.metrics {
-		return true // the first figures
+		return true // the first metrics
 	}
-	// A clock that was put back must not keep figures from being written for long.
+	// A clock that was set back must not block writes of metrics for long.
 	age := at.Sub(before.at)
 	return (age >= c.FiguresInterval || age < 0) && c.notable(before.metrics, now.metrics)
 }
 
-// notable tells whether figures differ by more than their share.
+// notable reports whether metrics differ by more than the configured share.
 func (c Config) notable(a, b model.RuntimeMetrics) bool {
 	differs := func(a, b float64) bool { return math.Abs(a-b) > c.Share*max(a, b) }
 	return differs(a.CPUUsage, b.CPUUsage) || differs(a.MemoryUsage, b.MemoryUsage) || differs(a.AverageLatency, b.AverageLatency) ||
 		differs(float64(a.RequestCount), float64(b.RequestCount)) || differs(float64(a.ErrorCount), float64(b.ErrorCount))
 }
 
-// lost tells whether a cluster has been unreachable for so long that nobody knows how its
-// units are. One that comes and goes is not lost.
+// lost reports whether a cluster has been unreachable for so long that the state of its units is
+// unknown. A flapping cluster is not lost.
 func (c Config) lost(view inventory.ClusterView, at time.Time) bool {
 	since := view.Health.Since
 	return view.Health.Status == model.ClusterUnhealthy && since != nil && at.Sub(*since) > c.Silence

@@ -15,13 +15,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is where runtime states are.
+// Store holds the runtime states.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 }
 
-// Inventory tells what is recorded of clusters and units.
+// Inventory provides the recorded clusters and units.
 type Inventory interface {
 	Clusters() []inventory.ClusterView
 	UnitsOn(cluster string) []inventory.UnitRef
@@ -29,10 +29,10 @@ type Inventory interface {
 
 // Config tunes a Reporter.
 type Config struct {
-	// Interval between two rounds. Jittered by a fifth.
+	// Interval is the time between rounds. The jitter is 20%.
 	Interval time.Duration
-	// FiguresInterval is the least time between two writes of a unit's state that are about
-	// figures alone, and Share by how much one must differ.
+	// FiguresInterval is the minimum time between two writes of a unit's state if only its metrics
+	// changed. Share is the fraction by which a metric must differ.
 	FiguresInterval time.Duration
 	Share           float64
 	// Silence is how long a cluster must have been lost before its units' health is unknown.
@@ -59,17 +59,17 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Deps are what a Reporter works with; all but Now are required.
+// Deps holds a Reporter's dependencies; all but Now are required.
 type Deps struct {
 	Store     Store
 	Inventory Inventory
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// Now is the clock of what is recorded; nil means time.Now.
+	// Now is the clock for recorded times; nil means time.Now.
 	Now func() time.Time
 }
 
-// Reporter writes runtime states while it leads.
+// Reporter writes runtime states while its node is the leader.
 type Reporter struct {
 	cfg     Config
 	deps    Deps
@@ -77,11 +77,11 @@ type Reporter struct {
 
 	// mu guards heard.
 	mu sync.Mutex
-	// heard is what CRMs told of their units last, by cluster and by each id of the unit.
+	// heard holds the CRMs' latest reports, by cluster and by each id of the unit.
 	heard map[string]map[string]report
 }
 
-// New makes a Reporter. It does no I/O.
+// New creates a Reporter. It does no I/O.
 func New(cfg Config, deps Deps) (*Reporter, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func New(cfg Config, deps Deps) (*Reporter, error) {
 	}, nil
 }
 
-// Heard takes in all records that a cluster's CRM has listed. It does not block.
+// Heard receives the full list of records from a cluster's CRM. It does not block.
 func (r *Reporter) Heard(cluster string, records []model.DeploymentRecord) {
 	told := make(map[string]report, len(records))
 	for _, record := range records {
@@ -117,8 +117,7 @@ func (r *Reporter) reports(cluster string) map[string]report {
 	return r.heard[cluster]
 }
 
-// Run writes states as the leader of term until ctx ends. The inventory must have loaded
-// before.
+// Run writes states as the leader of term until ctx ends. The inventory must already be loaded.
 func (r *Reporter) Run(ctx context.Context, term uint64) {
 	defer func() {
 		r.mu.Lock()
@@ -132,7 +131,7 @@ func (r *Reporter) Run(ctx context.Context, term uint64) {
 		switch code := model.CodeOf(err); {
 		case err == nil, ctx.Err() != nil:
 		case code == model.CodeFailedPrecondition:
-			// A node of an earlier release is left: it will be tried again.
+			// Some node still runs an earlier release. The write is retried later.
 			r.deps.Logger.Debug("runtime states are not written yet", "error", err)
 			continue
 		case !failing:

@@ -12,11 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// rounds are those of one leader run.
+// rounds holds the state of the rounds of one leader run.
 type rounds struct {
 	*Reporter
 	term uint64
-	// states are those that the control plane has written, by key; nil: they must be read.
+	// states holds the states that the control plane has written, by key; nil means that they must
+	// be read first.
 	states map[string]state
 }
 
@@ -26,7 +27,7 @@ type change struct {
 	now  state
 }
 
-// once looks at all units and writes what is worth it.
+// once checks all units and writes the states that changed enough.
 func (r *rounds) once(ctx context.Context) error {
 	if r.states == nil {
 		if err := r.load(ctx); err != nil {
@@ -81,14 +82,14 @@ func (r *rounds) load(ctx context.Context) error {
 	return nil
 }
 
-// compare finds the units whose state is worth a write, and the keys of all.
+// compare returns the states that changed enough to be written, and the keys of all units.
 func (r *rounds) compare(at time.Time) (changes []change, present map[string]bool) {
 	present = make(map[string]bool, len(r.states))
 	for _, view := range r.deps.Inventory.Clusters() {
 		lost, heard := r.cfg.lost(view, at), r.reports(view.Spec.Name)
 		for _, unit := range r.deps.Inventory.UnitsOn(view.Spec.Name) {
 			if present[unit.Unit] {
-				continue // units that were taken over may have one id in two clusters
+				continue // adopted units may have the same id in two clusters
 			}
 			present[unit.Unit] = true
 			var before *state
@@ -109,7 +110,7 @@ func (r *rounds) compare(at time.Time) (changes []change, present map[string]boo
 	return changes, present
 }
 
-// write stores states and removes those of units that went.
+// write stores states and removes the states of deleted units.
 func (r *rounds) write(ctx context.Context, changes []change, gone []string, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
@@ -121,7 +122,7 @@ func (r *rounds) write(ctx context.Context, changes []change, gone []string, at 
 	for _, c := range changes {
 		class := classes[c.unit.Deployment]
 		if class == "" {
-			continue // the deployment has just gone
+			continue // the deployment was just deleted
 		}
 		report, err := storage.NewRuntimeReport(model.RuntimeState{
 			RuntimeObserved: model.RuntimeObserved{Cluster: c.unit.Cluster},
@@ -137,7 +138,7 @@ func (r *rounds) write(ctx context.Context, changes []change, gone []string, at 
 		return nil
 	}
 	if _, err := r.deps.Store.Apply(ctx, storage.Request{LeaderTerm: r.term, Command: command}); err != nil {
-		r.states = nil // nobody knows whether it was written
+		r.states = nil // the write may or may not have succeeded
 		return fmt.Errorf("write runtime states: %w", err)
 	}
 	r.written.Add(len(command.Put))
