@@ -68,7 +68,7 @@ func TestBootstrapExpectMismatch(t *testing.T) {
 // Too few nodes wait, and found a cluster when the last one comes.
 //
 // Fault: Names of the others do not resolve yet, or nodes expect different numbers.
-// Expected: They found nothing, and say why.
+// Expected: The nodes found no cluster, and say why.
 func TestBootstrapWaitsForAll(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())

@@ -222,8 +222,8 @@ func at(op, suffix string) func(string, string) bool {
 // to the state. The others elect another one within seconds, writes go on, and when the
 // disk goes on the node follows, with the same state.
 //
-// Fault: The disk of a leader stalls, in log, vote or state.
-// Expected: It steps down within disk.stall_timeout; it follows when the write returns.
+// Fault: The leader's disk stalls on the log, the vote or the state.
+// Expected: The leader steps down within disk.stall_timeout, and follows when the write returns.
 func TestStalledLeaderStepsDown(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"raft/log.db", "raft/wal", "fsm/state.db"} {

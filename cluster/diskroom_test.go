@@ -42,7 +42,7 @@ func waitSpare(t *testing.T, c *testcluster.Cluster, node int) {
 // are refused while there is still room for what is under way, reads go on, and with room
 // so do writes, without a restart; later starts find nothing wrong.
 //
-// Fault: It is full to the last byte, whoever filled it.
+// Fault: The disk is full to the last byte, whoever filled it.
 // Expected: Log and state write only where they have room: writes are refused, a follower falls
 // behind, nothing is lost.
 func TestFullDiskStopsOnlyWrites(t *testing.T) {

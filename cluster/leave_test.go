@@ -274,10 +274,9 @@ func TestRemovedNodeDoesNotDisturb(t *testing.T) {
 // A node that is so busy that it answers only after two seconds is there: others may leave beside
 // it, and who removes it makes it leave, or it would soon be a member again.
 //
-// Fault: Nodes leave or are removed, up to the last while one of them is so busy that it
-// answers late.
-// Expected: Others may leave beside it, and it leaves when it is removed; it is not struck off
-// while it runs, to be a member again soon.
+// Fault: Nodes leave or are removed while one of them is so busy that it answers late.
+// Expected: Others may still leave. The busy node leaves in good order when it is removed; it is
+// not struck off, only to be added again.
 func TestBusyNodeIsNotTakenForGone(t *testing.T) {
 	t.Parallel()
 	h := newHangs()

@@ -141,7 +141,7 @@ func TestRPCErrors(t *testing.T) {
 // sent to it counts as maybe done.
 //
 // Fault: A peer falls silent after a request, or within a message.
-// Expected: It is given up; what was sent counts as maybe done.
+// Expected: The call is given up, and its outcome counts as unknown.
 func TestRPCSilentPeer(t *testing.T) {
 	t.Parallel()
 	silent := newEndpoint(t, "", func(m *mux) {

@@ -15,7 +15,7 @@ import (
 // for a large state takes longer than a node may take to close.
 //
 // Fault: A node is told to stop (SIGTERM) while it writes a snapshot.
-// Expected: It does not finish it: the log holds what it would have replaced.
+// Expected: The node abandons the snapshot: the log still holds its entries.
 func TestCloseEndsSnapshot(t *testing.T) {
 	t.Parallel()
 	var writes atomic.Int64

@@ -45,9 +45,8 @@ func wantBounds(t *testing.T, l *trailingLog, first, last uint64) {
 // A compaction leaves what a server needs, and in any case the entry that the snapshot
 // ends with; what the library deletes for other reasons goes.
 //
-// Fault: A node was away for longer than the log is kept and the snapshot travels so slowly
-// that the log is overrun.
-// Expected: The leader keeps the log for it, up to a bound.
+// Fault: A node needs a snapshot, which travels so slowly that the log is overrun.
+// Expected: The leader keeps the log for that node, up to a bound.
 func TestTrailingLogKeepsWhatIsNeeded(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {

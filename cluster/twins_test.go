@@ -166,8 +166,8 @@ func yesterdayOfAFollower(t *testing.T, c *testcluster.Cluster) (node int, dir, 
 // does not vote with that, and comes back as a new one, also when somebody else leads by
 // now.
 //
-// Fault: A node is given its volume of yesterday.
-// Expected: It does not vote with what it has forgotten: that is moved aside, and it joins anew.
+// Fault: A node starts with an old copy of its volume.
+// Expected: It does not vote. It moves the old data aside and joins anew.
 func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)
@@ -234,8 +234,8 @@ func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
 // let in: it gives way when the first is back, and is told why. One that is gone by then
 // does not stay a member either.
 //
-// Fault: It comes while that node is being started again.
-// Expected: It is added, gives way when the first is back, and says why.
+// Fault: A second machine with a node's name joins while that node restarts.
+// Expected: The second is added, gives way when the first is back, and says why.
 func TestNamesakeOfANodeThatStartsAgainGivesWay(t *testing.T) {
 	t.Parallel()
 	for _, gone := range []bool{false, true} {
@@ -331,9 +331,9 @@ func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 // Two of three volumes are put back, and their majority decides anew. The third node has applied
 // other entries there: it ends and keeps them.
 //
-// Fault: A node is given its volume of yesterday and all nodes were down.
-// Expected: No node remembers what it had. They go on with what a majority has; a node that would
-// have to delete an applied entry ends. See a copy of a node.
+// Fault: A node starts with an old copy of its volume after all nodes were down.
+// Expected: No node can detect that. They go on with what a majority has; a node that would have
+// to delete an applied entry exits.
 func TestAppliedEntriesAreNeverDeleted(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)

@@ -100,8 +100,8 @@ func TestIdleConnectionStays(t *testing.T) {
 // A server hangs while it is sent a snapshot, and comes back elsewhere: the transfer to
 // where it was ends, however long it might have taken.
 //
-// Fault: Who is sent a snapshot hangs, and comes back at another address.
-// Expected: All that was said to where it was ends, and begins anew there.
+// Fault: A node hangs while it receives a snapshot, and comes back at another address.
+// Expected: All transfers to the old address end, and start again at the new one.
 func TestTransferEndsWhenTheServerMoves(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 20

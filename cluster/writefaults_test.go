@@ -227,8 +227,8 @@ func newPeer(t *testing.T, c *testcluster.Cluster, arm func()) {
 // TestWriteFaultsAtTheStart: a node whose disk refuses what a start writes does not
 // start, and says what it is; it left nothing that the next start minds.
 //
-// Fault: A write, sync or rename fails (ENOSPC, EIO) while it starts.
-// Expected: It does not start; nothing half written is left.
+// Fault: A write, sync or rename fails (ENOSPC, EIO) while the node starts.
+// Expected: The node does not start, and leaves nothing half written.
 func TestWriteFaultsAtTheStart(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}
@@ -301,7 +301,7 @@ func wantNoRest(t *testing.T, dir string) {
 // TestWriteFaultsAtTheClose: what cannot be written when a node closes is told, and
 // the next start trusts no more than what is on the disk.
 //
-// Fault: A write, sync or rename fails (ENOSPC, EIO) while it closes.
+// Fault: A write, sync or rename fails (ENOSPC, EIO) while the node closes.
 // Expected: The next start trusts no more than what was synced.
 func TestWriteFaultsAtTheClose(t *testing.T) {
 	t.Parallel()

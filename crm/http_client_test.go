@@ -377,8 +377,8 @@ func TestClientRepeatsReadsOnly(t *testing.T) {
 // The library would send a request with an idempotency key again by itself when
 // a connection that was used before breaks.
 //
-// Fault: A connection breaks under a change.
-// Expected: It is sent once; only the dispatcher repeats it.
+// Fault: A connection breaks while a change is sent.
+// Expected: The client sends the change once; only the dispatcher repeats it.
 func TestClientSendsChangesOnce(t *testing.T) {
 	t.Parallel()
 	var changes atomic.Int32

@@ -474,7 +474,7 @@ func testRecoverWithSpareSnapshot(t *testing.T, c *testcluster.Cluster, whole st
 // TestCheckWithoutRoomForCopies: a check that cannot copy what it reads says so; it
 // does not call whole files damaged.
 //
-// Fault: No room for the copies that a check makes.
+// Fault: A check finds no room for its copies.
 // Expected: It says that it could not check, not that a file is damaged.
 func TestCheckWithoutRoomForCopies(t *testing.T) {
 	c := oneNode(t, datadir.LogStoreWAL)

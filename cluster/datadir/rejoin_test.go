@@ -100,7 +100,7 @@ func testRejoinOfTheOnlyVoterIsRefused(t *testing.T, store string) {
 // A move that ended in between, with the power or by an error of the disk, is gone on with by the next
 // start: the node would lack its log for ever. A log that is missing otherwise is damage.
 //
-// Fault: A node is given its volume of yesterday and the disk fails while that is moved.
+// Fault: The disk fails while a node moves its old data aside.
 // Expected: The next start moves the rest.
 func TestRejoinIsFinishedByTheNextStart(t *testing.T) {
 	whole := testcluster.StoppedNode(t, testcluster.New(t, 1))

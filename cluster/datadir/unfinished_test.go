@@ -13,8 +13,8 @@ import (
 // What a node was writing when it was killed is gone after the next start, and what it
 // had written is there.
 //
-// Fault: A node is killed while it writes its log or a snapshot, or that finds no room.
-// Expected: What was written of it is removed.
+// Fault: A node is killed while it writes a snapshot, or the snapshot finds no room.
+// Expected: The partial snapshot is removed.
 func TestUnfinishedFilesAreRemoved(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{LogStoreBolt, LogStoreWAL} {

@@ -241,7 +241,7 @@ func fillSegments(t *testing.T, dir string) {
 // and ended in the middle of a write. What was acknowledged is in them, and is read.
 //
 // Fault: An earlier release met a full disk, and left a short segment of the log.
-// Expected: It is read.
+// Expected: The node reads the segment.
 func TestShortSegmentIsRead(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

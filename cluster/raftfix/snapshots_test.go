@@ -35,9 +35,8 @@ func afterSnapshot(term, last uint64) raft.AppendEntriesRequest {
 	return raft.AppendEntriesRequest{Term: term, PrevLogEntry: 10, PrevLogTerm: 2, Entries: entries(term, 11, last)}
 }
 
-// Fault: A node was away for longer than the log is kept and its answer to the first entries is
-// lost.
-// Expected: It takes them again, without another snapshot.
+// Fault: A node installed a snapshot, and its answer to the first entries is lost.
+// Expected: It accepts them again, without another snapshot.
 func TestLostAnswersAfterASnapshot(t *testing.T) {
 	t.Parallel()
 	for _, newStore := range logStores {
@@ -80,10 +79,9 @@ func TestNeedlessSnapshotKeepsTheLog(t *testing.T) {
 	})
 }
 
-// Fault: A node was away for longer than the log is kept and its own log reached beyond the
-// snapshot, with entries that were never committed.
-// Expected: It installs the snapshot and ends, since the library would go on counting them. Start
-// it again.
+// Fault: A node is sent a snapshot, and its own log reaches beyond it with uncommitted entries.
+// Expected: The node installs the snapshot and exits, because the library would go on counting
+// those entries. It can be started again.
 func TestSnapshotOverALongerLog(t *testing.T) {
 	t.Parallel()
 	for _, newStore := range logStores {

@@ -59,7 +59,7 @@ func (s *crashingStore) SetUint64(key []byte, value uint64) error {
 // term: whom that was for would get it whatever its log lacks.
 //
 // Fault: A node is killed while it writes down a vote.
-// Expected: It has voted for nobody in that term, or for whom it meant.
+// Expected: In that term it has voted for nobody, or for the intended candidate.
 func TestVoteCutShortIsNone(t *testing.T) {
 	t.Parallel()
 	onlyTheLibrary(t, func(fixed bool) (faulty bool) {

@@ -165,7 +165,7 @@ func TestLostUnitIsDeployedAgain(t *testing.T) {
 }
 
 // Fault: A unit goes down and comes back.
-// Expected: It is taken over, with an event.
+// Expected: Each change of its state is recorded, with an event.
 func TestChangedConditionIsRecorded(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 2)

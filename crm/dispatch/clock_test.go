@@ -125,8 +125,8 @@ func TestSoakAndAWallClockThatJumps(t *testing.T) {
 // makes nothing late and no soak shorter; it begins anew, and nothing is written
 // for that.
 //
-// Fault: It dies during a toleration, or the next one's clock is wrong during a rollout.
-// Expected: No soak is shorter and nothing is late sooner; rollouts finish under leaders that
+// Fault: The leader dies during a rollout, or the next leader's clock is wrong.
+// Expected: No soak is cut short and no deadline comes early. Rollouts finish under leaders that
 // change every few seconds.
 func TestNextLeaderWithAnotherClock(t *testing.T) {
 	t.Parallel()

@@ -232,8 +232,8 @@ func crashScenarios() map[string]crashScenario {
 // TestLeaderChangeAtEveryStep carries out each change as often as it has steps,
 // and has the leader crash after another one each time.
 //
-// Fault: It dies after any command or call of a creation, a rollout in waves, a move, a
-// deletion or a return.
+// Fault: The leader dies after any command or call of a creation, a rollout in waves, a move, a
+// deletion or a rollback.
 // Expected: The next leader finishes it: nothing twice, nothing orphaned, nothing wanted deleted.
 func TestLeaderChangeAtEveryStep(t *testing.T) {
 	t.Parallel()

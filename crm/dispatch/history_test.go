@@ -17,7 +17,7 @@ import (
 // random, while clusters fail in every way and leaders crash. When the trouble is
 // over, what the clusters hold is exactly what is planned (I6).
 //
-// Fault: Anything of the above, mixed at random.
+// Fault: Changes, failures and leader changes are mixed at random.
 // Expected: When the trouble is over, the clusters hold what is planned.
 func TestAnyHistoryConverges(t *testing.T) {
 	t.Parallel()

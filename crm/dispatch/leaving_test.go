@@ -65,7 +65,7 @@ func TestMovesCarryObjects(t *testing.T) {
 // TestAnotherClusterLeavesDataGridsAlone: one more cluster, or one less, is no reason to end
 // the data grids of the others.
 //
-// Fault: One cluster more, or less.
+// Fault: A deployment gains or loses a cluster.
 // Expected: The data grids of the others are left alone.
 func TestAnotherClusterLeavesDataGridsAlone(t *testing.T) {
 	t.Parallel()

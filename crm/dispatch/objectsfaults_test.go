@@ -288,9 +288,9 @@ func TestHeirThatCannotBeAsked(t *testing.T) {
 
 // TestHeirThatLostTheObjects: until the first cluster can be called, the second loses them.
 //
-// Fault: A class moves to another cluster, and back and the old cluster can't be called until
-// the new one has lost them, or can't be asked.
-// Expected: The old unit stays until the new one has them again.
+// Fault: A class moves to another cluster. Before the old cluster can be called, the new unit
+// loses the objects or becomes unreachable.
+// Expected: The old unit stays until the new one has the objects again.
 func TestHeirThatLostTheObjects(t *testing.T) {
 	t.Parallel()
 	w, p := endsWhenCalled(t)

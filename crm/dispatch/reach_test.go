@@ -74,7 +74,7 @@ func TestReachable(t *testing.T) {
 // TestLostClusterIsTold: a deployment says at once that it does not know how its
 // units are, and that it does again; time alone changes nothing.
 //
-// Fault: A cluster with units cannot be asked.
+// Fault: A cluster with units is unreachable.
 // Expected: Its deployments say so, and since when; one write, then none.
 func TestLostClusterIsTold(t *testing.T) {
 	t.Parallel()

@@ -125,8 +125,8 @@ func TestForcedRemovalIsSeenAtOnce(t *testing.T) {
 // TestCallsThatWaitForARemovedCluster: calls that wait for their turn when their cluster is
 // removed by force are not made to the next one of its name, in which nobody recorded their units.
 //
-// Fault: A cluster is deleted under its units and another one gets its name while calls wait.
-// Expected: They are not made to the new one.
+// Fault: A cluster with units is deleted, and a new one gets its name while calls wait.
+// Expected: The waiting calls do not go to the new cluster.
 func TestCallsThatWaitForARemovedCluster(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

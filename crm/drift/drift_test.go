@@ -181,7 +181,7 @@ func TestOrphanIsRemoved(t *testing.T) {
 // removed.
 //
 // Fault: A unit that looks like an orphan becomes wanted.
-// Expected: It stays; if it was hit, it is deployed again.
+// Expected: It stays; if it was already removed, it is deployed again.
 func TestOrphanThatBecameAUnitStays(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -121,8 +121,8 @@ func TestUnitThatEndedAndIsForgottenIsLost(t *testing.T) {
 // TestMassOfEndedUnits: a CRM that suddenly says that everything has ended is
 // asked for each, a few at a time, and believed only where it says so by name.
 //
-// Fault: A CRM suddenly says that everything has ended.
-// Expected: It is asked for each by name, four at a time.
+// Fault: A CRM suddenly says that all its units have ended.
+// Expected: The leader asks for each unit by name, four at a time.
 func TestMassOfEndedUnits(t *testing.T) {
 	t.Parallel()
 	const all = 30

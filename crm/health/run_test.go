@@ -228,7 +228,7 @@ func TestChangedAddressIsProbedAtOnce(t *testing.T) {
 // after its settings were corrected, also when the first probe still used the old ones.
 //
 // Fault: Wrong settings of a cluster are corrected.
-// Expected: It is probed at once, and the first answer counts.
+// Expected: The cluster is probed at once, and the first answer counts.
 func TestCorrectedSettingsCountAtOnce(t *testing.T) {
 	t.Parallel()
 	for name, restart := range map[string]bool{"while the leader runs": false, "with a new leader": true} {

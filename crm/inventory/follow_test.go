@@ -124,7 +124,7 @@ func TestLoadsWhileOthersWrite(t *testing.T) {
 }
 
 // Fault: The watch of the inventory is interrupted, or falls behind.
-// Expected: It is loaded again.
+// Expected: The inventory is loaded again.
 func TestReloadsWhenItFellBehind(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, shop)

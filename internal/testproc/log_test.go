@@ -40,8 +40,8 @@ func fullPipe(t *testing.T) (write *os.File) {
 // TestBlockedLog: nobody takes a node's log, from its first line on. It starts, writes,
 // reads and stops as ever.
 //
-// Fault: Nobody takes the log of a node.
-// Expected: It goes on; lines that find no room are dropped and counted.
+// Fault: Nobody reads a node's log output.
+// Expected: The node goes on; lines that find no room are dropped and counted.
 func TestBlockedLog(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1)

@@ -17,8 +17,8 @@ import (
 // still runs and says so. A cluster that knows no terms takes what comes from both.
 //
 // Fault: A control plane is installed anew, or restored, while CRMs run.
-// Expected: It goes above the terms that each has seen. The old one, if it still runs, is refused
-// and says so (TermRefused).
+// Expected: It starts above the term that each CRM has seen. The old one, if it still runs, is
+// refused and says so (TermRefused).
 func TestControlPlanesReplaceEachOther(t *testing.T) {
 	t.Parallel()
 	sims := []*Sim{

@@ -13,9 +13,9 @@ import (
 // which has its directory and its ports, has not ended. It waits, says so, and serves as
 // soon as that is gone.
 //
-// Fault: A node is started before the process before it has ended.
-// Expected: It waits, says so, and starts as soon as directory and port are free; a second one by
-// mistake gives up.
+// Fault: A node starts while its old process still runs.
+// Expected: It waits, says so, and starts as soon as directory and port are free. A second node
+// that was started by mistake gives up.
 func TestSuccessorWaitsForTheProcessBefore(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1)
