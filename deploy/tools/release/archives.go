@@ -56,12 +56,15 @@ func (r release) folder(source, name string) ([]file, error) {
 	return files, err
 }
 
+// notes are the release notes. They keep their path in an archive, because the manual links to it.
+const notes = "deploy/release-notes.md"
+
 // documents are what goes along with the program in an archive, beside the folders that the
 // README speaks of.
 var (
 	documents = map[string]string{
 		"LICENSE": "LICENSE", "README.md": "README.md", "CONTRIBUTING.md": "CONTRIBUTING.md", "SECURITY.md": "SECURITY.md", "deploy/config/reference.yaml": "reference.yaml",
-		"deploy/package/config.yaml": "config.yaml", "deploy/package/oprc-pm.service": "oprc-pm.service",
+		"deploy/package/config.yaml": "config.yaml", "deploy/package/oprc-pm.service": "oprc-pm.service", notes: notes,
 	}
 	folders = []string{"deploy/chart", "deploy/config", "deploy/crds", "deploy/examples", "deploy/local", "docs"}
 )

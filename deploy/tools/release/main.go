@@ -1,6 +1,6 @@
 // Command release makes what a release consists of from built binaries: an archive for each; for
-// Linux a deb, an rpm and the list of what is in it, too; the charts, the image, and the
-// checksums of all.
+// Linux a deb, an rpm and the list of what is in it, too; the charts, the image, the release
+// notes, and the checksums of all.
 //
 // The same binaries, version and time give the same bytes.
 package main
@@ -73,6 +73,9 @@ func (r release) make(binaries []string) error {
 	}
 	if err := errors.Join(r.chart("oprc-pm", "deploy/chart"), r.chart("oprc-pm-crds", "deploy/crds")); err != nil {
 		return fmt.Errorf("pack the charts: %w", err)
+	}
+	if err := r.copy(filepath.Join(r.top, notes), filepath.Base(notes)); err != nil {
+		return fmt.Errorf("copy the release notes: %w", err)
 	}
 	return r.copy(filepath.Join(r.image, "oprc-pm.tar"), "oprc-pm_"+string(r.version)+"_image.tar")
 }

@@ -142,7 +142,7 @@ func TestRelease(t *testing.T) {
 	}
 	for _, name := range []string{
 		"oprc-pm_v1.2.3_linux_arm64.tar.gz", "oprc-pm_v1.2.3_darwin_arm64.tar.gz", "oprc-pm_v1.2.3_linux_arm64.cdx.json", "oprc-pm_1.2.3-1_arm64.deb", "oprc-pm-1.2.3-1.aarch64.rpm",
-		"oprc-pm-1.2.3.tgz", "oprc-pm-crds-1.2.3.tgz", "oprc-pm_v1.2.3_image.tar",
+		"oprc-pm-1.2.3.tgz", "oprc-pm-crds-1.2.3.tgz", "oprc-pm_v1.2.3_image.tar", "release-notes.md",
 	} {
 		data, err := os.ReadFile(filepath.Join(out, name))
 		sum := sha256.Sum256(data)
@@ -190,7 +190,7 @@ func checkArchive(t *testing.T, archive string) {
 	if len(names) < 20 {
 		t.Errorf("the README names %q only", names)
 	}
-	for _, name := range names {
+	for _, name := range append(names, "deploy/release-notes.md") {
 		info, err := os.Stat(filepath.Join(dir, name))
 		if err != nil {
 			t.Errorf("the README names what is not there: %v", err)
