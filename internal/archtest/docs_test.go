@@ -1,7 +1,6 @@
 package archtest
 
 import (
-	"fmt"
 	"go/ast"
 	"go/token"
 	"io/fs"
@@ -54,27 +53,18 @@ func document(t *testing.T, name string) string {
 	return string(text)
 }
 
-// roomTable renders the rooms as the table of docs/architecture.md.
-func roomTable() string {
-	var b strings.Builder
-	b.WriteString("| package | what lives there | may import |\n|---|---|---|\n")
-	for _, r := range rooms {
-		imports := strings.Join(r.mayImport, ", ")
-		switch imports {
-		case "":
-			imports = "nothing of ours"
-		case "*":
-			imports = "everything"
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", strings.TrimSuffix(r.path, "/..."), r.about, imports)
-	}
-	return b.String()
-}
-
-func TestArchitectureHasTheTable(t *testing.T) {
+// TestManualIsShort keeps the manual small enough to read.
+func TestManualIsShort(t *testing.T) {
 	t.Parallel()
-	if want := roomTable(); !strings.Contains(document(t, "architecture.md"), want) {
-		t.Errorf("docs/architecture.md does not hold the table of internal/archtest/rules_test.go; replace its table by:\n%s", want)
+	const limit = 140_000
+	size := 0
+	for name, text := range documents(t) {
+		if name == "README.md" || path.Dir(name) == "docs" {
+			size += len(text)
+		}
+	}
+	if size > limit {
+		t.Errorf("README.md and docs/*.md have %d bytes, want at most %d: cut repetition, and what --help or reference.yaml already says", size, limit)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-const tableHint = "the table is in internal/archtest/rules_test.go and explained in docs/architecture.md"
+const tableHint = "the table is in internal/archtest/rules_test.go"
 
 // roomOf finds the row of a package, or nil.
 func roomOf(dir string) *room {
@@ -177,6 +177,9 @@ func TestRoomsExist(t *testing.T) {
 	t.Parallel()
 	tr := workingCopy(t)
 	for _, r := range rooms {
+		if r.about == "" {
+			t.Errorf("room %s does not say what lives there; %s", r.path, tableHint)
+		}
 		if !slices.ContainsFunc(tr.files, func(f *sourceFile) bool { return covers(r.path, f.dir()) }) {
 			t.Errorf("room %s has a row but no Go file; %s", r.path, tableHint)
 		}

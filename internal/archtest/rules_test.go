@@ -7,8 +7,7 @@ package archtest
 // Where several rooms match a package, the longest path wins.
 type room struct {
 	path string
-	// about says in a few words what lives here; it is the second column of
-	// the table in docs/architecture.md.
+	// about says in a few words what lives here.
 	about string
 	// mayImport lists the packages of this module that production code of the
 	// room may import, in the notation of path; "*" means every package.
@@ -17,7 +16,7 @@ type room struct {
 	testsMayImport []string
 }
 
-// rooms is the column "may import". A package without a room is an error: a new
+// rooms says who may import whom. A package without a room is an error: a new
 // package needs a row here, and so a reason.
 var rooms = []room{
 	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, wiring and the order of shutdown; no logic", mayImport: []string{"*"}},
