@@ -25,27 +25,30 @@ func (p *program) clusterAcceptEtcdCommand() *cobra.Command {
 	var o acceptOptions
 	cmd := &cobra.Command{
 		Use:   "accept-etcd",
-		Short: "Take keys in etcd as they are that keep nodes from starting",
-		Long: `Look whether the keys in etcd are what the control plane made of them, and if not,
-say which differ and what would follow from taking them as they are. For nodes over
-etcd that do not start because something else changed keys while none of them ran.
-Documents that an earlier package manager wrote need this only where a node says so:
-all others are taken over at its start.
+		Short: "Accept changed keys in etcd that keep nodes from starting",
+		Long: `Check whether the keys in etcd match what the control plane wrote. If they don't, show
+which keys differ and what accepting them would do. Use this when nodes on etcd refuse
+to start because something else changed keys while no node was running. Documents that
+the legacy package manager wrote need it only if a node says so: otherwise the node
+takes them over when it starts.
 
-Without --yes nothing is changed. With it, all is done in one step, while no node runs:
-documents count as they are; indexes follow from them; what cannot be read, and what
-belongs to a deployment or a cluster that is gone, is removed; a deployment that is gone
-while units of it are recorded is deleted, and its units with it, once nodes run. Back
-up etcd first (etcdctl snapshot save): what is removed is in no other place.
+Without --yes nothing is changed. With --yes, all of this happens in one step, while no
+node is running:
+  - Documents stay as they are, and indexes are rebuilt from them.
+  - Unreadable keys are removed, and so are keys of a missing deployment or cluster.
+  - If a deployment is missing but still has unit records, it is deleted together with
+    its units once the nodes run.
+Back up etcd first (etcdctl snapshot save): there is no other copy of what is removed.
 
-etcd is found as a node finds it: by the file and the environment (ETCD_ENDPOINTS,
-ETCD_KEY_PREFIX and so on). Exit code 4: keys differ and were not accepted.`,
+The command finds etcd as a node does: from the settings file and the environment
+(ETCD_ENDPOINTS, ETCD_KEY_PREFIX and so on). It exits with 4 if keys differ and were
+not accepted.`,
 		Example: `  oprc-pm cluster accept-etcd --config /etc/oprc-pm.yaml
   oprc-pm cluster accept-etcd --config /etc/oprc-pm.yaml --yes`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.acceptEtcd(cmd, o) },
 	}
-	cmd.Flags().StringVar(&o.configFile, "config", "", "YAML `FILE` with the nodes' settings")
+	cmd.Flags().StringVar(&o.configFile, "config", "", "`FILE` with the nodes' settings")
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "make the change")
 	p.outputFlag(cmd, &o.output)
 	return cmd
@@ -83,7 +86,7 @@ func (p *program) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
 	return nil
 }
 
-// accept gives errors that people can do something about their codes.
+// accept maps the errors that a user can act on to their exit codes.
 func (p *program) accept(ctx context.Context, ec etcd.Config, do bool) (etcd.Acceptance, error) {
 	report, err := etcd.Accept(ctx, ec, etcd.Deps{Machine: fsm.NewMachine()}, do)
 	if errors.Is(err, etcd.ErrNodesRun) {
@@ -98,7 +101,7 @@ const maxShownChanges = 100
 func (p *program) printAcceptance(r etcd.Acceptance) {
 	p.printf("etcd %s, prefix %s, index %d\n", strings.Join(r.Endpoints, ","), r.Prefix, r.Index)
 	if r.Fits {
-		p.printf("the keys are what the control plane made of them; there is nothing to accept\n")
+		p.printf("the keys match what the control plane wrote; there is nothing to accept\n")
 		return
 	}
 	p.printf("%s\n", r.Problem)
@@ -106,7 +109,7 @@ func (p *program) printAcceptance(r etcd.Acceptance) {
 		p.printf("differs: %s\n", d)
 	}
 	if !r.Complete {
-		p.printf("more may differ: etcd does not know any more all that was there before\n")
+		p.printf("more keys may differ: etcd no longer has the full history\n")
 	}
 	for _, c := range shown(p, r.Changes) {
 		text := c.Do + " " + c.Key
@@ -116,7 +119,7 @@ func (p *program) printAcceptance(r etcd.Acceptance) {
 		p.printf("follows: %s\n", text)
 	}
 	if r.IndexKeys > 0 {
-		p.printf("follows: %s made or removed\n", model.Counted(r.IndexKeys, "index key"))
+		p.printf("as a result: %s created or removed\n", model.Counted(r.IndexKeys, "index key"))
 	}
 	switch {
 	case r.Done:
@@ -124,11 +127,11 @@ func (p *program) printAcceptance(r etcd.Acceptance) {
 	case r.ByThemselves:
 		p.printf("nothing was changed; nodes take this over by themselves when they start\n")
 	default:
-		p.printf("nothing was changed; --yes does it\n")
+		p.printf("nothing was changed; use --yes to make the change\n")
 	}
 }
 
-// shown is the part of a list that is shown as text.
+// shown returns the part of a list that is printed as text.
 func shown[T any](p *program, list []T) []T {
 	if len(list) > maxShownChanges {
 		_, _ = fmt.Fprintf(p.err, "showing %d of %d, -o json shows all\n", maxShownChanges, len(list))

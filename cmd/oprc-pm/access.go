@@ -18,11 +18,15 @@ import (
 func (p *program) accessCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "access",
-		Short: "Say who may do what",
-		Long: `Say who may do what. A grant gives a role to somebody: viewer may read; developer may
-also change packages, deployments and runtime states; operator also clusters and the
-nodes of the control plane; admin everything, this included. It counts where auth.mode
-is enforce.`,
+		Short: "Manage roles and who has them",
+		Long: `Manage roles and who has them. A grant gives a role to a user, a group or a token:
+
+  viewer     can read
+  developer  can also change packages, deployments and runtime states
+  operator   can also change clusters and the nodes of the control plane
+  admin      can do everything, including granting roles
+
+Roles are enforced only if auth.mode is enforce.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm
   oprc-pm access grant developer token:k3v9x2m8q1za
   oprc-pm access list`,
@@ -35,11 +39,11 @@ func (p *program) accessInitCommand() *cobra.Command {
 	name := "first admin"
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Make the first admin, on the machine of a node",
-		Long: `Make the first admin and print its token. This takes the socket in the data directory
-of a node that runs on this machine, and every node of a release that knows tokens.
-Nothing changes for anybody before auth.mode is observe or enforce. To get the tokens of
-a backup back, restore that first.`,
+		Short: "Create the first admin (run this on a node's machine)",
+		Long: `Create the first admin and print its token. The command connects to the socket in the
+data directory of a node that runs on this machine. All nodes must run a release that
+supports tokens. Nothing changes for clients until auth.mode is observe or enforce.
+To get back the tokens in a backup, restore the backup first.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm > admin.token
   OPRC_TOKEN_FILE=admin.token oprc-pm access list --server https://pm.example.com`,
 		Args: usageArgs(cobra.NoArgs),
@@ -49,11 +53,11 @@ a backup back, restore that first.`,
 		return p.issueToken(cmd.Context(), "access init", client.Resource("access", "tokens"), map[string]any{"name": name, "role": model.RoleAdmin, "first": true})
 	}
 	p.ownerFlags(cmd)
-	cmd.Flags().StringVar(&name, "name", name, "what people call the token")
+	cmd.Flags().StringVar(&name, "name", name, "display name of the token")
 	return cmd
 }
 
-// grant is a grant as servers tell it.
+// grant is a grant as the server returns it.
 type grant struct {
 	ID string `json:"id"`
 	model.Grant
@@ -62,10 +66,10 @@ type grant struct {
 func (p *program) accessGrantCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "grant ROLE WHO",
-		Short: "Give somebody a role",
-		Long: `Give somebody the role viewer, developer, operator or admin. WHO is token:ID, or
-ISSUER:SUBJECT; group/ISSUER:GROUP is everybody in a group. You can give no role that
-may do more than yours. With --project it holds there only.`,
+		Short: "Grant a role",
+		Long: `Grant the role viewer, developer, operator or admin. WHO is token:ID, ISSUER:SUBJECT,
+or group/ISSUER:GROUP for all members of a group. You can't grant a role that has more
+rights than your own. With --project the role applies only in that project.`,
 		Example: `  oprc-pm access grant developer token:k3v9x2m8q1za
   oprc-pm access grant developer token:k3v9x2m8q1za --project shop
   oprc-pm access grant viewer group/corp:staff`,
@@ -85,9 +89,9 @@ may do more than yours. With --project it holds there only.`,
 func (p *program) accessRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke ROLE WHO",
-		Short: "Take a role from somebody",
-		Long: `Take a role from somebody, as access list shows them. It is gone on all nodes once this
-command has ended. To end a token altogether use token revoke.`,
+		Short: "Revoke a role",
+		Long: `Revoke a role. Give ROLE and WHO as access list shows them. When the command returns,
+the change is in effect on all nodes. To revoke the token itself, use token revoke.`,
 		Example: `  oprc-pm access revoke developer token:k3v9x2m8q1za`,
 		Args:    usageArgs(cobra.ExactArgs(2)),
 	}
@@ -105,10 +109,10 @@ command has ended. To end a token altogether use token revoke.`,
 	return p.ownerFlags(cmd)
 }
 
-// groupPrefix begins the name of a group where principals are named, too.
+// groupPrefix marks a group name in places that also accept principals.
 const groupPrefix = "group/"
 
-// where says in which project a grant holds, if it is one.
+// where names the project of a grant, if it has one.
 func where(g model.Grant) string {
 	if g.Project == model.AllProjects {
 		return ""
@@ -164,13 +168,13 @@ func (p *program) accessListCommand() *cobra.Command {
 	return cmd
 }
 
-// issuedToken is a token as servers tell it; Token itself is told once.
+// issuedToken is a token as the server returns it. The secret, Token, is returned only once.
 type issuedToken struct {
 	ID        string       `json:"id"`
 	Name      string       `json:"name"`
 	Principal string       `json:"principal"`
 	Roles     []model.Role `json:"roles"`
-	// Projects are the roles that hold in one project each.
+	// Projects are the roles that apply in a single project.
 	Projects  map[string]model.Role `json:"projects,omitempty"`
 	ExpiresAt time.Time             `json:"expires_at"`
 	Rotating  bool                  `json:"rotating"`
@@ -180,8 +184,8 @@ type issuedToken struct {
 	Warning   string                `json:"warning,omitempty"`
 }
 
-// access asks about who may do what. What may have made a token is not sent again by itself:
-// one that nobody was told would be left.
+// access sends a request to the access API. A request that may have created a token is not retried:
+// that could leave a token whose secret nobody received.
 func (p *program) access(ctx context.Context, method string, path []string, body, answer any) error {
 	return p.ask(ctx, method, client.Resource(append([]string{"access"}, path...)...), body, answer)
 }
@@ -211,7 +215,7 @@ func (p *program) ask(ctx context.Context, method, path string, body, answer any
 	return nil
 }
 
-// issueToken asks for a new secret and prints it.
+// issueToken requests a new secret and prints it.
 func (p *program) issueToken(ctx context.Context, verb, path string, body any) error {
 	var t issuedToken
 	if err := p.ask(ctx, http.MethodPost, path, body, &t); err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// application stores the packages and deployments of a set, each once, in an order in which
-// none is in the way of another.
+// application stores each package and deployment of a set once, in an order that avoids conflicts
+// between them.
 type application struct {
 	p   *program
 	c   *client.Client
 	set manifests
-	// begun are packages that are stored or about to be, changed those that were another
-	// before.
+	// begun holds the packages that are stored or about to be; changed holds those whose content
+	// changed.
 	begun, changed map[string]bool
-	// stored is what became of deployments.
+	// stored holds the result of writing each deployment.
 	stored map[string]client.WriteResult
 }
 
@@ -28,9 +28,9 @@ func newApplication(p *program, c *client.Client, set manifests) *application {
 	return &application{p: p, c: c, set: set, begun: map[string]bool{}, changed: map[string]bool{}, stored: map[string]client.WriteResult{}}
 }
 
-// applyPackage stores a package. When it drops classes that are deployed, the set is judged as
-// a whole: deployments that it moves to other packages go first, and those that it moves to
-// other classes are stored with the package, at once.
+// applyPackage stores a package. If the package drops deployed classes, the whole set is
+// considered: deployments that move to other packages are stored first, and deployments that move
+// to other classes are stored atomically with the package.
 func (a *application) applyPackage(ctx context.Context, pkg model.Package) error {
 	if a.begun[pkg.Name] {
 		return nil
@@ -74,7 +74,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 	return nil
 }
 
-// applyTarget stores a deployment that leaves its package, after the package it goes to.
+// applyTarget stores a deployment that moves to another package. It stores that package first.
 func (a *application) applyTarget(ctx context.Context, d model.Deployment) error {
 	for _, pkg := range a.set.Packages {
 		if pkg.Name == d.PackageName {
@@ -91,8 +91,8 @@ func (a *application) applyTarget(ctx context.Context, d model.Deployment) error
 	return nil
 }
 
-// applyDeployment stores a deployment and tells what became of it. One that was stored before is
-// sent again, which changes nothing, and tells at which generation it is.
+// applyDeployment stores a deployment and returns the result. A deployment that was already stored
+// is sent again: this changes nothing, but returns its generation.
 func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (client.WriteResult, error) {
 	result, err := a.p.putDeployment(ctx, a.c, d, a.set)
 	if err != nil {
@@ -105,13 +105,13 @@ func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (
 	return result, nil
 }
 
-// leaving are deployments of a set that have to leave classes which their package drops.
+// leaving lists the deployments of a set whose classes their package drops.
 type leaving struct {
-	// along stay with the package, away go to others.
+	// along stay in the package; away move to other packages.
 	along, away []model.Deployment
 	// pruned are to be deleted.
 	pruned []string
-	// complete: there are no others on those classes.
+	// complete is true if those classes have no other deployments.
 	complete bool
 }
 
@@ -145,16 +145,16 @@ func leavers(ctx context.Context, c *client.Client, set manifests, pkg model.Pac
 	return found, nil
 }
 
-// dropsDeployed tells whether a package was refused because a deployed class would vanish.
+// dropsDeployed reports whether a package was refused because it drops a deployed class.
 func dropsDeployed(err error) bool {
 	failed, ok := errors.AsType[*model.Error](err)
 	return ok && failed.Code == model.CodeConflict && slices.ContainsFunc(failed.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }
 
-// forceHint tells the way out when a package was refused for that.
+// forceHint suggests --force if a package was refused for dropping a deployed class.
 func forceHint(err error, forced bool) string {
 	if forced || !dropsDeployed(err) {
 		return ""
 	}
-	return "\n--force stores it all the same: those deployments go on running what they run"
+	return "\n--force stores it anyway: those deployments keep running unchanged"
 }

@@ -30,30 +30,32 @@ func (p *program) applyCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "apply -f FILE|DIR|URL|-",
 		Short: "Create or update clusters, packages and deployments from files",
-		Long: `Create or update what YAML or JSON files describe: clusters, then packages in
-the order of their dependencies, then deployments. What is already as described
-stays unchanged. Everything is checked before anything is sent. A package that
-drops a class which is deployed is refused, except with --force: its deployments
-then go on running what they run. So is a value that no cluster can run, unless it
-is stored already. A deployment stays with its package: another one gets it with
---take-over, or when the files describe both packages. A pause, a cordon and a drain are kept: resume
-and uncordon end them.
+		Long: `Create or update the resources in YAML or JSON files: first clusters, then packages in
+dependency order, then deployments. Resources that already match stay unchanged. All
+files are validated before anything is sent.
 
-Pipelines build an image and name it with --image: for every function of the files that
-runs in a container, or as FUNCTION=IMAGE for one, which counts more. It takes the place of
-the image in the files, also in deployments that name functions.
+Two things are refused unless you use --force: a package that drops a deployed class
+(with --force its deployments keep running unchanged), and a value that no cluster can
+run, unless that value is already stored. To move a deployment to another package, use
+--take-over or put both packages in the files. apply does not undo a pause, a cordon or
+a drain: use resume or uncordon.
 
-A change that would end data grids together with the objects they hold waits until
-it is allowed, by --lose-objects here or at rollout resume.
+--image replaces the image in the files, for example with one that a pipeline just built.
+--image IMAGE applies to every function that runs in a container. --image FUNCTION=IMAGE
+applies to one function and takes precedence. Deployments that list functions get the
+new image too.
 
-With --prune, deployments of the packages in the files that these do not describe are
-deleted, and with --prune-tag packages with that tag, and what is deployed of them. Without
---yes they are only shown.
+If a change would delete data grids and the objects in them, it waits until you allow it
+with --lose-objects, here or on rollout resume.
 
-With --wait the command first waits until each cluster that it changed is healthy, since
-deployments may need them. It ends when every deployment of the files runs too (exit
-code 0), one of them is down, has failed to roll out or was rolled back (1), or the
-time is up (5). If a cluster is not healthy by then, the command says why.`,
+--prune deletes deployments that belong to the packages in the files but are not in the
+files themselves. --prune-tag does the same for packages with that tag, and deletes their
+deployments too. Without --yes they are only listed.
+
+With --wait the command first waits until each cluster that it changed is healthy, because
+deployments may need it. If a cluster is not healthy in time, the command says why. Then
+it waits for the deployments. It exits with 0 when all of them are running, with 1 if one
+is down, failed to roll out or was rolled back, and with 5 on timeout.`,
 		Example: `  oprc-pm apply -f deploy/examples/echo.yml
   oprc-pm apply -f deploy/examples --wait=2m
   oprc-pm apply -f shop.yml --dry-run=server
@@ -65,12 +67,12 @@ time is up (5). If a cluster is not healthy by then, the command says why.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.apply(cmd.Context(), o) },
 	})
 	sourceFlags(cmd, &o.source)
-	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "none; client: check the files and send nothing; server: say what would change")
-	cmd.Flags().BoolVar(&o.force, "force", false, "store packages although classes vanish that are deployed, and values that no cluster can run")
+	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "none, client (validate the files, send nothing) or server (show what would change)")
+	cmd.Flags().BoolVar(&o.force, "force", false, "store packages even if they drop deployed classes, and values that no cluster can run")
 	takeOverFlag(cmd, &o.take)
 	loseObjectsFlag(cmd, &o.lose)
 	pruneFlags(cmd, &o.prune)
-	waitFlag(cmd, &o.wait, "wait until the clusters are healthy and the deployments run, at most so long")
+	waitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
 	fixedCompletion(cmd, "dry-run", "none", "client", "server")
 	return cmd
 }
@@ -140,7 +142,7 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 	if err := p.tellStakes(ctx, c, applied.deployments, o.lose); err != nil || o.wait == 0 {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, errWaitOver) // for all of them together
+	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, errWaitOver) // one timeout for all of them
 	defer cancel()
 	for _, name := range applied.clusters {
 		if err := p.waitHealthy(ctx, c, name, o.wait); err != nil {
@@ -150,10 +152,10 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 	return p.waitRunning(ctx, c, applied.deployments, o.wait)
 }
 
-// sent is what became of a set.
+// sent is the result of applying a set.
 type sent struct {
-	// clusters that were created or changed. One that is as before may have been down for long,
-	// which is no matter of this file.
+	// clusters that were created or changed. An unchanged cluster may have been down for a long
+	// time, which has nothing to do with this file.
 	clusters    []string
 	deployments []appliedDeployment
 }
@@ -162,17 +164,17 @@ type sent struct {
 type appliedDeployment struct {
 	key   string
 	index uint64
-	// generation that the write led to.
+	// generation after the write.
 	generation uint64
-	// repackaged: its package was changed just before, which it may not have been
-	// looked at for.
+	// repackaged is true if its package was changed just before. The deployment may not have been
+	// reconciled with that change yet.
 	repackaged bool
-	// changed: the write changed it.
+	// changed is true if the write changed the deployment.
 	changed bool
 }
 
-// applyManifests sends a set and prints what became of each. The first failure
-// ends it: what follows may depend on it.
+// applyManifests sends a set and prints the result for each document. It stops at the first
+// failure, because later documents may depend on the failed one.
 func (p *program) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
 	for _, cluster := range set.Clusters {
 		result, err := p.putCluster(ctx, c, cluster, set)
@@ -213,7 +215,7 @@ func (p *program) applyManifests(ctx context.Context, c *client.Client, set mani
 func (p *program) printWritten(kind, name string, result client.WriteResult) {
 	for _, warning := range result.Warnings {
 		if manifest.TellsOfFunctions(warning) {
-			continue // it was told of all files together, which know more
+			continue // already reported by the check of all files together, which has more context
 		}
 		p.warn(kind+"/"+name, warning)
 	}

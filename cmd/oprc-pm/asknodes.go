@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// membersNamed are the nodes with a name or id, or all for "".
+// membersNamed returns the nodes with the given name or id, or all nodes for "".
 func membersNamed(ctx context.Context, c *client.Client, node string) ([]storage.Member, error) {
 	body, _, err := c.GetRaw(ctx, client.Resource(client.Members), url.Values{})
 	if err != nil {
@@ -34,8 +34,8 @@ func membersNamed(ctx context.Context, c *client.Client, node string) ([]storage
 	return found, nil
 }
 
-// askNodes sends a request about each node, all at once, and calls answered with each answer,
-// one after the other, as they come. request makes the one for a node, by its id.
+// askNodes sends one request per node, concurrently, and calls answered for each response as it
+// arrives, one call at a time. request builds the request for a node id.
 func (p *program) askNodes(ctx context.Context, c *client.Client, nodes []storage.Member, request func(id string) client.Request,
 	answered func(m storage.Member, body []byte, err error),
 ) {
@@ -56,8 +56,8 @@ func (p *program) askNodes(ctx context.Context, c *client.Client, nodes []storag
 	wg.Wait()
 }
 
-// askNode sends a request about a node to the server that was named, which passes it on. Where
-// that has no way to the others, as over an etcd, the node itself is asked.
+// askNode sends a request about a node to the configured server, which forwards it. If that server
+// can't reach the other nodes, as with etcd storage, askNode calls the node directly.
 func (p *program) askNode(ctx context.Context, c *client.Client, m storage.Member, request client.Request) (*client.Response, error) {
 	response, err := c.Do(ctx, request)
 	if model.CodeOf(err) != model.CodeFailedPrecondition || m.HTTPAddr == "" {

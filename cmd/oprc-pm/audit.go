@@ -16,7 +16,7 @@ import (
 func (p *program) auditCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:     "audit",
-		Short:   "Look after the record of who did what",
+		Short:   "Work with the audit log",
 		Example: `  oprc-pm audit check /var/log/oprc-pm`,
 	})
 	cmd.AddCommand(p.auditCheckCommand())
@@ -27,15 +27,14 @@ func (p *program) auditCheckCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "check DIR",
-		Short: "Find out whether an audit record is as it was written",
-		Long: `Read the files that a node writes to audit.dir, and name the first line that was
-altered, is missing, or stands elsewhere than where it was written. The node may run
-meanwhile.
+		Short: "Verify that an audit log has not been altered",
+		Long: `Read the files that a node writes to audit.dir, and report the first line that was
+altered, removed or moved. The node can keep running.
 
-With --server or --data-dir the cluster is asked what it knows of the record. That also
-shows one that was written anew as a whole, or that lacks its end.
+With --server or --data-dir the log is also compared with the hashes that the control
+plane keeps. This detects a log that was completely rewritten or cut off at the end.
 
-Exit code 1 says that there is such a line.`,
+The command exits with 1 if it finds such a line.`,
 		Example: `  oprc-pm audit check /var/log/oprc-pm
   oprc-pm audit check /var/log/oprc-pm --server https://n2.example.com:8443
   oprc-pm audit check /var/log/oprc-pm -o json`,
@@ -50,7 +49,7 @@ Exit code 1 says that there is such a line.`,
 	return cmd
 }
 
-// knownHeads is what the cluster knows of the record in a folder.
+// knownHeads returns the hashes that the control plane keeps for the audit log in dir.
 func (p *program) knownHeads(ctx context.Context, dir string) (heads []audit.Head, err error) {
 	node, err := audit.NodeOf(dir)
 	if err != nil {
@@ -66,7 +65,7 @@ func (p *program) knownHeads(ctx context.Context, dir string) (heads []audit.Hea
 		}
 	}
 	if len(heads) == 0 {
-		_, _ = fmt.Fprintf(p.err, "The cluster knows no hash of the record of node %q yet; it is told one each hour.\n", node)
+		_, _ = fmt.Fprintf(p.err, "The control plane has no hash of the audit log of node %q yet; it gets one every hour.\n", node)
 	}
 	return heads, nil
 }

@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// auditHashInterval is how often the cluster is told the newest hash of this node's audit
-	// record, if it is new. It is told the last one of each file, too.
+	// auditHashInterval is how often this node sends the newest hash of its audit log to the
+	// control plane, if the hash changed. It also sends the last hash of each file.
 	auditHashInterval = time.Hour
-	// auditHashRetry is when that begins, and when it is tried again.
+	// auditHashRetry is the delay before the first attempt, and before a retry.
 	auditHashRetry = time.Minute
 )
 
-// tellAuditHashes has the cluster keep hashes of the audit record, so that the record cannot be
-// written anew unseen.
+// tellAuditHashes stores hashes of the audit log in the control plane, so that nobody can rewrite
+// the log unnoticed.
 func (s *service) tellAuditHashes(ctx context.Context) {
 	next := time.NewTimer(auditHashRetry)
 	defer next.Stop()
@@ -34,7 +34,7 @@ func (s *service) tellAuditHashes(ctx context.Context) {
 		if head.Sequence > told {
 			command := storage.RecordAuditHash{Node: s.cfg.Cluster.NodeName, Sequence: head.Sequence, Hash: head.Hash}
 			if _, err := s.backend.store.Apply(ctx, storage.Request{Command: command}); err != nil {
-				// Nobody says yet who may do what, perhaps, or a node has an earlier release.
+				// Access control may not be set up yet, or a node runs an older release.
 				s.logger.Debug("the cluster does not know the newest hash of the audit record", "err", err)
 				pause = auditHashRetry
 			} else {

@@ -12,40 +12,40 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// backend is an opened store with what the program needs of its driver beyond
-// storage.Store.
+// backend is an open store, plus the driver features that the program needs beyond storage.Store.
 type backend struct {
 	store   storage.Store
 	members func(ctx context.Context) ([]storage.Member, error)
-	// understood refuses a command that some node could not read; nil: there is no other.
+	// understood refuses a command that some node could not decode. It is nil if there are no other
+	// nodes.
 	understood func(storage.Command) error
-	// knowNewFields is the same for new fields of documents.
+	// knowNewFields does the same for new document fields.
 	knowNewFields func() error
-	// admin looks after the servers; nil: the driver has none. left is closed when
-	// this node is to stop because it left them.
+	// admin manages the servers; it is nil if the driver has none. left is closed when this node
+	// has left the cluster and must stop.
 	admin httpapi.ClusterAdmin
 	left  <-chan struct{}
-	// reconfigure takes over settings that can change; nil: the driver has none.
+	// reconfigure applies reloadable settings; it is nil if the driver has none.
 	reconfigure func(config.Config)
-	// handOver gives leadership away, if this node has it and somebody can take
-	// it.
+	// handOver transfers leadership, if this node is the leader and another node can take over.
 	handOver func(ctx context.Context) error
-	// inspect has another node answer a question; nil: there is no way to others.
+	// inspect forwards a question to another node; it is nil if the driver can't reach other nodes.
 	inspect func(ctx context.Context, node string, question []byte) ([]byte, error)
-	// close stops the driver; ctx bounds only what is courtesy. closing says what it
-	// waits for; nil: nothing that takes long.
+	// close stops the driver; ctx limits only the optional, graceful steps. closing reports what
+	// close is waiting for; it is nil if closing is always quick.
 	close   func(ctx context.Context) error
 	closing func() string
-	// faulted is closed when the driver stopped itself, fault says why.
+	// faulted is closed when the driver has stopped itself; fault returns the reason.
 	faulted <-chan struct{}
 	fault   func() error
-	// tempDir is for files that need not survive; nil: the system's.
+	// tempDir returns a directory for temporary files; nil means the system default.
 	tempDir func() (string, error)
-	// Addresses that others use; empty without others.
+	// Addresses that other nodes use; empty if there are no other nodes.
 	clusterAddr, gossipAddr string
 }
 
-// openBackend opens the configured driver. Of deps others than Raft use what they know.
+// openBackend opens the configured driver. Drivers other than Raft use only the parts of deps that
+// apply to them.
 func openBackend(ctx context.Context, cfg config.Config, httpAddr string, deps cluster.Deps) (*backend, error) {
 	switch cfg.Storage.Type {
 	case config.StorageMemory:
@@ -87,7 +87,7 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr string, deps c
 	}, nil
 }
 
-// memoryBackend is a cluster of one that forgets.
+// memoryBackend is a single node that keeps its state in memory only.
 func memoryBackend(cfg config.Config, httpAddr string) *backend {
 	store := memory.New(fsm.NewMachine())
 	return &backend{

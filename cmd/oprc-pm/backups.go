@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// newBackups makes what backs this node's store up. made is told of each backup.
+// newBackups sets up the backups of this node's store. made is called after each backup.
 func newBackups(cfg config.Config, b *backend, logger *slog.Logger, set *metrics.Set, made func(model.StoredBackup)) (*backups.Manager, error) {
 	var destinations []backups.Destination
 	if cfg.Backup.Directory != "" {

@@ -16,25 +16,27 @@ import (
 	"github.com/oprc/oprc-pm/internal/namedfile"
 )
 
-// benchFlags are those of the verbs that measure.
+// benchFlags are the flags shared by the commands that measure.
 type benchFlags struct {
 	output string
 	out    string
 	host   bench.Host
 }
 
-const benchLong = `bench puts a load on a control plane and tells how fast the answers came, whether
-they were right, and what they cost. It loads the nodes named by --server, or
-starts nodes of its own with --local.
+const benchLong = `bench puts load on a control plane and reports how fast the responses were, whether
+they were correct, and what resources they used. It loads the nodes given by --server,
+or starts its own nodes with --local.
 
-With --vs etcd an etcd of the same size is started beside it, and the same documents
-are read and written there. With --vs plain the same answers are also served from
-memory by a plain HTTP server, the limit of HTTP on this machine. What is compared is
-measured in turns. With --vs fsync records of the same size are appended to a file and
-synced in groups, the limit of the disk. A load that did nothing, or got a wrong
-answer, fails.
+--vs adds a baseline. The control plane and the baselines are measured in turns:
 
-The documents it stores are named bench-…, and removed at the end.`
+  etcd   an etcd of the same size, which reads and writes the same documents
+  plain  a plain HTTP server that serves the same responses from memory: the limit
+         of HTTP on this machine
+  fsync  records of the same size, appended to a file and synced in groups: the
+         limit of the disk
+
+A run fails if it completes no operation or gets a wrong response. The documents that
+bench stores are named bench-… and are removed at the end.`
 
 func (p *program) benchCommand() *cobra.Command {
 	var flags benchFlags
@@ -78,45 +80,45 @@ func (p *program) benchCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Target, "target", bench.OprcName, "what to load: "+strings.Join(bench.Targets, ", "))
 	f.StringSliceVar(&o.Servers, "server", nil, "`URL` of the node to load, or several (OPRC_SERVER)")
-	f.StringVar(&p.tokenFile, "token-file", "", "`FILE` with the token to show to it (OPRC_TOKEN, OPRC_TOKEN_FILE)")
+	f.StringVar(&p.tokenFile, "token-file", "", "`FILE` with the token to send to the node (OPRC_TOKEN, OPRC_TOKEN_FILE)")
 	f.IntVar(&o.Local, "local", 0, "start this many nodes on loopback and load them")
-	f.StringSliceVar(&o.Vs, "vs", nil, "what to measure beside it, in turns: "+strings.Join(bench.Others, ", ")+"; the first is what ratios are of")
+	f.StringSliceVar(&o.Vs, "vs", nil, "baselines to measure in turns with the target: "+strings.Join(bench.Others, ", ")+"; ratios refer to the first")
 	f.StringVar(&o.Workload, "workload", o.Workload, strings.Join(bench.Workloads, ", "))
-	f.StringSliceVar(&o.Consistencies, "consistency", o.Consistencies, "of reads: "+strings.Join(bench.Consistencies, ", ")+"; several are measured in turns")
+	f.StringSliceVar(&o.Consistencies, "consistency", o.Consistencies, "read consistency: "+strings.Join(bench.Consistencies, ", ")+"; several are measured in turns")
 	f.StringVar(&o.Via, "via", o.Via, "which nodes to load: "+strings.Join(bench.Vias, ", "))
 	f.IntVar(&o.Load.Clients, "clients", o.Load.Clients, "number of connections, each with one request in flight")
-	f.Float64Var(&o.Load.Rate, "rate", 0, "operations that all clients together begin per second, whatever the answers do; latency is then from\nwhen one was to begin (0: each client begins its next when it has the answer to the last)")
+	f.Float64Var(&o.Load.Rate, "rate", 0, "operations started per second by all clients together, regardless of responses; latency counts from\nthe scheduled start (0: each client sends its next request when it has the previous response)")
 	f.DurationVar(&o.Load.Duration, "duration", o.Load.Duration, "measured time of each turn")
-	f.DurationVar(&o.Load.Warmup, "warmup", o.Load.Warmup, "time before it that does not count")
-	f.IntVar(&o.Turns, "turns", o.Turns, "how often to measure")
+	f.DurationVar(&o.Load.Warmup, "warmup", o.Load.Warmup, "unmeasured time before each turn")
+	f.IntVar(&o.Turns, "turns", o.Turns, "number of turns to measure")
 	f.IntVar(&o.Documents, "documents", o.Documents, "number of packages to store and to choose from")
 	f.IntVar(&o.DocumentBytes, "size", o.DocumentBytes, "size of a package in bytes")
-	f.IntVar(&o.Page, "page", o.Page, "packages of one list")
-	f.StringVar(&o.Tag, "tag", "", "list only packages of this tag: bench is of all, tenth of one in ten")
+	f.IntVar(&o.Page, "page", o.Page, "packages per list request")
+	f.StringVar(&o.Tag, "tag", "", "list only packages with this tag: bench matches all, tenth matches one in ten")
 	f.IntVar(&o.FsyncGroup, "fsync-group", 0, "records that fsync writes together (default: half of the clients)")
 	f.IntVar(&o.WritePercent, "writes", o.WritePercent, "percentage of writes in mixed")
-	f.Uint64Var(&o.AllowedErrors, "allow-errors", 0, "number of failed operations of a turn to put up with")
+	f.Uint64Var(&o.AllowedErrors, "allow-errors", 0, "number of failed operations to tolerate per turn")
 	f.BoolVar(&o.Keep, "keep", false, "leave the packages on the servers")
-	f.DurationVar(&flags.host.OpTimeout, "timeout", bench.DefaultOpTimeout, "after how long an operation has failed")
+	f.DurationVar(&flags.host.OpTimeout, "timeout", bench.DefaultOpTimeout, "timeout of one operation")
 	p.benchOutputFlags(cmd, &flags, "")
 	cmd.AddCommand(p.benchSuiteCommand(), p.benchOrchestrateCommand(), p.benchRestartCommand(), p.benchCompareCommand(), p.benchReportCommand(), p.benchPlainServerCommand(), p.benchProfileCommand())
 	cmd.AddCommand(p.benchExperimentCommands()...)
 	return cmd
 }
 
-// benchOutputFlags gives cmd the flags of everything that measures.
+// benchOutputFlags adds the flags that all measuring commands share.
 func (p *program) benchOutputFlags(cmd *cobra.Command, flags *benchFlags, out string) {
 	f := cmd.Flags()
 	f.StringVarP(&flags.output, "output", "o", outputTable, "table or json")
-	f.StringVar(&flags.out, "out", out, "also write the report as JSON to this `FILE`, and beside it as a page to look at (.html)")
+	f.StringVar(&flags.out, "out", out, "also write the report as JSON to this `FILE`, with an HTML page next to it (.html)")
 	f.StringVar(&flags.host.Dir, "dir", "", "where local nodes keep their data while they run (default: the system's temporary folder)")
-	f.StringVar(&flags.host.EtcdBinary, "etcd-binary", p.getenv("OPRC_ETCD_BINARY"), "`FILE` of etcd to start (OPRC_ETCD_BINARY; default: etcd in PATH, or what make bench-etcd built)")
+	f.StringVar(&flags.host.EtcdBinary, "etcd-binary", p.getenv("OPRC_ETCD_BINARY"), "`FILE` with the etcd binary to start (OPRC_ETCD_BINARY; default: etcd in PATH, or the one built by make bench-etcd)")
 	f.StringArrayVar(&flags.host.ServerArgs, "server-arg", nil, "argument for local nodes, may be repeated")
 	f.StringVar(&flags.host.CPUProfileDir, "cpuprofile", "", "write a CPU profile of each local node to this `DIR`")
 	_ = f.MarkHidden("cpuprofile")
 }
 
-// benchServer is the server that is loaded when none is named.
+// benchServer returns the server to load if none is given.
 func (p *program) benchServer() string {
 	if value := p.getenv("OPRC_SERVER"); value != "" {
 		return value
@@ -124,7 +126,7 @@ func (p *program) benchServer() string {
 	return defaultServer
 }
 
-// prepareBench checks the flags and says how children are started.
+// prepareBench validates the flags and sets how child processes are started.
 func (p *program) prepareBench(flags *benchFlags) error {
 	if flags.output != outputTable && flags.output != outputJSON {
 		return usagef("--output %q is neither %s nor %s", flags.output, outputTable, outputJSON)
@@ -150,8 +152,8 @@ func (p *program) prepareBench(flags *benchFlags) error {
 	return nil
 }
 
-// benchEnv is the environment of children. What configures a node is left out:
-// a measured node has the defaults.
+// benchEnv returns the environment of child processes. It omits node settings, so that measured
+// nodes use the defaults.
 func (p *program) benchEnv() []string {
 	env := []string{}
 	for _, entry := range p.environ {
@@ -171,12 +173,12 @@ func (p *program) benchOrchestrateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "orchestrate",
 		Short: "Measure many deployments in many simulated clusters",
-		Long: `orchestrate starts nodes and simulated clusters of its own, registers the clusters,
-creates deployments and measures how fast all run. Then, while nothing changes, what
-that costs: CPU of the leader, writes through Raft (there should be none) and calls to
-the CRMs. Last, how long it takes to plan one more deployment.
+		Long: `orchestrate starts its own nodes and simulated clusters, registers the clusters,
+creates deployments and measures how long it takes until all are running. Then it
+measures the idle cost: CPU of the leader, Raft writes (there should be none) and calls
+to the CRMs. Finally it measures how long it takes to plan one more deployment.
 
-It fails when the clusters do not hold exactly the units that are recorded.`,
+It fails if the units in the clusters differ from the recorded units.`,
 		Example: `  oprc-pm bench orchestrate --out bench/results/orchestrate.json
   oprc-pm bench orchestrate --nodes 3 --clusters 100 --deployments 1000
   oprc-pm bench orchestrate --smoke`,
@@ -202,24 +204,24 @@ It fails when the clusters do not hold exactly the units that are recorded.`,
 	f.IntVar(&o.Clusters, "clusters", o.Clusters, "simulated clusters")
 	f.IntVar(&o.Deployments, "deployments", o.Deployments, "deployments")
 	f.IntVar(&o.UnitsEach, "units-each", o.UnitsEach, "clusters in which each deployment runs")
-	f.DurationVar(&o.TimeToRunning, "time-to-running", o.TimeToRunning, "time that a cluster takes to bring a unit up")
+	f.DurationVar(&o.TimeToRunning, "time-to-running", o.TimeToRunning, "time that a cluster needs to start a unit")
 	f.DurationVar(&o.Quiet, "quiet", o.Quiet, "how long to measure while nothing changes")
-	f.DurationVar(&o.Limit, "limit", o.Limit, "after how long it has failed to converge")
-	f.BoolVar(&smoke, "smoke", false, "20 clusters and 100 deployments, in seconds; the figures mean nothing")
+	f.DurationVar(&o.Limit, "limit", o.Limit, "how long to wait for convergence before failing")
+	f.BoolVar(&smoke, "smoke", false, "quick check with 20 clusters and 100 deployments; the results are not meaningful")
 	p.benchOutputFlags(cmd, &flags, "")
 	return cmd
 }
 
-// benchPlainServerCommand is what bench starts itself, and what can be loaded with
+// benchPlainServerCommand is the server that bench starts as a baseline. It can also be loaded with
 // --target plain.
 func (p *program) benchPlainServerCommand() *cobra.Command {
 	var listen, answers, readyFile string
 	cmd := &cobra.Command{
 		Use:   "plain-server",
-		Short: "Serve documents from memory, as a limit to measure beside",
-		Long: `plain-server is an HTTP server that keeps in memory what is put, and answers it with
-the headers that a node would send. It checks nothing and forgets all when it ends. Load
-it with: oprc-pm bench --target plain --server URL.`,
+		Short: "Serve documents from memory, as a baseline for benchmarks",
+		Long: `plain-server is an HTTP server that keeps documents in memory and serves them with the
+headers that a node would send. It validates nothing and loses all data when it stops.
+Load it with: oprc-pm bench --target plain --server URL.`,
 		Example: `  oprc-pm bench plain-server --listen :9000`,
 		Args:    usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -227,19 +229,19 @@ it with: oprc-pm bench --target plain --server URL.`,
 		},
 	}
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:9000", "where to listen, `HOST:PORT`")
-	cmd.Flags().StringVar(&answers, "answers", "", "`FILE` of answers to serve as well")
+	cmd.Flags().StringVar(&answers, "answers", "", "`FILE` with additional responses to serve")
 	cmd.Flags().StringVar(&readyFile, "ready-file", "", "`FILE` to write when listening")
-	_ = cmd.Flags().MarkHidden("answers") // The flag exists: it was made above.
+	_ = cmd.Flags().MarkHidden("answers") // The flag exists: it was declared above.
 	return cmd
 }
 
-// benchProfileCommand runs another verb of this program and writes a profile of
-// the whole process when it ends.
+// benchProfileCommand runs another command of this program and writes a profile of the whole
+// process when it exits.
 func (p *program) benchProfileCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:    "profile --out FILE -- VERB ...",
-		Short:  "Run a verb and write its CPU profile",
+		Short:  "Run a command and write its CPU profile",
 		Hidden: true,
 		Args:   usageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -252,12 +254,12 @@ func (p *program) benchProfileCommand() *cobra.Command {
 				root := inner.rootCommand()
 				root.SetArgs(args)
 				err = root.ExecuteContext(cmd.Context())
-				return nil // the profile is worth having all the same
+				return nil // the profile is still useful
 			})
 			return errors.Join(err, written)
 		},
 	}
 	cmd.Flags().StringVar(&file, "out", "", "`FILE` to write")
-	_ = cmd.MarkFlagRequired("out") // The flag exists: it was made above.
+	_ = cmd.MarkFlagRequired("out") // The flag exists: it was declared above.
 	return cmd
 }

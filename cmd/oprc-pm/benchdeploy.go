@@ -9,11 +9,12 @@ import (
 func (p *program) benchDeployCommand() *cobra.Command {
 	return benchExperiment[bench.DeployOptions]{
 		use:   "deploy",
-		short: "Measure how fast deployments come to run in simulated clusters",
-		long: `deploy starts nodes and simulated clusters of its own, registers the clusters, creates
-deployments and measures how fast all run. It is the first part of orchestrate.
+		short: "Measure how fast deployments start in simulated clusters",
+		long: `deploy starts its own nodes and simulated clusters, registers the clusters, creates
+deployments and measures how long it takes until all are running. It is the first part
+of orchestrate.
 
-It fails when the clusters do not hold exactly the units that are recorded.`,
+It fails if the units in the clusters differ from the recorded units.`,
 		example: `  oprc-pm bench deploy
   oprc-pm bench deploy --nodes 3 --clusters 20 --deployments 1000
   oprc-pm bench deploy --smoke`,
@@ -25,8 +26,8 @@ It fails when the clusters do not hold exactly the units that are recorded.`,
 			f.IntVar(&o.Clusters, "clusters", o.Clusters, "simulated clusters")
 			f.IntVar(&o.Deployments, "deployments", o.Deployments, "deployments")
 			f.IntVar(&o.UnitsEach, "units-each", o.UnitsEach, "clusters in which each deployment runs")
-			f.DurationVar(&o.TimeToRunning, "time-to-running", o.TimeToRunning, "time that a cluster takes to bring a unit up")
-			f.DurationVar(&o.Limit, "limit", o.Limit, "after how long it has failed to converge")
+			f.DurationVar(&o.TimeToRunning, "time-to-running", o.TimeToRunning, "time that a cluster needs to start a unit")
+			f.DurationVar(&o.Limit, "limit", o.Limit, "how long to wait for convergence before failing")
 		},
 	}.command(p)
 }

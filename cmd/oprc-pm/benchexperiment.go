@@ -6,15 +6,15 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-// benchExperiment is a verb of bench that does one experiment. T are its options.
+// benchExperiment is a bench subcommand that runs one experiment. T is the type of its options.
 type benchExperiment[T bench.Experiment] struct {
 	use, short, long, example string
 	options, smoke            T
-	// flags makes the flags of the options.
+	// flags declares the flags for the options.
 	flags func(cmd *cobra.Command, o *T)
 }
 
-// command makes the verb.
+// command builds the subcommand.
 func (e benchExperiment[T]) command(p *program) *cobra.Command {
 	var flags benchFlags
 	o := e.options
@@ -35,7 +35,7 @@ func (e benchExperiment[T]) command(p *program) *cobra.Command {
 	if e.flags != nil {
 		e.flags(cmd, &o)
 	}
-	cmd.Flags().BoolFunc("smoke", "only see that everything works, in seconds; the figures mean nothing (flags after it change what it does)", func(string) error {
+	cmd.Flags().BoolFunc("smoke", "quick check that everything works; the results are not meaningful (later flags override its settings)", func(string) error {
 		o = e.smoke
 		return nil
 	})
@@ -43,7 +43,8 @@ func (e benchExperiment[T]) command(p *program) *cobra.Command {
 	return cmd
 }
 
-// benchExperimentCommands are the verbs of bench that are no load.
+// benchExperimentCommands returns the bench subcommands that run experiments rather than a plain
+// load.
 func (p *program) benchExperimentCommands() []*cobra.Command {
 	return []*cobra.Command{p.benchFailoverCommand(), p.benchWatchCommand(), p.benchIdleCommand(), p.benchMemoryCommand(), p.benchBinaryCommand(), p.benchScaleCommand(), p.benchReadsCommand(), p.benchMixedCommand(), p.benchTokensCommand(), p.benchSnapshotCommand(), p.benchDeployCommand()}
 }

@@ -9,14 +9,15 @@ import (
 func (p *program) benchMixedCommand() *cobra.Command {
 	return benchExperiment[bench.MixedOptions]{
 		use:   "mixed",
-		short: "Measure reads, writes, watchers and rollouts together, beside an etcd",
-		long: `mixed starts nodes of its own and an etcd of the same size, stores more packages in each
-than the caches of the processors hold, and measures in turns: each client mostly reads
-and sometimes writes, while streams watch every change. In further turns, of the control
-plane alone, deployments are rolled out over simulated clusters meanwhile.
+		short: "Measure reads, writes, watchers and rollouts together, compared with etcd",
+		long: `mixed starts its own nodes and an etcd of the same size, and stores more packages in each
+than fit in the CPU caches. Then it measures both in turns: each client mostly reads and
+sometimes writes, while streams watch every change. Additional turns, for the control
+plane only, also roll out deployments to simulated clusters.
 
-It fails when a read misses what was acknowledged before it began, when a watcher does
-not get each change once and in order, and when the clusters do not run what was deployed.`,
+It fails if a read misses a write that was acknowledged before the read began, if a
+watcher does not get each change once and in order, or if the clusters do not run what
+was deployed.`,
 		example: `  oprc-pm bench mixed --out bench/results/mixed.json
   oprc-pm bench mixed --writes 50 --watchers 1000
   oprc-pm bench mixed --smoke`,
@@ -31,10 +32,10 @@ not get each change once and in order, and when the clusters do not run what was
 			f.IntVar(&o.WritePercent, "writes", o.WritePercent, "percentage of writes")
 			f.IntVar(&o.Watchers, "watchers", o.Watchers, "streams that get every change")
 			f.DurationVar(&o.Mix.Duration, "duration", o.Mix.Duration, "measured time of each turn")
-			f.IntVar(&o.Turns, "turns", o.Turns, "how often to measure each")
+			f.IntVar(&o.Turns, "turns", o.Turns, "number of turns for each measurement")
 			f.IntVar(&o.Rollouts.Clusters, "clusters", o.Rollouts.Clusters, "simulated clusters")
 			f.IntVar(&o.Rollouts.Deployments, "deployments", o.Rollouts.Deployments, "deployments that are changed in turn")
-			f.Float64Var(&o.RolloutRate, "rollouts", o.RolloutRate, "deployments that are changed in a second")
+			f.Float64Var(&o.RolloutRate, "rollouts", o.RolloutRate, "deployments changed per second")
 		},
 	}.command(p)
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// finishBench prints and writes what was measured, also when it ended with an
-// error.
+// finishBench prints and writes the results, even if the run ended with an error.
 func (p *program) finishBench(flags *benchFlags, report *bench.Report, err error) error {
 	if report == nil || len(report.Runs)+len(report.Failures) == 0 {
 		return err
@@ -28,7 +27,7 @@ func (p *program) finishBench(flags *benchFlags, report *bench.Report, err error
 	return writeErr
 }
 
-// printReport prints a report in the form that was asked for.
+// printReport prints a report in the requested format.
 func (p *program) printReport(output string, report *bench.Report) error {
 	if output == outputJSON {
 		return report.WriteJSON(p.out)
@@ -36,8 +35,7 @@ func (p *program) printReport(output string, report *bench.Report) error {
 	return report.WriteTable(p.out)
 }
 
-// benchCommandLine is how the program was called, without what only says where
-// files lie.
+// benchCommandLine returns the command line without the arguments that only give file locations.
 func benchCommandLine(args []string) string {
 	line := "oprc-pm"
 	for i := 0; i < len(args); i++ {
@@ -58,9 +56,9 @@ func (p *program) benchReportCommand() *cobra.Command {
 	var output, page string
 	cmd := &cobra.Command{
 		Use:   "report FILE.json",
-		Short: "Show a report again, or make a page of it",
-		Long: `report prints what a measurement wrote with --out. With --html it makes a page of it:
-one file with tables and plots, to be opened in a browser, that needs no network.`,
+		Short: "Print a saved report, or convert it to HTML",
+		Long: `report prints a report that was saved with --out. With --html it writes a single HTML
+file with tables and plots, which works offline.`,
 		Example: `  oprc-pm bench report bench/results/latest.json
   oprc-pm bench report bench/results/latest.json --html latest.html`,
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -79,7 +77,7 @@ one file with tables and plots, to be opened in a browser, that needs no network
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", outputTable, "table or json")
-	cmd.Flags().StringVar(&page, "html", "", "write a page to this `FILE` instead")
+	cmd.Flags().StringVar(&page, "html", "", "write an HTML page to this `FILE` instead")
 	return cmd
 }
 
@@ -88,9 +86,9 @@ func (p *program) benchCompareCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare A.json B.json",
 		Short: "Print the ratios of two reports",
-		Long: `compare prints what two reports have in common, B over A: the operations per second
-and latencies of every load, the figures of every experiment, and the promises. Where
-the turns of A and B overlap, they tell no difference, and it says so.`,
+		Long: `compare prints the ratio B/A for everything that is in both reports: operations per
+second and latencies of every load, the results of every experiment, and the promises.
+If the turns of A and B overlap, the difference is not significant, and compare says so.`,
 		Example: `  oprc-pm bench compare before.json after.json`,
 		Args:    usageArgs(cobra.ExactArgs(2)),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -9,13 +9,13 @@ import (
 func (p *program) benchRestartCommand() *cobra.Command {
 	return benchExperiment[bench.RestartOptions]{
 		use:   "restart",
-		short: "Measure how soon a node with many packages serves again, and a new one votes",
-		long: `restart starts a node of its own, stores packages, and measures how long the node
-takes to be ready and to serve again after it was stopped, after it was killed, and
-after the power was lost: then it builds its state anew from its log. Last it starts a
-second node and measures how long that takes to catch up and to become a voter.
+		short: "Measure how fast a node with many packages restarts, and a new node joins",
+		long: `restart starts its own node, stores packages, and measures how long the node takes to be
+ready and serve again in three cases: after a stop, after a kill, and after a power loss,
+when it rebuilds its state from its log. Finally it starts a second node and measures how
+long that node takes to catch up and become a voter.
 
-It fails when a package is missing afterwards or the nodes differ.`,
+It fails if a package is missing afterwards or the nodes differ.`,
 		example: `  oprc-pm bench restart --out bench/results/restart.json
   oprc-pm bench restart --packages 10000 --turns 1 --no-join
   oprc-pm bench restart --smoke`,
@@ -26,8 +26,8 @@ It fails when a package is missing afterwards or the nodes differ.`,
 			f.IntVar(&o.Packages, "packages", o.Packages, "number of packages to store")
 			f.IntVar(&o.Bytes, "size", o.Bytes, "size of a package in bytes")
 			f.IntVar(&o.Turns, "turns", o.Turns, "how often to restart in each way")
-			f.BoolVar(&o.NoJoin, "no-join", o.NoJoin, "leave the new node out")
-			f.DurationVar(&o.JoinLimit, "limit", o.JoinLimit, "after how long a new node has failed to become a voter")
+			f.BoolVar(&o.NoJoin, "no-join", o.NoJoin, "skip the second node")
+			f.DurationVar(&o.JoinLimit, "limit", o.JoinLimit, "how long to wait for the new node to become a voter")
 		},
 	}.command(p)
 }

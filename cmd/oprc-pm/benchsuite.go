@@ -14,15 +14,14 @@ func (p *program) benchSuiteCommand() *cobra.Command {
 	var only []string
 	cmd := &cobra.Command{
 		Use:   "suite",
-		Short: "Measure everything that the project promises about speed, in twelve minutes",
-		Long: `suite measures always the same, on nodes that it starts itself, so that reports can
-be compared: writes and reads beside an etcd of the same size and beside a plain HTTP
-server, and what happens to a control plane that grows, is watched, loses its leader,
-restarts, or has nothing to do. Then it prints what the project promises beside what
-was measured.
+		Short: "Check all of the project's performance promises, in twelve minutes",
+		Long: `suite runs a fixed set of measurements on its own nodes, so that reports are comparable.
+It measures writes and reads against an etcd of the same size and a plain HTTP server.
+It also measures a control plane that grows, is watched, loses its leader, restarts, or
+is idle. Then it prints each of the project's promises next to the measured value.
 
-A step that does not work does not keep the others from being measured. The suite
-fails at its end then, and never because something is slow.
+If a step fails, the other steps still run, and the suite fails at the end. A slow
+result never makes it fail.
 
 Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 		Example: `  oprc-pm bench suite --out bench/results/latest.json
@@ -45,7 +44,7 @@ Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 			return p.finishBench(&flags, report, err)
 		},
 	}
-	cmd.Flags().BoolVar(&smoke, "smoke", false, "only see that everything works, in less than two minutes; the figures mean nothing")
+	cmd.Flags().BoolVar(&smoke, "smoke", false, "check that everything works, in less than two minutes; the results are not meaningful")
 	cmd.Flags().StringSliceVar(&only, "only", nil, "the steps to measure: "+strings.Join(bench.SuiteSteps(), ", "))
 	p.benchOutputFlags(cmd, &flags, "")
 	return cmd

@@ -9,13 +9,13 @@ import (
 func (p *program) benchWatchCommand() *cobra.Command {
 	return benchExperiment[bench.WatchOptions]{
 		use:   "watch",
-		short: "Measure how late changes reach many watchers",
-		long: `watch starts nodes of its own, opens many streams of changes, spread over the nodes,
-and changes packages at a fixed rate. The delay of a change is from when it was sent
-until a watcher has it. The puts are measured in turns, without watchers and with them.
+		short: "Measure how long changes take to reach many watchers",
+		long: `watch starts its own nodes, opens many change streams spread over the nodes, and changes
+packages at a fixed rate. The delay of a change is the time from sending it until a
+watcher receives it. Puts are measured in turns, with and without watchers.
 
-It fails when a watcher gets a change twice, in another order than the others, or one
-that never was, or has to wait for one longer than the limit.`,
+It fails if a watcher receives a change twice, receives changes in a different order
+than the others, receives a change that never happened, or waits longer than --limit.`,
 		example: `  oprc-pm bench watch --out bench/results/watch.json
   oprc-pm bench watch --nodes 1 --watchers 100 --rate 5000
   oprc-pm bench watch --smoke`,
@@ -23,16 +23,16 @@ that never was, or has to wait for one longer than the limit.`,
 		smoke:   bench.SmokeWatchOptions(),
 		flags: func(cmd *cobra.Command, o *bench.WatchOptions) {
 			f := cmd.Flags()
-			f.IntVar(&o.Nodes, "nodes", o.Nodes, "nodes of the cluster")
+			f.IntVar(&o.Nodes, "nodes", o.Nodes, "nodes of the control plane")
 			f.IntVar(&o.Watchers, "watchers", o.Watchers, "streams that are open at a time (a node serves 1024 by default, server.max_watchers)")
 			f.Float64Var(&o.Puts.Rate, "rate", o.Puts.Rate, "changes per second")
 			f.IntVar(&o.Puts.Clients, "clients", o.Puts.Clients, "connections that make the changes")
 			f.DurationVar(&o.Puts.Duration, "duration", o.Puts.Duration, "measured time of each turn")
-			f.DurationVar(&o.Puts.Warmup, "warmup", o.Puts.Warmup, "time before it that does not count for the puts")
-			f.IntVar(&o.Turns, "turns", o.Turns, "how often to measure without watchers and with them")
+			f.DurationVar(&o.Puts.Warmup, "warmup", o.Puts.Warmup, "time before each turn in which puts are not measured")
+			f.IntVar(&o.Turns, "turns", o.Turns, "number of turns with and without watchers")
 			f.IntVar(&o.Documents, "documents", o.Documents, "packages that are changed")
 			f.IntVar(&o.Bytes, "size", o.Bytes, "size of a package in bytes")
-			f.DurationVar(&o.Limit, "limit", o.Limit, "how long after the last change a watcher may wait for it")
+			f.DurationVar(&o.Limit, "limit", o.Limit, "how long a watcher may wait for the last change")
 		},
 	}.command(p)
 }

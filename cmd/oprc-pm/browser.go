@@ -14,13 +14,14 @@ import (
 )
 
 const (
-	// loginPatience is how long somebody may take to sign in.
+	// loginPatience is how long the user has to sign in.
 	loginPatience = 10 * time.Minute
 	// callbackPath is where the issuer sends the browser back to.
 	callbackPath = "/callback"
 )
 
-// browserLogin lets the issuer send the browser back to a port of this machine.
+// browserLogin signs in through the browser. The issuer redirects it back to a port on this
+// machine.
 func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens issuers.Tokens, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, loginPatience, errors.New("nobody signed in"))
 	defer cancel()
@@ -37,13 +38,13 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 	results := make(chan result, 1)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
-		// Whatever else asks here is not the answer.
+		// Any other request is not the issuer's callback.
 		if r.URL.Path != callbackPath || query.Get("state") != attempt.State {
 			http.NotFound(w, r)
 			return
 		}
 		if r.Method != http.MethodGet {
-			w.WriteHeader(http.StatusNoContent) // browsers ask with OPTIONS before they go to loopback
+			w.WriteHeader(http.StatusNoContent) // browsers send an OPTIONS preflight before they call loopback
 			return
 		}
 		var got result
@@ -53,11 +54,11 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 			got.tokens, got.err = flow.Finish(r.Context(), attempt, query.Get("state"), query.Get("code"))
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		text := "You are signed in. This page can be closed."
+		text := "You are signed in. You can close this page."
 		if got.err != nil {
 			text = "You are not signed in; the terminal says why."
 		}
-		_, _ = fmt.Fprintln(w, text) // the terminal says it, too
+		_, _ = fmt.Fprintln(w, text) // the terminal shows it too
 		select {
 		case results <- got:
 		default: // the page was loaded again
@@ -66,7 +67,7 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listener) }()
 	defer func() {
-		// The browser gets its answer first.
+		// Let the browser receive its response first.
 		rest, done := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer done()
 		_ = server.Shutdown(rest)
@@ -86,8 +87,8 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 	}
 }
 
-// openBrowser shows a page to who sits here. That there is no browser is no failure: the address
-// is in the terminal.
+// openBrowser opens a page in the user's browser. A missing browser is not an error, because the
+// terminal shows the address.
 func (p *program) openBrowser(ctx context.Context, address string) {
 	command := []string{p.getenv("BROWSER")}
 	switch {

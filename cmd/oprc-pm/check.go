@@ -16,12 +16,12 @@ func (p *program) checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check DATA_DIR",
 		Short: "Verify the data directory of a stopped node",
-		Long: `Read all that a stopped node keeps, and change nothing: its identity, term and
-vote, every log entry, every snapshot, every page of the state file and the digest
-of its content. Each problem is named with its file and with the command that
-mends it.
+		Long: `Verify everything that a stopped node stores: its identity, term and vote, every log
+entry, every snapshot, every page of the state file and the digest of its content.
+Nothing is changed. Each problem is reported with its file and the command that
+repairs it.
 
-Exit code 1 says that there is a problem.`,
+The command exits with 1 if it finds a problem.`,
 		Example: `  oprc-pm check /var/lib/oprc-pm
   oprc-pm check /var/lib/oprc-pm -o json
   oprc-pm check /var/lib/oprc-pm --positions > n2.json`,
@@ -53,7 +53,7 @@ func (p *program) check(dir, output string, positions bool) error {
 	}
 	if err == nil && len(report.Problems) > 0 {
 		err = &exitError{exitFailure, errSilent}
-		if positions { // where it ends cannot be relied on
+		if positions { // the end of the log can't be trusted
 			p.complain(report)
 		}
 	}
@@ -106,22 +106,22 @@ func (p *program) clusterRejoinCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rejoin",
 		Short: "Move a stopped node's damaged data aside, so that it comes back empty",
-		Long: `Move everything in the data directory of a stopped node into a directory
-aside-TIME in it. Nothing is deleted. Started again with --join, the node joins as a
-new one and gets everything from the others; under its old name it replaces its old
-self.
+		Long: `Move everything in the data directory of a stopped node into the subdirectory
+aside-TIME. Nothing is deleted. When you restart the node with --join, it joins as a new
+node and copies all data from the others. If it keeps its name, it replaces the old
+member of that name.
 
-Refused where the directory knows of no other voter: it may then hold the only copy
-of the data. Restore a backup, or use --force if there are others.`,
+If the directory lists no other voter, the command refuses, because this may be the only
+copy of the data. Restore a backup, or use --force if other voters do exist.`,
 		Example: `  oprc-pm cluster rejoin --data-dir /var/lib/oprc-pm`,
 		Args:    usageArgs(cobra.NoArgs),
 		RunE: func(_ *cobra.Command, _ []string) error {
 			return p.setAside("rejoin", dir, output, func() (datadir.SetAside, error) { return datadir.Rejoin(dir, force) },
-				"start the node with --join and the address of another; it must not be left to found a cluster of its own")
+				"start the node with --join and the address of another node, so that it does not found a cluster of its own")
 		},
 	}
 	cmd.Flags().StringVar(&dir, "data-dir", "", "`DIR` of the stopped node (required)")
-	cmd.Flags().BoolVar(&force, "force", false, "do it although no other voter is known")
+	cmd.Flags().BoolVar(&force, "force", false, "proceed even if no other voter is known")
 	p.outputFlag(cmd, &output)
 	return cmd
 }
@@ -130,11 +130,11 @@ func (p *program) clusterRebuildCommand() *cobra.Command {
 	var dir, output string
 	cmd := &cobra.Command{
 		Use:   "rebuild",
-		Short: "Move a stopped node's damaged state file aside, so that it is made anew",
-		Long: `Move the state file of a stopped node into a directory aside-TIME in its data
-directory. The next start makes it anew from the newest snapshot and the log, of
-this node alone; nothing that was acknowledged is lost. Refused where snapshot or log
-are damaged too.`,
+		Short: "Move a stopped node's damaged state file aside, so that it is rebuilt",
+		Long: `Move the state file of a stopped node into the subdirectory aside-TIME of its data
+directory. At the next start the node rebuilds the file from its own newest snapshot and
+log. No acknowledged write is lost. The command refuses if the snapshot or the log is
+damaged too.`,
 		Example: `  oprc-pm cluster rebuild --data-dir /var/lib/oprc-pm`,
 		Args:    usageArgs(cobra.NoArgs),
 		RunE: func(_ *cobra.Command, _ []string) error {
@@ -146,7 +146,7 @@ are damaged too.`,
 	return cmd
 }
 
-// setAside runs rejoin or rebuild and tells what came of it.
+// setAside runs rejoin or rebuild and prints the result.
 func (p *program) setAside(verb, dir, output string, do func() (datadir.SetAside, error), next string) error {
 	if err := checkOutput(output); err != nil {
 		return err
@@ -168,8 +168,7 @@ func (p *program) setAside(verb, dir, output string, do func() (datadir.SetAside
 	return nil
 }
 
-// damaged gives errors of a damaged data directory, or of keys in etcd that do not fit,
-// their exit code.
+// damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
 func damaged(err error) error {
 	var damage *datadir.DamageError
 	if errors.As(err, &damage) || errors.Is(err, etcd.ErrChanged) {

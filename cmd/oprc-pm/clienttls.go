@@ -9,18 +9,19 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// clientFiles are whom the verbs that call a server believe, and what they show to it.
+// clientFiles are the TLS files of client commands: the CAs to trust, and the client certificate
+// and key.
 type clientFiles struct{ ca, cert, key string }
 
 func (p *program) tlsFlags(cmd *cobra.Command) *cobra.Command {
 	flags := cmd.Flags()
-	flags.StringVar(&p.files.ca, "ca-file", p.files.ca, "`FILE` with the authorities of servers at https://; default: the system's (OPRC_CA_FILE)")
-	flags.StringVar(&p.files.cert, "cert-file", p.files.cert, "`FILE` with the certificate to show to them (OPRC_CERT_FILE)")
-	flags.StringVar(&p.files.key, "key-file", p.files.key, "`FILE` with its key (OPRC_KEY_FILE)")
+	flags.StringVar(&p.files.ca, "ca-file", p.files.ca, "`FILE` with the CA certificates for https:// servers; default: the system's (OPRC_CA_FILE)")
+	flags.StringVar(&p.files.cert, "cert-file", p.files.cert, "`FILE` with the client certificate (OPRC_CERT_FILE)")
+	flags.StringVar(&p.files.key, "key-file", p.files.key, "`FILE` with the key of the client certificate (OPRC_KEY_FILE)")
 	return cmd
 }
 
-// clientTLS is nil where nothing was named.
+// clientTLS returns nil if no TLS file is set.
 func (p *program) clientTLS() (*tls.Config, error) {
 	if p.files == (clientFiles{}) {
 		here, err := p.contextOf(p.servers)

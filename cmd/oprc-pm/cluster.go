@@ -9,7 +9,7 @@ import (
 func (p *program) clusterCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "cluster",
-		Short: "Look after the control plane's own nodes",
+		Short: "Manage the control plane's own nodes",
 		Example: `  oprc-pm cluster members
   oprc-pm cluster health`,
 	})
@@ -23,9 +23,9 @@ func (p *program) clusterMembersCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "members",
 		Short: "List the nodes with their roles, positions and digests",
-		Long: `List the nodes of the control plane as the node that answers sees them: role,
-whether it votes and is alive, the log index it has applied, and the digest of
-its state. Equal indexes have equal digests.`,
+		Long: `List the nodes of the control plane, as seen by the node that responds: the role of each,
+whether it votes and is alive, the log index it has applied, and the digest of its
+state. Nodes at the same index have the same digest.`,
 		Example: `  oprc-pm cluster members
   oprc-pm cluster members -o json`,
 		Args: usageArgs(cobra.NoArgs),

@@ -15,7 +15,7 @@ import (
 func (p *program) clustersCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:     "clusters",
-		Short:   "What clusters need to be driven well",
+		Short:   "Print the Kubernetes rights for a cluster",
 		Example: `  oprc-pm clusters access oaas-1`,
 	})
 	cmd.AddCommand(p.clustersAccessCommand())
@@ -26,12 +26,14 @@ func (p *program) clustersAccessCommand() *cobra.Command {
 	var namespace, account string
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "access CLUSTER",
-		Short: "Print the rights in a cluster's Kubernetes that let its units change in place",
-		Long: `Print a Role and a RoleBinding with just the rights that the control plane needs in
-the namespace of a cluster's CRM, for kubectl apply -f -. Standard error says how to make
-a kubeconfig for nodes outside that Kubernetes. With this access a unit is changed in place
-and keeps its objects, its pods say whether it runs, and it is ended cleanly. Nothing is
-changed here.`,
+		Short: "Print the Kubernetes rights needed to change a cluster's units in place",
+		Long: `Print a Role and a RoleBinding for kubectl apply -f -. They grant only the rights that the
+control plane needs in the namespace of a cluster's CRM. With this access it can change a
+unit in place without losing objects, read the unit's state from its pods, and delete the
+unit cleanly.
+
+The command changes nothing. On standard error it explains how to create a kubeconfig for
+nodes that run outside that Kubernetes.`,
 		Example: `  oprc-pm clusters access oaas-1 | kubectl --context oaas-1 apply -f -
   oprc-pm clusters access oaas-1 --namespace oaas --service-account control/oprc-pm`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
@@ -50,13 +52,13 @@ changed here.`,
 			return nil
 		},
 	})
-	cmd.Flags().StringVar(&namespace, "namespace", "", "`NAMESPACE` of the CRM (default: that of the cluster, else of its URL, else its name)")
-	cmd.Flags().StringVar(&account, "service-account", "oprc-pm", "`NAME`, or NAMESPACE/NAME, that the control plane uses there")
+	cmd.Flags().StringVar(&namespace, "namespace", "", "`NAMESPACE` of the CRM (default: the cluster's setting, else the namespace in its URL, else its name)")
+	cmd.Flags().StringVar(&account, "service-account", "oprc-pm", "`NAME` or NAMESPACE/NAME of the service account that the control plane uses there")
 	return cmd
 }
 
-// printAccess prints the objects on standard output, often a pipe to kubectl, and what a person
-// must read on standard error.
+// printAccess prints the Kubernetes objects to standard output, which is often piped to kubectl,
+// and the instructions to standard error.
 func (p *program) printAccess(cluster model.Cluster, namespace, account string) {
 	if namespace == "" && cluster.Kubernetes != nil {
 		namespace = cluster.Kubernetes.Namespace

@@ -15,10 +15,10 @@ import (
 func (p *program) cordonCommand() *cobra.Command {
 	return p.clusterActionCommand(client.Cordon, &cobra.Command{
 		Use:   "cordon CLUSTER...",
-		Short: "Place nothing new in clusters",
-		Long: `Mark clusters so that nothing new is placed in them. What is there stays and is
-kept up to date. This holds for clusters of the configuration, too, and over
-restarts; uncordon ends it.`,
+		Short: "Stop placing new units in clusters",
+		Long: `Mark clusters so that no new units are placed in them. Existing units stay and are still
+updated. A cordon also works for clusters from the nodes' settings, and survives
+restarts. Use uncordon to lift it.`,
 		Example: `  oprc-pm cordon edge-1 edge-2`,
 	}, nil)
 }
@@ -27,8 +27,8 @@ func (p *program) uncordonCommand() *cobra.Command {
 	return p.clusterActionCommand(client.Uncordon, &cobra.Command{
 		Use:   "uncordon CLUSTER...",
 		Short: "Use clusters again after cordon or drain",
-		Long: `End a cordon or a drain. Deployments that named the cluster come back to it;
-others stay where they were moved to.`,
+		Long: `Lift a cordon or a drain. Deployments that name the cluster move back to it. Other
+deployments stay where they were moved to.`,
 		Example: `  oprc-pm uncordon edge-1`,
 	}, nil)
 }
@@ -47,11 +47,11 @@ and with 5 when the remaining units can't move or the time is up.`,
 		Example: `  oprc-pm drain edge-1 --wait=10m
   oprc-pm drain edge-1 edge-2`,
 	}, &wait)
-	waitFlag(cmd, &wait, "wait until no unit is left there, at most so long")
+	waitFlag(cmd, &wait, "wait up to this long until no unit is left in the clusters")
 	return cmd
 }
 
-// clusterActionCommand completes a verb that does the same to each cluster.
+// clusterActionCommand fills in a command that applies the same action to each cluster.
 func (p *program) clusterActionCommand(action string, cmd *cobra.Command, wait *time.Duration) *cobra.Command {
 	cmd.Args = usageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = p.completeNames(client.Clusters)
@@ -89,9 +89,8 @@ func (p *program) actOnClusters(ctx context.Context, action string, names []stri
 	return nil
 }
 
-// follow calls look, and again after every change that concerns it, until it
-// reports that it is done. look reads the state as it was at the given index or
-// later, and returns at which.
+// follow calls look once, and again after every relevant change, until look reports that it is
+// done. look must read the state at the given index or later, and return the index that it read.
 func follow(ctx context.Context, c *client.Client, since uint64, kinds []storage.Kind,
 	look func(index uint64) (done bool, at uint64, err error), concerns func(client.Change) bool,
 ) error {
@@ -105,7 +104,7 @@ func follow(ctx context.Context, c *client.Client, since uint64, kinds []storage
 			return err
 		}
 		if err != nil {
-			since = 0 // the changes are not kept any more: look at what is there now
+			since = 0 // the changes are no longer kept: read the current state
 		}
 	}
 }

@@ -47,7 +47,7 @@ var deploymentColumns = []column[model.Deployment]{
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
 }
 
-// objectPlaces says that objects are on a volume, or how many data grids have them in memory.
+// objectPlaces reports that objects are on a volume, or how many data grids hold them in memory.
 func objectPlaces(d model.Deployment, _ time.Time) string {
 	if d.Persistent().Status == model.ConditionTrue {
 		return "volume"
@@ -77,7 +77,7 @@ func conditionText(d model.Deployment) string {
 	return string(d.Condition)
 }
 
-// environmentsOf is where a deployment is, or else where it should be.
+// environmentsOf returns where a deployment runs, or else where it should run.
 func environmentsOf(d model.Deployment) []string {
 	if d.Status != nil && len(d.Status.SelectedEnvs) > 0 {
 		return d.Status.SelectedEnvs
@@ -121,13 +121,13 @@ var functionColumns = []column[model.Function]{
 var memberColumns = []column[storage.Member]{
 	{"NAME", false, func(m storage.Member, _ time.Time) string {
 		if m.Name == "" {
-			return m.ClusterAddr // nobody there could say
+			return m.ClusterAddr // the node could not report it
 		}
 		return m.Name
 	}},
 	{"ROLE", false, func(m storage.Member, _ time.Time) string {
 		if !m.Alive {
-			return "" // nobody knows
+			return "" // unknown
 		}
 		return string(m.Role)
 	}},

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// clusterRow is a cluster as lists show it, or as it is stored: only the latter
-// may leave the weight out.
+// clusterRow is a cluster in either its listed or its stored form. Only the stored form may omit
+// the weight.
 type clusterRow struct {
 	model.ClusterInfo
 	Weight *uint32 `json:"weight"`
@@ -59,7 +59,7 @@ var clusterColumns = []column[clusterRow]{
 	{"CALLS ITSELF", true, func(c clusterRow, _ time.Time) string { return c.Health.ClusterName }},
 }
 
-// clusterStatus says also what keeps units away from a healthy cluster.
+// clusterStatus also shows why a healthy cluster gets no units.
 func clusterStatus(c clusterRow) string {
 	status := orUnknown(c.Health.Status)
 	if c.Draining {
@@ -89,7 +89,7 @@ func nodesText(h model.ClusterHealth) string {
 	return ready + "/" + uintText(uint64(*h.NodeCount))
 }
 
-// usualWeight is that of a cluster that names none.
+// usualWeight is the default weight of a cluster.
 const usualWeight = 100
 
 func weightText(c clusterRow) string {
@@ -107,8 +107,8 @@ func labelsText(labels map[string]string) string {
 	return strings.Join(parts, ",")
 }
 
-// essence is a document without what moves all the time and is no news: when a
-// cluster was last seen, and by whom.
+// essence returns a document without the fields that change constantly: when a cluster was last
+// seen, and by which node.
 func essence(raw json.RawMessage) string {
 	var c struct {
 		Health map[string]json.RawMessage `json:"health"`

@@ -27,8 +27,7 @@ var unitColumns = []column[model.UnitStatus]{
 	{"CRM ID", true, func(u model.UnitStatus, _ time.Time) string { return u.CRMID }},
 }
 
-// unitDetailColumns are those of describe, where the deployment is known and the
-// whole story is wanted.
+// unitDetailColumns are the columns of describe, which omits the deployment and shows full details.
 var unitDetailColumns = []column[model.UnitStatus]{
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
@@ -45,7 +44,8 @@ var unitDetailColumns = []column[model.UnitStatus]{
 	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
 }
 
-// unitRevision is the revision of a unit, marked while its cluster has not taken the change.
+// unitRevision returns the revision of a unit, with a mark until its cluster has accepted the
+// change.
 func unitRevision(u model.UnitStatus) string {
 	if u.Runs != "" {
 		return uintText(u.Revision) + " (pending)"
@@ -53,7 +53,7 @@ func unitRevision(u model.UnitStatus) string {
 	return uintText(u.Revision)
 }
 
-// until is how long it still takes to t, for people.
+// until formats the time left until t.
 func until(now time.Time, t *time.Time) string {
 	switch {
 	case t == nil || t.IsZero():
@@ -95,7 +95,7 @@ var eventColumns = []column[model.Event]{
 	{senderTitle, true, func(e model.Event, _ time.Time) string { return senderName(e.ChangedBy) }},
 }
 
-// qualifiedClass is PACKAGE.CLASS: some CRMs give the class alone.
+// qualifiedClass returns PACKAGE.CLASS; some CRMs report only the class.
 func qualifiedClass(r model.DeploymentRecord) string {
 	prefix := r.PackageName + "."
 	if r.PackageName == "" || r.ClassKey == "" || strings.HasPrefix(r.ClassKey, prefix) {
@@ -189,7 +189,7 @@ func matchEvent(raw json.RawMessage, query url.Values) bool {
 	}
 	types := strings.Split(query.Get("type"), ",")
 	wanted := query.Get("type") == "" || slices.ContainsFunc(types, func(t string) bool { return strings.EqualFold(strings.TrimSpace(t), string(e.Type)) })
-	// since and before are for what is there already: a change is newer.
+	// since and before apply only to existing events: a change is always newer.
 	return wanted && equal("kind", e.Kind) && equal("name", e.Name) && equal("reason", e.Reason) &&
 		storage.EventSays(e, strings.ToLower(query.Get("text"))) && storage.EventBy(e, strings.ToLower(query.Get("by")))
 }

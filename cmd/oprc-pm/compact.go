@@ -14,20 +14,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// compactPatience is how long a compaction may take where no --timeout is given.
+// compactPatience is the timeout of a compaction if --timeout is not given.
 const compactPatience = 10 * time.Minute
 
 func (p *program) clusterCompactCommand() *cobra.Command {
 	var node, dir string
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "compact",
-		Short: "Make the files of a node smaller",
-		Long: `Make the node at --server, or the node NODE, take a snapshot, which lets old log
-entries go, and rewrite its state file without the room that deleted data left in
-it. The node goes on meanwhile.
+		Short: "Shrink a node's data files",
+		Long: `Compact the node at --server, or the node NODE. The node takes a snapshot, so that it can
+drop old log entries, and rewrites its state file to free the space of deleted data. It
+keeps serving in the meantime.
 
-The log's own file can only be made smaller while its node does not run: with
---data-dir, or at a start with server --compact.`,
+The log file itself can shrink only while the node is stopped: use --data-dir, or start
+the node with server --compact.`,
 		Example: `  oprc-pm cluster compact
   oprc-pm cluster compact --node n2
   oprc-pm cluster compact --data-dir /var/lib/oprc-pm`,
@@ -42,8 +42,8 @@ The log's own file can only be made smaller while its node does not run: with
 			return p.compact(cmd.Context(), node)
 		},
 	})
-	cmd.Flags().StringVar(&node, "node", "", "name or id of the `NODE`; default: the one that answers")
-	cmd.Flags().StringVar(&dir, "data-dir", "", "`DIR` of a stopped node whose log is to be compacted")
+	cmd.Flags().StringVar(&node, "node", "", "name or id of the `NODE`; default: the node that responds")
+	cmd.Flags().StringVar(&dir, "data-dir", "", "`DIR` of a stopped node, to compact its log")
 	return cmd
 }
 
@@ -85,7 +85,7 @@ func (p *program) compact(ctx context.Context, node string) error {
 	return nil
 }
 
-// serverOf is the URL of a node's API, by its name or id.
+// serverOf returns the API URL of the node with the given name or id.
 func (p *program) serverOf(ctx context.Context, node string) (string, error) {
 	c, err := p.client()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
-// completionTimeout is how long a person waits for the Tab key.
+// completionTimeout is the longest that the user waits after pressing Tab.
 const completionTimeout = time.Second
 
 var shells = []string{"bash", "zsh", "fish", "powershell"}
@@ -19,8 +19,8 @@ func (p *program) completionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
 		Short: "Print the completion script of a shell",
-		Long: `Print a script that completes verbs, kinds, flags and the names of resources.
-Names are asked of the server (OPRC_SERVER), which has a second to answer.`,
+		Long: `Print a script that completes commands, kinds, flags and resource names. The names come
+from the server (OPRC_SERVER), with a timeout of one second.`,
 		Example: `  source <(oprc-pm completion bash)
   oprc-pm completion zsh > "${fpath[1]}/_oprc-pm"
   oprc-pm completion fish > ~/.config/fish/completions/oprc-pm.fish`,
@@ -48,7 +48,7 @@ func fixedCompletion(cmd *cobra.Command, flag string, values ...string) {
 
 func flagCompletion(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
-		panic(err) // the flag is not declared: a defect of the caller
+		panic(err) // the flag is not declared: a bug in the caller
 	}
 }
 
@@ -72,7 +72,7 @@ func (p *program) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 	}
 }
 
-// resourceNames asks the server; what goes wrong completes nothing.
+// resourceNames fetches names from the server. On error it returns no completions.
 func (p *program) resourceNames(ctx context.Context, k *kind, prefix string) []cobra.Completion {
 	if ctx == nil {
 		ctx = context.Background()

@@ -19,10 +19,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// contexts are the control planes that somebody signed in to, and what he got there. They are in
-// a file that is for him alone.
+// contexts are the control planes that the user signed in to, with their tokens. They are stored in
+// a file that only the user can read.
 type contexts struct {
-	// Current is the one that verbs ask where nothing else says whom.
+	// Current is the context that commands use if no server is given.
 	Current  string                  `json:"current"`
 	Contexts map[string]loginContext `json:"contexts"`
 }
@@ -31,13 +31,13 @@ type contexts struct {
 type loginContext struct {
 	Servers []string `json:"servers"`
 	CAFile  string   `json:"ca_file,omitempty"`
-	// Token is shown to these servers and to no others.
+	// Token is sent only to these servers.
 	Token     string    `json:"token,omitempty"`
 	Principal string    `json:"principal,omitempty"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 }
 
-// contextsFile is where they are; "": there is no place for them.
+// contextsFile returns the path of the contexts file, or "" if there is no place for it.
 func (p *program) contextsFile() string {
 	dir := p.getenv("XDG_CONFIG_HOME")
 	if dir == "" {
@@ -56,7 +56,7 @@ func readContexts(path string) (c contexts, err error) {
 	}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
-		return c, nil // who may not read it has none
+		return c, nil // a user who can't read the file has no contexts
 	}
 	if err != nil {
 		return c, usagef("the contexts cannot be read: %v", err)
@@ -69,12 +69,12 @@ func readContexts(path string) (c contexts, err error) {
 		err = json.Unmarshal(text, &c)
 	}
 	if err != nil {
-		return c, usagef("the contexts in %s cannot be read: %v; without that file oprc-pm login begins anew", path, err)
+		return c, usagef("the contexts in %s cannot be read: %v; delete the file and run oprc-pm login again", path, err)
 	}
 	return c, nil
 }
 
-// keepContexts changes them.
+// keepContexts applies change to the contexts and saves them.
 func (p *program) keepContexts(change func(c *contexts)) error {
 	if p.keptErr != nil {
 		return p.keptErr
@@ -82,7 +82,7 @@ func (p *program) keepContexts(change func(c *contexts)) error {
 	c := p.kept
 	path := p.contextsFile()
 	if path == "" {
-		return usagef("there is no folder to keep it in: set HOME or XDG_CONFIG_HOME")
+		return usagef("there is no folder to save the login in: set HOME or XDG_CONFIG_HOME")
 	}
 	c.Contexts = maps.Clone(c.Contexts)
 	if c.Contexts == nil {
@@ -94,16 +94,17 @@ func (p *program) keepContexts(change func(c *contexts)) error {
 		return fmt.Errorf("encode the contexts: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("keep the contexts: %w", err)
+		return fmt.Errorf("save the contexts: %w", err)
 	}
 	if err := namedfile.Write(path, 0o600, func(w io.Writer) error { _, err := w.Write(append(text, '\n')); return err }); err != nil {
-		return fmt.Errorf("keep the contexts: %w", err)
+		return fmt.Errorf("save the contexts: %w", err)
 	}
 	p.kept = c
 	return nil
 }
 
-// contextOf finds the context that all of these servers belong to. Its token is for them alone.
+// contextOf finds the context that contains all of these servers. Its token must not go to any
+// other server.
 func (p *program) contextOf(servers []string) (loginContext, error) {
 	if p.keptErr != nil {
 		return loginContext{}, p.keptErr
@@ -117,16 +118,16 @@ func (p *program) contextOf(servers []string) (loginContext, error) {
 	return loginContext{}, nil
 }
 
-// serverName is one spelling for the URL of a server.
+// serverName normalizes the URL of a server.
 func serverName(text string) string { return strings.TrimRight(strings.TrimSpace(text), "/") }
 
 func (p *program) contextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "context [NAME]",
-		Short: "Show where you are signed in, or go on with another control plane",
-		Long: `Show the control planes that you signed in to, or choose the one that verbs ask where
-neither --server nor OPRC_SERVER says whom. They are kept in ~/.config/oprc-pm, and each
-token is shown to the servers of its own context only.`,
+		Short: "Show where you are signed in, or switch to another control plane",
+		Long: `List the control planes that you signed in to, or choose the one that commands use when
+neither --server nor OPRC_SERVER is set. Contexts are stored in ~/.config/oprc-pm. Each
+token is sent only to the servers of its own context.`,
 		Example: `  oprc-pm context
   oprc-pm context production`,
 		Args: usageArgs(cobra.MaximumNArgs(1)),
@@ -138,7 +139,7 @@ token is shown to the servers of its own context only.`,
 		kept := p.kept
 		if len(args) == 1 {
 			if _, there := kept.Contexts[args[0]]; !there {
-				return &exitError{exitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %s --server URL makes it", args[0], shell.Quote(args[0]))}
+				return &exitError{exitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %s --server URL creates it", args[0], shell.Quote(args[0]))}
 			}
 			return p.keepContexts(func(c *contexts) { c.Current = args[0] })
 		}

@@ -16,18 +16,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The verbs of oprc-pm cluster that change who belongs to the control plane.
+// The subcommands of oprc-pm cluster that change the membership of the control plane.
 
 func (p *program) clusterHealthCommand() *cobra.Command {
 	var output string
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "health",
-		Short: "Show how the leader sees the nodes, and how many may fail",
-		Long: `Show how the leader sees the nodes: who answers, how long ago each heard from the
-leader, how many log entries it is behind, since when it is healthy or not, and how
-many voters may fail before nothing can be written.
+		Short: "Show the health of the nodes, and how many can fail",
+		Long: `Show the nodes as the leader sees them: whether each is reachable, when it last heard from
+the leader, how many log entries it is behind, and since when it has been healthy or
+unhealthy. Also show how many voters can fail before writes stop.
 
-Exit code 1 says that a node is not healthy.`,
+The command exits with 1 if a node is unhealthy.`,
 		Example: `  oprc-pm cluster health
   oprc-pm cluster health -o json`,
 		Args: usageArgs(cobra.NoArgs),
@@ -86,20 +86,20 @@ func (p *program) printHealth(state storage.ClusterState) {
 	}
 }
 
-const forceHelp = "do it although the vote is needed; this can end the cluster's ability to write"
+const forceHelp = "proceed even if the node is needed for a majority; this can stop all writes"
 
 func (p *program) clusterRemoveCommand() *cobra.Command {
 	var force bool
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "remove NODE",
-		Short: "Take a node out of the cluster, also a dead one",
-		Long: `Take the node with the name or id NODE out of the cluster. One that answers leaves
-in good order and stops, and stays away until it is asked back (cluster join); one
-that does not is struck off, and joins again when it is started again. A node that was
-removed before, by the leader perhaps, is no error.
+		Short: "Remove a node from the control plane, even a dead one",
+		Long: `Remove the node with the name or id NODE from the control plane. A reachable node leaves
+gracefully, stops, and stays out until you add it back with cluster join. An unreachable
+node is removed from the member list, and joins again when it restarts. It is not an
+error if the node was already removed, for example by the leader.
 
-The last voter is never removed, and without --force none without which those that
-answer are no majority.`,
+The last voter is never removed. If the remaining reachable voters would not be a
+majority, you need --force.`,
 		Example: `  oprc-pm cluster remove n3
   oprc-pm cluster remove 6b1f0c8e5d2a4f93a7c41d0e9f8b7a65`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
@@ -116,7 +116,7 @@ func (p *program) clusterTransferCommand() *cobra.Command {
 	return p.clientFlags(&cobra.Command{
 		Use:   "transfer-leader [NODE]",
 		Short: "Make another node the leader",
-		Long:  `Make the voter NODE the leader, or without NODE the one that is least behind.`,
+		Long:  `Make the voter NODE the leader. Without NODE, the most up-to-date voter is chosen.`,
 		Example: `  oprc-pm cluster transfer-leader
   oprc-pm cluster transfer-leader n2`,
 		Args:              usageArgs(cobra.MaximumNArgs(1)),
@@ -134,13 +134,13 @@ func (p *program) clusterTransferCommand() *cobra.Command {
 func (p *program) clusterJoinCommand() *cobra.Command {
 	return p.clientFlags(&cobra.Command{
 		Use:   "join ADDR...",
-		Short: "Make the node at --server meet others",
-		Long: `Make the node at --server meet the nodes at the gossip addresses ADDR, HOST or
-HOST:PORT, now. A fresh node is then added by their leader, as a replica first and
-as a voter once it has caught up. A node that belongs to another cluster is refused; one
-that left its cluster is asked back.
+		Short: "Join the node at --server to other nodes",
+		Long: `Make the node at --server contact the nodes at the gossip addresses ADDR (HOST or
+HOST:PORT) now. Their leader adds a new node as a replica, and makes it a voter once it
+has caught up. A node that belongs to another control plane is refused. A node that left
+earlier is added back.
 
-Nodes that are started with --join meet by themselves, again and again.`,
+Nodes that were started with --join do this automatically, and keep retrying.`,
 		Example: `  oprc-pm cluster join n1:7946 --server http://n4:8080`,
 		Args:    usageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -159,8 +159,8 @@ func forceQuery(force bool) url.Values {
 	return url.Values{"force": {"true"}}
 }
 
-// administer sends one request about the nodes and prints its outcome. It is not
-// sent again: what it asks may have happened, and asking twice may do it twice.
+// administer sends one membership request and prints the outcome. It never retries: the request may
+// have succeeded, and a retry could apply it twice.
 func (p *program) administer(ctx context.Context, path []string, query url.Values, body map[string]any) error {
 	c, err := p.client()
 	if err != nil {

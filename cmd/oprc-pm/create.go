@@ -16,7 +16,7 @@ import (
 func (p *program) createCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:     "create",
-		Short:   "Create something without a file",
+		Short:   "Create a resource from flags, without a file",
 		Example: `  oprc-pm create cluster edge-1 --url http://crm.edge-1:8088`,
 	})
 	cmd.AddCommand(p.createClusterCommand())
@@ -49,21 +49,21 @@ type clusterOptions struct {
 
 func (p *program) createClusterCommand() *cobra.Command {
 	var o clusterOptions
-	cmd := p.serverFlags(&cobra.Command{ // --ca-file is the CRM's here
+	cmd := p.serverFlags(&cobra.Command{ // here --ca-file is for the CRM
 		Use:   "cluster NAME --url URL",
 		Short: "Add a cluster that deployments can run in",
-		Long: `Add a cluster: where its CRM answers, how to speak to it, and what planning may
-use. The change is replicated: every node knows the cluster at once, and the
-leader begins to probe it.
+		Long: `Add a cluster: the address of its CRM, how to connect to it, and its settings for
+placement. The change is replicated, so every node knows the cluster at once, and the
+leader starts to probe it.
 
-Whether the CRM speaks HTTP or gRPC is found out. Over gRPC units are changed in
-place by way of the cluster's Kubernetes. A node that runs in that Kubernetes uses its
-pod's service account; other nodes read crm.secrets_dir/NAME/kubeconfig as soon as it
-is there. With --wait the command says what is missing.
+The protocol of the CRM, HTTP or gRPC, is detected automatically. With gRPC, units are
+changed in place through the cluster's Kubernetes API. A node that runs in that Kubernetes
+uses its pod's service account. Other nodes read crm.secrets_dir/NAME/kubeconfig as soon
+as it exists. With --wait the command reports what is missing.
 
-No secret is ever sent or stored. With --auth, each node finds token, password or
-certificate by the name of the cluster: in its configuration
-(crm.clusters.NAME), in crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
+This command never sends or stores a secret. With --auth, each node looks up the token,
+password or certificate by the cluster's name: in its settings (crm.clusters.NAME), in
+crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
 		Example: `  oprc-pm create cluster edge-1 --url http://crm.edge-1:8088 --wait
   oprc-pm create cluster edge-2 --url http://crm.edge-2:8088 --label zone=eu-1 --label tier=edge
   oprc-pm create cluster core --url https://crm.core:8088 --auth bearer --ca-file core-ca.pem --environment production
@@ -75,33 +75,33 @@ certificate by the name of the cluster: in its configuration
 		},
 	})
 	f := cmd.Flags()
-	f.StringVar(&o.url, "url", "", "where the CRM answers, http:// or https://")
-	f.StringVar(&o.protocol, "protocol", "", "http or grpc, if it must not be found out")
+	f.StringVar(&o.url, "url", "", "URL of the CRM, http:// or https://")
+	f.StringVar(&o.protocol, "protocol", "", "http or grpc (default: detect it)")
 	f.StringToStringVar(&o.labels, "label", nil, "`KEY=VALUE` for selectors and spreading; may be repeated")
-	f.StringSliceVar(&o.environments, "environment", nil, "further name under which deployments may target it; may be repeated")
-	f.Uint32Var(&o.weight, "weight", usualWeight, "share of the load against other clusters; 0: only what names it")
-	f.Uint32Var(&o.capacity, "capacity", 0, "most units that are placed there (default: what the CRM reports)")
-	f.Uint32Var(&o.maxConcurrency, "max-concurrency", 0, "most calls in flight (default: the nodes' setting)")
-	f.Uint32Var(&o.retryAttempts, "retry-attempts", 0, "how often a read is repeated (default: the nodes' setting)")
-	f.DurationVar(&o.callTimeout, "call-timeout", 0, "how long one call to its CRM may take (default: the nodes' setting)")
+	f.StringSliceVar(&o.environments, "environment", nil, "additional name that deployments can use to target the cluster; may be repeated")
+	f.Uint32Var(&o.weight, "weight", usualWeight, "share of the load relative to other clusters; 0: only deployments that name this cluster")
+	f.Uint32Var(&o.capacity, "capacity", 0, "maximum number of units to place there (default: what the CRM reports)")
+	f.Uint32Var(&o.maxConcurrency, "max-concurrency", 0, "maximum number of concurrent calls (default: the nodes' setting)")
+	f.Uint32Var(&o.retryAttempts, "retry-attempts", 0, "how often a read is retried (default: the nodes' setting)")
+	f.DurationVar(&o.callTimeout, "call-timeout", 0, "timeout of one call to the CRM (default: the nodes' setting)")
 	f.BoolVar(&o.cordoned, "cordoned", false, "place nothing there yet")
 	f.StringVar(&o.auth, "auth", string(model.ClusterAuthNone), "none, bearer, basic or certificate")
-	f.StringVar(&o.username, "username", "", "for basic authentication")
-	f.StringVar(&o.caFile, "ca-file", "", "`FILE` with the certificates to trust, instead of the system's; those of --server are in OPRC_CA_FILE")
-	f.StringVar(&o.serverName, "server-name", "", "name expected in its certificate (default: the URL's host)")
-	f.BoolVar(&o.insecure, "insecure", false, "do not verify its certificate")
-	f.BoolVar(&o.kubernetes, "kubernetes", false, "call the cluster only with access to its Kubernetes (default: use it where there is one)")
-	f.StringVar(&o.kubeNamespace, "kube-namespace", "", "namespace of its CRM, if the URL and the kubeconfig do not say; implies --kubernetes")
+	f.StringVar(&o.username, "username", "", "user name for basic authentication")
+	f.StringVar(&o.caFile, "ca-file", "", "`FILE` with the CA certificates for the CRM, instead of the system's; for --server, use OPRC_CA_FILE")
+	f.StringVar(&o.serverName, "server-name", "", "name expected in the CRM's certificate (default: the URL's host)")
+	f.BoolVar(&o.insecure, "insecure", false, "do not verify the CRM's certificate")
+	f.BoolVar(&o.kubernetes, "kubernetes", false, "require access to the cluster's Kubernetes (default: use it if available)")
+	f.StringVar(&o.kubeNamespace, "kube-namespace", "", "namespace of the CRM, if neither the URL nor the kubeconfig gives it; implies --kubernetes")
 	f.StringVar(&o.kubeContext, "kube-context", "", "context of the kubeconfig, if not its current one; implies --kubernetes")
-	f.BoolVar(&o.ignoreIfThere, "ignore-existing", false, "one that exists already is no error, and is left as it is")
-	waitFlag(cmd, &o.waitUntilHealthy, "wait until it is healthy, at most so long")
+	f.BoolVar(&o.ignoreIfThere, "ignore-existing", false, "if the cluster already exists, succeed and leave it unchanged")
+	waitFlag(cmd, &o.waitUntilHealthy, "wait up to this long until the cluster is healthy")
 	fixedCompletion(cmd, "protocol", string(model.ProtocolHTTP), string(model.ProtocolGRPC))
 	fixedCompletion(cmd, "auth", "none", "bearer", "basic", "certificate")
 	return cmd
 }
 
-// cluster makes the document of the flags. Flags that were not given leave the
-// server its defaults.
+// cluster builds the document from the flags. For flags that were not given, the server's defaults
+// apply.
 func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 	c := model.Cluster{
 		Name: name, BaseURL: o.url, Protocol: model.ClusterProtocol(o.protocol), Labels: o.labels,
@@ -144,7 +144,7 @@ func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 
 func (p *program) createCluster(ctx context.Context, name string, o clusterOptions) error {
 	if o.url == "" {
-		return usagef("--url URL is missing: where does the CRM answer?")
+		return usagef("--url URL is missing: give the address of the CRM")
 	}
 	cluster, err := o.cluster(name)
 	if err != nil {

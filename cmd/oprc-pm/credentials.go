@@ -15,9 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// token is what is shown to servers: that of the flag, else OPRC_TOKEN, else the content of
-// OPRC_TOKEN_FILE, else that of who signed in there; "": nothing. It goes to the servers that are named and nowhere else, and
-// is in no message.
+// token returns the token to send, or "" if there is none. The order is: the flag, OPRC_TOKEN, the
+// content of OPRC_TOKEN_FILE, the login for these servers. The token goes only to the given servers
+// and never appears in a message.
 func (p *program) token() (string, error) {
 	if p.shown != "" {
 		return p.shown, nil
@@ -44,16 +44,16 @@ func (p *program) token() (string, error) {
 	return token, nil
 }
 
-// ownerFlags gives cmd the flags of verbs about who may do what. On the machine of a node its
-// owner needs no token.
+// ownerFlags adds the flags of the access commands to cmd. On a node's machine, the owner of the
+// node needs no token.
 func (p *program) ownerFlags(cmd *cobra.Command) *cobra.Command {
 	p.clientFlags(cmd)
-	cmd.Flags().StringVar(&p.ownDir, "data-dir", "", "`DIR` of a node on this machine, to ask through its socket, as its owner")
+	cmd.Flags().StringVar(&p.ownDir, "data-dir", "", "data `DIR` of a node on this machine: connect through its socket, as its owner")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if p.ownDir != "" {
 			if cmd.Flags().Changed("server") {
-				return usagef("--server and --data-dir both say whom to ask: give one of them")
+				return usagef("--server and --data-dir both select a node: give one of them")
 			}
 			p.servers = []string{socketOf(p.ownDir)}
 		}
@@ -68,8 +68,7 @@ func (p *program) ownerFlags(cmd *cobra.Command) *cobra.Command {
 
 func socketOf(dir string) string { return "unix://" + filepath.Join(dir, ownersocket.Name) }
 
-// ownNode chooses the socket of the node that runs here by default, where nobody says whom to
-// ask.
+// ownNode selects the socket of the default local node if no server is given.
 func (p *program) ownNode(cmd *cobra.Command) {
 	if p.ownDir != "" || cmd.Flags().Changed("server") || p.getenv("OPRC_SERVER") != "" {
 		return
@@ -81,9 +80,9 @@ func (p *program) ownNode(cmd *cobra.Command) {
 	p.servers = []string{socketOf(dir)}
 }
 
-// printToken prints a new token alone to the output, so that it can be kept in a file, and
-// what there is to say of it beside that.
+// printToken prints only the new token to standard output, so that it can be redirected to a file.
+// The explanation goes to standard error.
 func (p *program) printToken(t issuedToken) {
 	p.printf("%s\n", t.Token)
-	_, _ = fmt.Fprintf(p.err, "%s is good until %s. It is shown only now: keep it as a secret.\n", t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"))
+	_, _ = fmt.Fprintf(p.err, "%s is valid until %s. It is shown only now: keep it as a secret.\n", t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"))
 }

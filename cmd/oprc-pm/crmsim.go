@@ -31,12 +31,12 @@ type simOptions struct {
 	count                         int
 	logLevel, readyFile           string
 
-	// as is what it behaves like; the rest is for the platform.
+	// as selects what to simulate; the remaining fields are for the simulated platform.
 	as, kubeconfig string
 	platform       sim.PlatformConfig
 }
 
-// asField is the value of --as for the platform as it is.
+// asField is the value of --as that simulates the real platform.
 const asField = "field"
 
 func (p *program) crmSimCommand() *cobra.Command {
@@ -44,22 +44,22 @@ func (p *program) crmSimCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "crm-sim --name NAME --listen HOST:PORT",
 		Short: "Run a simulated cluster: a CRM that runs nothing",
-		Long: `Run a simulated Class Runtime Manager. It speaks the HTTP contract of a real one,
-and with --grpc-listen that of gRPC over the same units, and keeps units, but runs
-nothing. With --state-dir it knows its units again after a restart.
+		Long: `Run a simulated Class Runtime Manager. It implements the HTTP API of a real CRM, and with
+--grpc-listen also the gRPC API for the same units. It stores units but runs nothing.
+With --state-dir the units survive a restart.
 
-It misbehaves on request: PUT /sim/faults, PUT /sim/schedule and others, below
-/sim/ on the HTTP port and, out of reach of all faults, at --control-listen.
+You can inject faults with PUT /sim/faults, PUT /sim/schedule and other endpoints under
+/sim/. They are served on the HTTP port, and at --control-listen, which no fault affects.
 
-With --count it is many clusters on one port, NAME-0001 and so on; the base URL of
-each is http://HOST:PORT/c/NAME-0001.
+With --count it simulates many clusters on one port, named NAME-0001 and so on. The base
+URL of each has the form http://HOST:PORT/c/NAME-0001.
 
-With --as field it behaves as the platform does in the field. The CRM speaks gRPC
-only, units hold objects in memory and lose them, and --listen is the API server of
-the cluster's Kubernetes, with /sim/objects and /sim/losses beside it. With --count
-the clusters are one platform, each with a gRPC port of its own: that of
---grpc-listen and the ones after it. It has volumes; the fault "volumes" is one of
-old-release, old-data-grid, old-role, no-default-class, never-binds, lost-machine.`,
+With --as field it behaves like the real platform. The CRM speaks only gRPC, and units
+hold objects in memory and can lose them. --listen is then the cluster's Kubernetes API
+server, and also serves /sim/objects and /sim/losses. With --count the clusters form one
+platform, and each has its own gRPC port, counting up from --grpc-listen. Volumes are
+simulated too; the fault "volumes" is one of old-release, old-data-grid, old-role,
+no-default-class, never-binds, lost-machine.`,
 		Example: `  oprc-pm crm-sim --name oaas-1 --listen 127.0.0.1:8081
   oprc-pm crm-sim --name oaas-2 --listen 127.0.0.1:8082 --grpc-listen 127.0.0.1:8083
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2
@@ -73,26 +73,26 @@ old-release, old-data-grid, old-role, no-default-class, never-binds, lost-machin
 	flags.StringVar(&o.cfg.Name, "name", "", "`NAME` of the cluster")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:8081", "`HOST:PORT` of the API")
 	flags.StringVar(&o.grpcListen, "grpc-listen", "", "`HOST:PORT` of gRPC; empty: none")
-	flags.StringVar(&o.controlAt, "control-listen", "", "`HOST:PORT` of /sim/ alone, which no fault closes; empty: none")
-	flags.IntVar(&o.count, "count", 0, "be this many clusters; 0 is one, with ports of its own")
-	flags.IntVar(&o.cfg.Nodes, "nodes", 3, "nodes that it claims to have")
-	flags.DurationVar(&o.cfg.Latency, "latency", 0, "delay of every answer")
+	flags.StringVar(&o.controlAt, "control-listen", "", "`HOST:PORT` that serves only /sim/ and is not affected by faults; empty: none")
+	flags.IntVar(&o.count, "count", 0, "number of clusters to simulate; 0 is a single cluster with its own ports")
+	flags.IntVar(&o.cfg.Nodes, "nodes", 3, "number of nodes that it reports")
+	flags.DurationVar(&o.cfg.Latency, "latency", 0, "delay of every response")
 	flags.Float64Var(&o.cfg.ErrorRate, "error-rate", 0, "share of calls that fail, 0 to 1")
-	flags.IntVar(&o.cfg.Capacity, "capacity", 0, "units that fit; 0 is any number")
-	flags.BoolVar(&o.cfg.InPlace, "in-place", false, "take a changed unit under the id that it has")
+	flags.IntVar(&o.cfg.Capacity, "capacity", 0, "maximum number of units; 0 is unlimited")
+	flags.BoolVar(&o.cfg.InPlace, "in-place", false, "accept a changed unit under its existing id")
 	flags.DurationVar(&o.cfg.TimeToRunning, "time-to-running", 0, "time from acceptance until a unit runs")
 	flags.Float64Var(&o.cfg.Availability, "availability", 0.99, "availability that it reports")
-	flags.StringSliceVar(&o.cfg.Unimplemented, "unimplemented", nil, "calls that it does not know, such as records")
-	flags.StringVar(&o.cfg.StateDir, "state-dir", "", "`DIR` that keeps the units; empty: they are lost at the end")
-	flags.IntVar(&o.cfg.JournalSize, "journal-size", 0, "calls that it remembers (default 10000, with --count 100 each)")
-	flags.StringVar(&o.tokenFile, "token-file", "", "`FILE` with the token that callers must show")
-	flags.StringVar(&o.basicFile, "basic-file", "", "`FILE` with USER:PASSWORD that callers must show")
-	flags.StringVar(&o.tlsCert, "tls-cert", "", "`FILE` with the certificate to serve with")
-	flags.StringVar(&o.tlsKey, "tls-key", "", "`FILE` with its key")
-	flags.StringVar(&o.clientCA, "client-ca", "", "`FILE` with the authorities whose certificate callers must show")
-	flags.StringVar(&o.as, "as", "", "field: behave as the platform does, and lose objects; empty: keep all promises")
-	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` to write with the access to Kubernetes, with --as field")
-	flags.DurationVar(&o.platform.Second, "second", time.Second, "how long a second of the platform lasts, with --as field")
+	flags.StringSliceVar(&o.cfg.Unimplemented, "unimplemented", nil, "calls to treat as unimplemented, such as records")
+	flags.StringVar(&o.cfg.StateDir, "state-dir", "", "`DIR` to store the units in; empty: they are lost on exit")
+	flags.IntVar(&o.cfg.JournalSize, "journal-size", 0, "number of calls to keep in the journal (default 10000, with --count 100 each)")
+	flags.StringVar(&o.tokenFile, "token-file", "", "`FILE` with the token that callers must send")
+	flags.StringVar(&o.basicFile, "basic-file", "", "`FILE` with the USER:PASSWORD that callers must send")
+	flags.StringVar(&o.tlsCert, "tls-cert", "", "`FILE` with the server certificate")
+	flags.StringVar(&o.tlsKey, "tls-key", "", "`FILE` with the key of the server certificate")
+	flags.StringVar(&o.clientCA, "client-ca", "", "`FILE` with the CAs for client certificates; callers must then present one")
+	flags.StringVar(&o.as, "as", "", "field: behave like the real platform, which can lose objects; empty: an ideal CRM")
+	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` to write a kubeconfig to, with --as field")
+	flags.DurationVar(&o.platform.Second, "second", time.Second, "real duration of one simulated second, with --as field")
 	flags.BoolVar(&o.platform.FSMOff, "no-fsm", false, "the CRM runs without its state machine, with --as field")
 	flags.BoolVar(&o.platform.Surplus, "surplus", false, "new classes may begin with two data grids, with --as field")
 	flags.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
@@ -111,7 +111,7 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 		return usagef("%v", err)
 	}
 	if o.count > 0 && o.as != asField && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
-		return usagef("--count goes with none of --grpc-listen, --control-listen and --state-dir")
+		return usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
 	}
 	logger, err := newLogger(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
 	if err != nil {
@@ -149,7 +149,7 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 	return farm.Run(ctx, endpoints.HTTP)
 }
 
-// choose makes the platform that --as asks for.
+// choose creates the platform that --as selects.
 func (o *simOptions) choose() error {
 	switch {
 	case o.as == "" && o.kubeconfig == "":
@@ -159,9 +159,9 @@ func (o *simOptions) choose() error {
 	case o.as != asField:
 		return usagef("--as must be field, or left out")
 	case o.grpcListen == "" || o.listen == "":
-		return usagef("--as field needs --grpc-listen, where its CRM is, and --listen")
+		return usagef("--as field needs --grpc-listen, for its CRM, and --listen")
 	case o.count > 0 && o.controlAt != "":
-		return usagef("--count goes without --control-listen")
+		return usagef("--count can't be combined with --control-listen")
 	}
 	if err := o.platform.Validate(); err != nil {
 		return usagef("%v", err)
@@ -225,7 +225,7 @@ func closeAll(first net.Listener, others map[string]net.Listener) error {
 	return err
 }
 
-// secure reads what callers must show and what the ports are secured with.
+// secure loads the credentials that callers must send, and the TLS files.
 func (o *simOptions) secure() error {
 	token, err := secretFile(o.tokenFile)
 	if err != nil {
@@ -305,7 +305,7 @@ func closeEndpoints(e sim.Endpoints) error {
 	return errors.Join(errs...)
 }
 
-// announce tells where the endpoints are.
+// announce reports the addresses of the endpoints.
 func (o *simOptions) announce(e sim.Endpoints) error {
 	addrs := map[string]any{}
 	for name, l := range map[string]net.Listener{"http_addr": e.HTTP, "grpc_addr": e.GRPC, "control_addr": e.Control} {
@@ -316,7 +316,7 @@ func (o *simOptions) announce(e sim.Endpoints) error {
 	return o.writeReady(addrs)
 }
 
-// writeReady writes the ready file, whole or not at all.
+// writeReady writes the ready file atomically.
 func (o *simOptions) writeReady(addrs map[string]any) error {
 	if o.readyFile == "" {
 		return nil
@@ -329,7 +329,7 @@ func (o *simOptions) writeReady(addrs map[string]any) error {
 	return writeReadyFile(o.readyFile, data)
 }
 
-// listenTCP opens a listener and says whose address is taken.
+// listenTCP opens a listener. Its error names the address.
 func listenTCP(ctx context.Context, addr string) (net.Listener, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()

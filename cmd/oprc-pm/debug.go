@@ -32,14 +32,14 @@ func (p *program) debugCommand() *cobra.Command {
 	o := debugOptions{span: 5 * time.Second}
 	cmd := &cobra.Command{
 		Use:   "debug",
-		Short: "Collect what a report of a fault needs, of all nodes",
-		Long: `Write one archive with what every node tells of its inside: version, masked settings,
-status, metrics taken twice, profiles, the last 1,000 log lines and events, and how disk,
-memory and processor are. It holds no documents and nothing of the environment. Look into
-it all the same before you give it to others: names of deployments and machines are in it.
+		Short: "Collect diagnostics from all nodes for a bug report",
+		Long: `Write one archive with diagnostics from every node: version, masked settings, status, two
+samples of the metrics, profiles, the last 1,000 log lines and events, and the state of
+disk, memory and CPU. The archive contains no documents and no environment variables.
+It does contain names of deployments and machines, so review it before you share it.
 
-A node that does not answer is named in index.txt. This needs the role admin, or the
-socket of a node on this machine (--data-dir).`,
+Nodes that don't respond are listed in index.txt. You need the admin role, or the socket
+of a node on this machine (--data-dir).`,
 		Example: `  oprc-pm debug --data-dir /var/lib/oprc-pm
   oprc-pm debug --server https://pm.example.com --out fault.tar.gz
   kubectl exec oprc-pm-0 -- oprc-pm debug --data-dir /data --out - > fault.tar.gz`,
@@ -52,9 +52,9 @@ socket of a node on this machine (--data-dir).`,
 		return p.debug(cmd.Context(), o)
 	}
 	p.ownerFlags(cmd)
-	cmd.Flags().StringVar(&o.out, "out", "", "`FILE` for the archive, - for the output; default: oprc-pm-debug-TIME.tar.gz")
-	cmd.Flags().StringVar(&o.node, "node", "", "name or id of the only `NODE`; default: all")
-	cmd.Flags().DurationVar(&o.span, "for", o.span, "how long to look at each node")
+	cmd.Flags().StringVar(&o.out, "out", "", "`FILE` for the archive, - for standard output; default: oprc-pm-debug-TIME.tar.gz")
+	cmd.Flags().StringVar(&o.node, "node", "", "collect only from the `NODE` with this name or id; default: all")
+	cmd.Flags().DurationVar(&o.span, "for", o.span, "how long to observe each node")
 	return cmd
 }
 
@@ -74,12 +74,12 @@ func (p *program) debug(ctx context.Context, o debugOptions) error {
 	}
 	if o.out != "-" {
 		if err := namedfile.Check(o.out); err != nil {
-			return fmt.Errorf("write the archive: %w; name another file with --out, or - for the output", err)
+			return fmt.Errorf("write the archive: %w; name another file with --out, or - for standard output", err)
 		}
 	}
 	failed := p.collectReports(ctx, c, nodes, o.span, a)
 	if failed == len(nodes) {
-		return fmt.Errorf("debug: no node tells anything: %w", a.last)
+		return fmt.Errorf("debug: no node sent a report: %w", a.last)
 	}
 	data, err := a.close()
 	if err != nil {
@@ -96,9 +96,9 @@ func (p *program) debug(ctx context.Context, o debugOptions) error {
 	return nil
 }
 
-// collectReports puts what the nodes tell into the archive, and returns how many told nothing.
+// collectReports adds the nodes' reports to the archive, and returns how many nodes sent none.
 func (p *program) collectReports(ctx context.Context, c *client.Client, nodes []storage.Member, span time.Duration, a *debugArchive) (failed int) {
-	p.progress("%d nodes are looked at for %v", len(nodes), span)
+	p.progress("observing %d nodes for %v", len(nodes), span)
 	request := func(id string) client.Request {
 		r := aboutNode(client.Resource("cluster", "report"), id, url.Values{"seconds": {strconv.Itoa(int(span.Seconds()))}})
 		r.Wait = span + reportPatience
@@ -113,32 +113,32 @@ func (p *program) collectReports(ctx context.Context, c *client.Client, nodes []
 			failed++
 			a.last = err
 			a.note("%s: MISSING: %v", m.Name, err)
-			p.progress("node/%s tells nothing: %v", m.Name, err)
+			p.progress("node/%s sent no report: %v", m.Name, err)
 			return
 		}
 		a.note("%s: release %s, %s", m.Name, m.Version, m.Role)
-		p.progress("node/%s has told %d KiB", m.Name, len(body)>>10)
+		p.progress("node/%s sent %d KiB", m.Name, len(body)>>10)
 	})
 	return failed
 }
 
-// reportPatience is what a node may need for a report beside the time that it looks.
+// reportPatience is the time that a node gets for its report, on top of the observation time.
 const reportPatience = 30 * time.Second
 
 func (p *program) progress(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.err, "%s\n", message(fmt.Sprintf(format, args...)))
 }
 
-// debugArchive is a compressed tar that is made in memory: what is in it is small.
+// debugArchive is a compressed tar. It is built in memory, because its content is small.
 type debugArchive struct {
-	// root is the folder in it, and how the file is called.
+	// root is the top folder in the archive, and the base name of the file.
 	root  string
 	now   time.Time
 	data  bytes.Buffer
 	zip   *gzip.Writer
 	files *tar.Writer
 	index strings.Builder
-	// last is why the last node that did told nothing, err what ended the archive.
+	// last is the most recent error from a node; err is the error that aborted the archive.
 	last, err error
 }
 
@@ -184,7 +184,7 @@ func (a *debugArchive) merge(node string, report []byte) error {
 	}
 }
 
-// close ends the archive and gives it.
+// close finishes the archive and returns its bytes.
 func (a *debugArchive) close() ([]byte, error) {
 	a.write("index.txt", []byte(a.index.String()))
 	err := errors.Join(a.err, a.files.Close(), a.zip.Close())

@@ -31,19 +31,20 @@ func (p *program) deleteCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "delete KIND NAME... | KIND/NAME... | -f FILE|DIR|-",
 		Short: "Delete packages, deployments and clusters",
-		Long: `Delete packages, deployments and clusters, by name or as files describe them
-(then the deployments first, and the packages and clusters once those are gone).
-A deployment that has come to belong to another package than its file says stays.
+		Long: `Delete packages, deployments and clusters, by name or from files. With files, the
+deployments are deleted first, and the packages and clusters once the deployments are
+gone. A deployment that now belongs to a different package than its file says is kept.
 
-The delete of a deployment is accepted at once; its units are then removed from
-every cluster. With --wait the command ends when the last of them is gone. A
-package that others depend on, or that has deployments, is not deleted; with
---cascade its deployments are deleted with it.
+Deleting a deployment is accepted at once, and its units are then removed from every
+cluster. With --wait the command returns when the last unit is gone. With --cluster the
+deployment is removed from that cluster only.
 
-With --cluster a deployment is taken off that cluster only. A cluster in which
-units are recorded, or that deployments name, is not deleted: drain it, and take
-them off it. With --force it is, and what still runs there is forgotten, not
-stopped.`,
+You can't delete a package that other packages depend on, or that has deployments.
+--cascade deletes its deployments with it.
+
+You can't delete a cluster that has recorded units or that deployments name: first drain
+it, and remove it from those deployments. --force deletes it anyway. Units that still run
+there are then forgotten, not stopped.`,
 		Example: `  oprc-pm delete deployment Record --wait
   oprc-pm delete deployment Record --cluster oaas-2 --wait
   oprc-pm delete package example --cascade
@@ -58,9 +59,9 @@ stopped.`,
 	fileFlag(cmd, &o.files)
 	cmd.Flags().BoolVar(&o.cascade, "cascade", false, "delete the deployments of a package with it")
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "delete deployments from this cluster only")
-	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster although units are recorded there, or deployments name it")
-	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "what does not exist is no error")
-	waitFlag(cmd, &o.wait, "wait until deployments are gone from every cluster, at most so long")
+	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster even if it has recorded units or deployments name it")
+	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "do not fail if a resource does not exist")
+	waitFlag(cmd, &o.wait, "wait up to this long until the deployments are gone from every cluster")
 	return cmd
 }
 
@@ -81,7 +82,7 @@ func (p *program) delete(ctx context.Context, args []string, o deleteOptions) er
 	d := &deletion{p: p, c: c, o: o, owners: owners}
 	for i, t := range targets {
 		if t.kind.collection != client.Deployments && len(o.files) > 0 && i > 0 {
-			// Package and cluster can go only when their deployments have gone.
+			// A package or cluster can be deleted only after its deployments are gone.
 			if err := d.waitGone(ctx); err != nil {
 				return err
 			}
@@ -96,8 +97,8 @@ func (p *program) delete(ctx context.Context, args []string, o deleteOptions) er
 	return nil
 }
 
-// deleteTargets is what is to be deleted, in order. owners are the packages that the
-// deployments of files must belong to.
+// deleteTargets returns what to delete, in order. For deployments from files, owners holds the
+// package that each must belong to.
 func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOptions) (targets []target, owners map[string]string, err error) {
 	if len(o.files) > 0 {
 		if len(args) > 0 {
@@ -127,8 +128,7 @@ func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOpti
 	return targets, nil, nil
 }
 
-// targetsOfFiles takes deployments first, then packages before those that they
-// depend on.
+// targetsOfFiles orders deployments first, then each package before its dependencies.
 func (p *program) targetsOfFiles(ctx context.Context, files []string) (targets []target, owners map[string]string, err error) {
 	set, err := p.loadManifests(ctx, files, loadOptions{stored: true})
 	if err != nil {
@@ -164,8 +164,8 @@ type deletion struct {
 	p *program
 	c *client.Client
 	o deleteOptions
-	// owners are the packages that deployments must belong to; others are deleted whosever
-	// they are.
+	// owners maps a deployment to the package that it must belong to. A deployment without an entry
+	// is deleted whatever its package.
 	owners map[string]string
 	// leaving are the deployments whose units are being removed.
 	leaving []string
@@ -215,7 +215,8 @@ func (d *deletion) send(ctx context.Context, t target) (client.WriteResult, erro
 	case t.kind.collection == client.Clusters:
 		return d.c.DeleteCluster(ctx, t.name, client.WriteOptions{Force: d.o.force})
 	case d.o.cluster != "":
-		// The server waits: the deployment stays, so there is no end of it to see.
+		// The server does the waiting: the deployment stays, so the client can't wait for it to
+		// disappear.
 		return d.deleteDeployment(ctx, t.name, client.WriteOptions{Cluster: d.o.cluster, Wait: d.o.wait})
 	case t.kind.collection == client.Deployments:
 		return d.deleteDeployment(ctx, t.name, client.WriteOptions{})
@@ -223,7 +224,7 @@ func (d *deletion) send(ctx context.Context, t target) (client.WriteResult, erro
 	return d.c.DeletePackage(ctx, t.name, client.WriteOptions{Cascade: d.o.cascade})
 }
 
-// ending are the deployments that end when a target is deleted.
+// ending returns the deployments that are deleted with a target.
 func (d *deletion) ending(ctx context.Context, t target) ([]model.Deployment, error) {
 	switch {
 	case t.kind.collection == client.Packages && d.o.cascade:
@@ -233,27 +234,29 @@ func (d *deletion) ending(ctx context.Context, t target) ([]model.Deployment, er
 	}
 	deployment, err := d.c.GetDeployment(ctx, t.name)
 	if client.NotFound(err) {
-		return []model.Deployment{{Key: t.name}}, nil // the deletion has the last word
+		return []model.Deployment{{Key: t.name}}, nil // let the delete request decide
 	}
 	return []model.Deployment{deployment}, err
 }
 
-// endText says what ends with a deployment; along: it goes with its package.
+// endText describes what is deleted with a deployment. along means that the deployment is deleted
+// with its package.
 func endText(d model.Deployment, along bool) (text string) {
 	if along {
 		text = "  deployment/" + d.Key + " goes with it\n"
 	}
 	if d.VolumeClaim != "" {
-		return text + fmt.Sprintf("  its objects stay on claim %[1]s: apply it again to go on with them\n"+
+		return text + fmt.Sprintf("  its objects stay on claim %[1]s: apply it again to keep using them\n"+
 			"  to delete them, in the CRM's namespace: kubectl delete pvc %[1]s\n", d.VolumeClaim)
 	}
 	if len(d.PlacedOn) > 0 {
-		text += fmt.Sprintf("  this ends %s in %s, with the objects held there\n", model.Counted(len(d.PlacedOn), "unit"), model.NameList(d.Summary().Clusters))
+		text += fmt.Sprintf("  this deletes %s in %s, with the objects held there\n", model.Counted(len(d.PlacedOn), "unit"), model.NameList(d.Summary().Clusters))
 	}
 	return text
 }
 
-// deleteDeployment deletes a deployment if it belongs to whom it must.
+// deleteDeployment deletes a deployment. If owners names a package for it, the deployment must
+// still belong to that package.
 func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.WriteOptions) (client.WriteResult, error) {
 	if pkg, bound := d.owners[key]; bound {
 		return deleteOwn(ctx, d.c, key, pkg, o)
@@ -261,8 +264,8 @@ func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.Wr
 	return d.c.DeleteDeployment(ctx, key, o)
 }
 
-// waitGone waits until the deleted deployments are forgotten, which is when
-// their last unit is gone.
+// waitGone waits until the deleted deployments disappear, which happens when their last unit is
+// gone.
 func (d *deletion) waitGone(ctx context.Context) error {
 	wait := d.o.wait
 	if wait == 0 {
@@ -276,16 +279,15 @@ func (d *deletion) waitGone(ctx context.Context) error {
 		case err == nil:
 			d.leaving = d.leaving[1:]
 		case errors.Is(context.Cause(waiting), errWaitOver):
-			return timeoutf("after %v deployment/%s still has units%s; its delete goes on", wait, d.leaving[0], d.left(ctx, d.leaving[0]))
+			return timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, d.leaving[0], d.left(ctx, d.leaving[0]))
 		case model.CodeOf(err) != model.CodeGone:
-			return fmt.Errorf("wait for the end of deployment/%s: %w", d.leaving[0], err)
+			return fmt.Errorf("wait for the deletion of deployment/%s: %w", d.leaving[0], err)
 		}
 	}
 	return nil
 }
 
-// left says where the units of a deployment are and what keeps them, as far as
-// that can be found out.
+// left describes where a deployment still has units and why, as far as that is known.
 func (d *deletion) left(ctx context.Context, key string) string {
 	ctx, cancel := context.WithTimeout(ctx, askingFor)
 	defer cancel()
@@ -332,8 +334,8 @@ func (d *deletion) waitOne(ctx context.Context, key string) error {
 	}
 }
 
-// backAgain reports whether somebody has put the deployment again meanwhile,
-// which takes the delete back.
+// backAgain reports whether the deployment was applied again in the meantime, which cancels the
+// delete.
 func (d *deletion) backAgain(raw []byte) bool {
 	deployment, err := model.ParseDeployment(raw)
 	return err == nil && deployment.DeletionRequestedAt == nil

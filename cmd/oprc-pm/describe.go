@@ -17,11 +17,14 @@ import (
 func (p *program) describeCommand() *cobra.Command {
 	return p.clientFlags(&cobra.Command{
 		Use:   "describe KIND NAME... | KIND/NAME...",
-		Short: "Show everything about a resource, for people",
-		Long: `Show a resource with what belongs to it: a package with its classes, functions
-and deployments; a deployment with its conditions, its rollout, where it is placed
-and why, its units and events; a cluster with its health, its units and events.
-Programs read get -o json instead.`,
+		Short: "Show the details of a resource",
+		Long: `Show a resource and everything that belongs to it:
+
+  package     its classes, functions and deployments
+  deployment  its conditions, rollout, placement with reasons, units and events
+  cluster     its health, units and events
+
+The output is meant for people. In scripts, use get -o json.`,
 		Example: `  oprc-pm describe deployment Record
   oprc-pm describe package example
   oprc-pm describe cluster oaas-1`,
@@ -76,7 +79,7 @@ func (d *description) describe(ctx context.Context, k *kind, raw json.RawMessage
 	case client.Clusters:
 		return decodeThen(raw, func(cluster clusterRow) error { return d.describeCluster(ctx, cluster) })
 	}
-	// The others are flat: all there is, is in the document.
+	// Other kinds have nothing beyond their document.
 	text, err := model.MarshalYAML(raw)
 	if err != nil {
 		return err
@@ -105,14 +108,14 @@ func (d *description) fields(pairs ...string) {
 		if pairs[i+1] != "" {
 			name := pairs[i]
 			if name != "" {
-				name += ":" // without one, the value goes on below the one before
+				name += ":" // without a name, the value continues the previous line
 			}
 			d.p.printf("%-*s  %s\n", width+1, name, cell(pairs[i+1]))
 		}
 	}
 }
 
-// section prints a titled table, indented; an empty one says so.
+// section prints an indented table with a title, or "none" if it is empty.
 func (d *description) section(title string, t table) {
 	d.p.printf("\n%s:\n", title)
 	if len(t.rows) == 0 {
@@ -185,7 +188,7 @@ func (d *description) deploymentsSection(ctx context.Context, query url.Values) 
 	return nil
 }
 
-// tableOf makes the table that get would print of values at hand.
+// tableOf builds the table that get would print for these values.
 func tableOf[T any](values []T, columns []column[T], now time.Time) (table, error) {
 	raws := make([]json.RawMessage, len(values))
 	for i, v := range values {

@@ -42,7 +42,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	return d.eventsSection(ctx, model.EventAboutCluster, c.Name)
 }
 
-// loadText is what a CRM says of its load.
+// loadText formats the load that a CRM reports.
 func loadText(load *model.ClusterLoad) string {
 	if load == nil {
 		return ""

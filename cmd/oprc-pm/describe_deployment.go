@@ -25,7 +25,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err != nil {
 		return err
 	}
-	// Without a plan, which not every server has, reasons are missing.
+	// Not every server can return a plan; without one, the reasons are omitted.
 	planned, err := d.c.GetPlan(ctx, dep.Key)
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
 		return err
@@ -62,8 +62,8 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	return nil
 }
 
-// deploymentFields prints what a deployment is, and how. ways are what can be done about a change
-// that waits for objects.
+// deploymentFields prints the settings and state of a deployment. ways are the user's options for a
+// change that waits because it would lose objects.
 func (d *description) deploymentFields(dep model.Deployment, cause string, ways []string) {
 	lastError, availability := "", ""
 	if dep.Status != nil {
@@ -145,15 +145,15 @@ func (d *description) placementSection(dep model.Deployment, planned client.Plan
 	}
 }
 
-// What describe asks of clusters about units that are on their way.
+// Limits for the queries that describe sends to clusters about pending units.
 const (
 	maxAsked  = 5
 	askingFor = 3 * time.Second
 )
 
-// askClusters adds what the clusters say now of units that are on their way
-// without a word of why they do not run: what is recorded changes with their
-// phase only. A cluster that does not answer leaves things as they are.
+// askClusters adds the clusters' current message to pending units that have no recorded reason for
+// not running. Records change only when the phase changes, so they may lack it. If a cluster does
+// not respond, its units stay unchanged.
 func (d *description) askClusters(ctx context.Context, units []model.UnitStatus) {
 	ctx, cancel := context.WithTimeout(ctx, askingFor)
 	defer cancel()
@@ -178,13 +178,13 @@ func (d *description) askClusters(ctx context.Context, units []model.UnitStatus)
 // shownEvents is how many events describe shows.
 const shownEvents = 20
 
-// eventsSection lists the newest events about something.
+// eventsSection lists the newest events about a resource.
 func (d *description) eventsSection(ctx context.Context, kind, name string) error {
 	events, err := d.c.ListEvents(ctx, url.Values{"kind": {kind}, "name": {name}, "limit": {strconv.Itoa(shownEvents)}})
 	if err != nil && !client.NotFound(err) {
 		return err
 	}
-	// Those up to a deletion are about an earlier one of the same name.
+	// Events up to a deletion belong to an earlier resource of the same name.
 	for i, e := range slices.Backward(events) {
 		if e.Reason == dispatch.ReasonDeleted {
 			events = events[i+1:]
@@ -207,7 +207,7 @@ func (d *description) eventsSection(ctx context.Context, kind, name string) erro
 	return nil
 }
 
-// asWritten is a requirement as it was written: above 1 in percent.
+// asWritten formats a requirement as the user wrote it: values above 1 are percentages.
 func asWritten(share float64) string {
 	if share > 1 {
 		return fmt.Sprintf("%g%%", share)

@@ -10,9 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// troubleSection lists the clusters of a deployment that are not healthy: what is
-// recorded of the units there is what they were when they were last seen. Without
-// trouble there is no section.
+// troubleSection lists the unhealthy clusters of a deployment. The records of their units show the
+// last known state. If all clusters are healthy, it prints nothing.
 func (d *description) troubleSection(ctx context.Context, dep model.Deployment, units []model.UnitStatus) error {
 	at := map[string]bool{}
 	for _, p := range dep.PlacedOn {
@@ -42,19 +41,19 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 	return nil
 }
 
-// consequence says what will be done about a cluster that is not healthy.
+// consequence describes what the control plane will do about an unhealthy cluster.
 func consequence(dep model.Deployment, units []model.UnitStatus, cluster, status string) string {
 	placed := slices.ContainsFunc(dep.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
 	on := dep.Failover != nil && dep.Failover.Enabled
 	switch {
 	case !placed && slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster }):
-		return "left already; what is still there is removed once it answers"
+		return "units have moved; leftovers are removed when the cluster is back"
 	case status != model.ClusterUnhealthy:
 		return "nothing, unless it gets worse"
 	case !on:
 		return "stays: failover is not enabled"
 	case dep.Failover.Toleration != nil:
-		return fmt.Sprintf("is left when it has been so for %v", *dep.Failover.Toleration)
+		return fmt.Sprintf("units move away after %v in this state", *dep.Failover.Toleration)
 	}
-	return "is left when it has been so for crm.failover.toleration"
+	return "units move away after crm.failover.toleration in this state"
 }

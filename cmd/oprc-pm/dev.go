@@ -31,14 +31,14 @@ import (
 var devClusters = []string{"oaas-1", "oaas-2"}
 
 const (
-	// devShutdown bounds the end of a development node: nobody depends on it.
+	// devShutdown limits the shutdown of a development node; nothing depends on the node.
 	devShutdown = 4 * time.Second
-	// devWait bounds the wait for what --apply applies.
+	// devWait limits the wait for the deployments of --apply.
 	devWait = time.Minute
-	// devProbe is the time between two probes of a cluster: one that is stopped
-	// shows after two or three.
+	// devProbe is the interval between probes of a cluster. A stopped cluster is detected after two
+	// or three probes.
 	devProbe = 2 * time.Second
-	// devTimeToRunning makes the way to RUNNING visible.
+	// devTimeToRunning is long enough for the user to see the phases before RUNNING.
 	devTimeToRunning = 500 * time.Millisecond
 )
 
@@ -47,7 +47,7 @@ type devOptions struct {
 	dataDir  string
 	httpAddr string
 	apply    []string
-	// example applies the program's own example, printExample only prints it.
+	// example applies the built-in example; printExample only prints it.
 	example, printExample bool
 	logLevel              string
 	readyFile             string
@@ -58,13 +58,12 @@ func (p *program) devCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run one node with two simulated clusters, for development",
-		Long: `Run a node of its own with two simulated clusters, oaas-1 and oaas-2, all on
-loopback. The state is kept in the data directory: a second run continues where
-the first ended. Each cluster can be stopped and started again while the node
-runs; how is printed once it is up.
+		Long: `Run a single node with two simulated clusters, oaas-1 and oaas-2, all on loopback. The
+state is kept in the data directory, so the next run continues with it. You can stop and
+restart each cluster while the node runs; the node prints the commands once it is up.
 
-The program has an example with it: --example applies it, --print-example prints it, to
-be changed and applied.`,
+The program has a built-in example. --example applies it. --print-example prints it, so
+that you can edit and apply it.`,
 		Example: `  oprc-pm dev --example
   oprc-pm dev --print-example > echo.yml
   oprc-pm dev --apply deploy/examples/echo.yml
@@ -76,8 +75,8 @@ be changed and applied.`,
 	flags.StringVar(&o.dataDir, "data-dir", "data/dev", "`DIR` that holds all state")
 	flags.StringVar(&o.httpAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")
-	flags.BoolVar(&o.example, "example", false, "apply the example that the program has with it once the node is ready")
-	flags.BoolVar(&o.printExample, "print-example", false, "print that example, and start nothing")
+	flags.BoolVar(&o.example, "example", false, "apply the built-in example once the node is ready")
+	flags.BoolVar(&o.printExample, "print-example", false, "print the built-in example and exit")
 	flags.StringVar(&o.logLevel, "log-level", "error", "debug, info, warn or error")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
@@ -103,7 +102,7 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	}
 	cfg := devConfig(o)
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
-		p.printf("The node continues from %s. The files are applied again, over later changes to what they describe.\n", o.dataDir)
+		p.printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
 	}
 	logger, err := newLogger(p.err, cfg.Observability)
 	if err != nil {
@@ -116,7 +115,7 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	if err != nil {
 		return err
 	}
-	// Last to go: the node's last calls still get their answers.
+	// Stopped last, so that the node's final calls still get responses.
 	defer sims.stop()
 	for name, url := range sims.urls {
 		cluster := config.DefaultCRMCluster()
@@ -133,8 +132,8 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	return p.serve(ctx, s, o.readyFile, func(ctx context.Context) error { return p.devReady(ctx, s, sims, o, set) })
 }
 
-// devConfig is a node alone on loopback. Its ports but the API's are any: nobody
-// else needs to find them.
+// devConfig configures a single node on loopback. Only the API port is fixed, because nothing else
+// needs to find the other ports.
 func devConfig(o devOptions) config.Config {
 	cfg := config.DefaultConfig()
 	cfg.Server.HTTPAddr = o.httpAddr
@@ -143,11 +142,11 @@ func devConfig(o devOptions) config.Config {
 	cfg.Cluster.DataDir = filepath.Join(o.dataDir, "node")
 	cfg.Cluster.ClusterAddr = "127.0.0.1:0"
 	cfg.Cluster.GossipAddr = "127.0.0.1:0"
-	// There is nobody to wait for: the node elects itself sooner.
+	// There are no peers to wait for, so the node can elect itself sooner.
 	cfg.Raft.HeartbeatTimeout = 200 * time.Millisecond
 	cfg.Raft.ElectionTimeout = 200 * time.Millisecond
 	cfg.Raft.LeaderLeaseTimeout = 100 * time.Millisecond
-	// What happens to a cluster is to be seen while one looks.
+	// The user should see changes of a cluster's health right away.
 	cfg.CRM.HealthCheckInterval = devProbe
 	cfg.CRM.CircuitBreaker.Timeout = devProbe
 	cfg.CRM.CircuitBreaker.RetryTimeout = 2 * devProbe
@@ -159,7 +158,7 @@ func devConfig(o devOptions) config.Config {
 	return cfg
 }
 
-// devReady applies what is to be applied and tells where everything is.
+// devReady applies the requested files and prints the addresses.
 func (p *program) devReady(ctx context.Context, s *service, sims *simulators, o devOptions, set manifests) error {
 	url := "http://" + s.advertised
 	cfg := client.DefaultConfig()
@@ -169,7 +168,7 @@ func (p *program) devReady(ctx context.Context, s *service, sims *simulators, o 
 		return err
 	}
 	defer c.Close()
-	// A linearizable read is answered when the node leads: until then it waits.
+	// A linearizable read blocks until the node is the leader.
 	stored, err := c.ListRaw(ctx, client.Resource(client.Packages), nil, 1)
 	if err != nil {
 		return fmt.Errorf("wait for the node: %w", err)
@@ -189,7 +188,7 @@ func (p *program) devReady(ctx context.Context, s *service, sims *simulators, o 
 	return nil
 }
 
-// invoked is how this program is called from where it was started.
+// invoked returns the command that runs this program from the current directory.
 func invoked() string {
 	const name = "oprc-pm"
 	if filepath.Base(os.Args[0]) == name {
@@ -198,7 +197,7 @@ func invoked() string {
 	return name
 }
 
-// serverFlag is what a command needs to reach the node at url.
+// serverFlag returns the flag that a command needs to reach the node at url.
 func serverFlag(url string) string {
 	if url == client.DefaultConfig().Servers[0] {
 		return ""
@@ -206,7 +205,7 @@ func serverFlag(url string) string {
 	return " --server " + shell.Quote(url)
 }
 
-// devGoOn tells what to do with the node, and where nothing is stored how to get something.
+// devGoOn prints the next steps and, if the store is empty, how to apply an example.
 func (p *program) devGoOn(url string, empty bool) {
 	flag, name := serverFlag(url), invoked()
 	if empty {
@@ -214,12 +213,12 @@ func (p *program) devGoOn(url string, empty bool) {
 		p.printf("  %s dev --print-example > echo.yml\n", name)
 		p.printf("  %s apply -f echo.yml --wait%s\n", name, flag)
 	}
-	p.printf("\nTo go on, in another terminal:\n")
+	p.printf("\nTo continue, in another terminal:\n")
 	p.printf("  %s get deployments%s\n", name, flag)
 	p.printf("  %s describe deployment NAME%s\n", name, flag)
 }
 
-// devTry tells how to watch the control plane at work when a cluster fails.
+// devTry prints how to make a cluster fail and watch the control plane react.
 func (p *program) devTry(url string, sims *simulators) {
 	flag, name := serverFlag(url), invoked()
 	last := devClusters[len(devClusters)-1]
@@ -232,8 +231,8 @@ func (p *program) devTry(url string, sims *simulators) {
 	p.printf("  %s get events%s\n", name, flag)
 }
 
-// devApply applies a set and shows it on its way. What does not run in the end
-// is told, and the node stays up to be looked at.
+// devApply applies a set and shows its progress. It reports deployments that don't come up, and
+// leaves the node running for inspection.
 func (p *program) devApply(ctx context.Context, c *client.Client, set manifests) error {
 	done, err := p.applyManifests(ctx, c, set)
 	p.endWarnings()
@@ -249,7 +248,7 @@ func (p *program) devApply(ctx context.Context, c *client.Client, set manifests)
 		_, _ = fmt.Fprint(p.err, errorText(err))
 	}
 	if p.terminal(p.err) && len(applied) <= maxLive {
-		return nil // the table is there already
+		return nil // the table was already printed
 	}
 	p.printf("\n")
 	return p.printUnits(ctx, c, applied)
@@ -269,9 +268,8 @@ func (p *program) printUnits(ctx context.Context, c *client.Client, applied []ap
 	return nil
 }
 
-// simulators are the clusters of a development node. urls are where their CRMs
-// answer, controls where they are told to misbehave, also while they refuse all
-// calls.
+// simulators are the clusters of a development node. urls are the addresses of their CRMs. controls
+// are the addresses for fault injection, which work even while a CRM refuses all calls.
 type simulators struct {
 	urls, controls map[string]string
 
@@ -282,7 +280,7 @@ type simulators struct {
 
 // startSims starts the clusters of a node whose API is at httpAddr.
 func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*simulators, error) {
-	// They outlive ctx, which is what tells the node to stop.
+	// They outlive ctx, whose cancellation stops the node.
 	run, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s := &simulators{urls: map[string]string{}, controls: map[string]string{}, cancel: cancel, logger: logger}
 	for i, name := range devClusters {
@@ -304,8 +302,8 @@ func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logge
 	return s, nil
 }
 
-// controlAddr is where a cluster is told to misbehave, the same in each run: 8181 and 8182 beside
-// an API at 8080.
+// controlAddr returns a cluster's address for fault injection. It is the same in each run: 8181 and
+// 8182 for an API at 8080.
 func controlAddr(httpAddr string, i int) string {
 	_, text, err := net.SplitHostPort(httpAddr)
 	port, bad := strconv.Atoi(text)

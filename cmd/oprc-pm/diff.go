@@ -20,8 +20,8 @@ func (p *program) diffCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "diff -f FILE|DIR|-",
 		Short: "Show what apply would change",
-		Long: `Compare what files describe with what the server holds, as YAML, without what
-the server adds. The exit code is 0 when apply would change nothing and 1 when it
+		Long: `Compare the files with what the server stores, as YAML, ignoring the fields that the
+server adds. The command exits with 0 if apply would change nothing, and with 1 if it
 would change something.`,
 		Example: `  oprc-pm diff -f deploy/examples/echo.yml
   oprc-pm diff -f deploy/examples || oprc-pm apply -f deploy/examples`,
@@ -86,16 +86,16 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 type difference struct {
 	p *program
 	c *client.Client
-	// changed are the KIND/NAME of those that do.
+	// changed holds the KIND/NAME of each document that differs.
 	changed map[string]bool
-	// updated are the packages among them that the server has.
+	// updated lists the changed packages that already exist on the server.
 	updated []string
 	// targets are the clusters that deployments may name.
 	targets *manifest.Targets
 }
 
 func (d *difference) compare(ctx context.Context, part manifests) error {
-	// What it carries over is seen by the caller, too: lists are shared.
+	// The caller also sees what this carries over, because the slices are shared.
 	if err := d.p.keepSwitches(ctx, d.c, &part); err != nil {
 		return err
 	}
@@ -139,8 +139,8 @@ func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, p
 	return nil
 }
 
-// stakes warns of objects that would be lost by what differs, where that is too much to be
-// looked at as a whole. Packages are looked at with their deployments.
+// stakes warns about objects that the changes would lose, for sets that are too large to plan as a
+// whole. Each package is planned with its deployments.
 func (d *difference) stakes(ctx context.Context, set *export.Documents) error {
 	var part manifests
 	together := map[string]bool{}
@@ -183,8 +183,8 @@ func (d *difference) stakes(ctx context.Context, set *export.Documents) error {
 	return err
 }
 
-// serverForm is the user's part of what the server holds as YAML, "" for
-// nothing.
+// serverForm returns the user-written part of a stored document as YAML, or "" if the document does
+// not exist.
 func serverForm[T any](ctx context.Context, c *client.Client, path string, parse func([]byte) (T, error), encode func(T) ([]byte, error)) (string, error) {
 	raw, _, err := c.GetRaw(ctx, path, nil)
 	if client.NotFound(err) {

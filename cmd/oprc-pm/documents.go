@@ -16,24 +16,25 @@ import (
 )
 
 const (
-	// enoughProblems is when reading on would only find more.
+	// enoughProblems is the number of problems after which reading stops.
 	enoughProblems = 100
-	// wholeBytes is how much text is held in memory as a whole, and batchDocuments how many
-	// documents of what is longer.
+	// wholeBytes is the largest input that is held in memory at once. Larger input is processed in
+	// batches of batchDocuments.
 	wholeBytes     = 4 << 20
 	batchDocuments = 100
 )
 
-// loadedDocuments are what -f names, in any number and length.
+// loadedDocuments are the documents from -f, of any number and size.
 type loadedDocuments struct {
 	*export.Documents
-	// doubt says which file may not be the whole of an export, and why; "" for none.
+	// doubt names a file that may be a truncated export, and why; "" if there is none.
 	doubt string
-	// places are the projects of packages that say one.
+	// places holds the project of each package that names one.
 	places map[string]string
-	// doubts are about what no cluster can run: whoever stores it has to judge.
+	// doubts are values that no cluster can run. The code that stores them decides whether to
+	// refuse them.
 	doubts []manifest.Doubt
-	// functions finds mistakes about them.
+	// functions finds mistakes in the documents' use of functions.
 	functions manifest.Functions
 }
 
@@ -87,13 +88,13 @@ func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from 
 
 // readStream reads one file.
 func (p *program) readStream(ctx context.Context, set *loadedDocuments, file string, strict bool, images *images) ([]model.Problem, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout) // of a URL; nothing else heeds it
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
 	defer cancel()
 	source, err := p.openManifest(ctx, file)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = source.Close() }() // only read
+	defer func() { _ = source.Close() }() // opened read-only
 	var problems []model.Problem
 	documents := export.NewReader(model.NewTextReader(source))
 	last := 0
@@ -126,7 +127,7 @@ func (p *program) readStream(ctx context.Context, set *loadedDocuments, file str
 	}
 	end := documents.End()
 	if end.Cut {
-		return nil, usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is whole",
+		return nil, usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
 			fileName(file), last)
 	}
 	if end.Doubt != "" && set.doubt == "" {
@@ -143,7 +144,7 @@ func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, e
 	}
 	found, err := model.DecodeManifests(d.Text, format)
 	if err != nil {
-		// Only now: with as many empty lines before it, lines are counted as in the stream.
+		// Only on error: pad with empty lines, so that line numbers match the stream.
 		_, err = model.DecodeManifests(append(bytes.Repeat([]byte("\n"), d.Line-1), d.Text...), format)
 		var invalid *model.Error
 		if errors.As(err, &invalid) {
@@ -158,7 +159,7 @@ func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, e
 	return found, nil
 }
 
-// renumber gives the problems of a document that was decoded alone its number in the stream.
+// renumber sets the document's number in the stream on the problems from decoding it alone.
 func renumber(problems []model.Problem, index int) []model.Problem {
 	for i, problem := range problems {
 		if rest, ok := strings.CutPrefix(problem.Path, "document 1"); ok {
@@ -168,7 +169,7 @@ func renumber(problems []model.Problem, index int) []model.Problem {
 	return problems
 }
 
-// addManifest keeps what a document describes.
+// addManifest adds the resources of a document to the set.
 func addManifest(set *export.Documents, m model.Manifest) error {
 	var errs []error
 	add := func(kind storage.Kind, name string, needs []string, members []byte, err error) {
@@ -203,8 +204,8 @@ func addManifest(set *export.Documents, m model.Manifest) error {
 	return errors.Join(errs...)
 }
 
-// eachBatch calls fn with all documents, so that they are judged as a whole; when they are
-// too many for that, for some at a time, in the order in which they are stored.
+// eachBatch calls fn with all documents, so that they are validated together. If there are too
+// many, it calls fn in batches, in the order in which they are stored.
 func eachBatch(set *export.Documents, fn func(manifests) error) error {
 	whole := set.Size() <= wholeBytes
 	packages := set.Names(storage.KindPackage)

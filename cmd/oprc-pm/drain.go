@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// drain goes on serving for a while after the node was told to stop: load balancers and
-// Kubernetes learn late that it is going, and send new connections until then. It says that it
-// is not ready, hands leadership over, and sends clients away with their answers. Another
-// signal to stop, or a fault, ends the delay.
+// drain keeps serving for a while after the stop signal, because load balancers and Kubernetes
+// learn of the shutdown late and still send new connections. The node reports not ready, transfers
+// leadership, and closes each client's connection after the response. A second stop signal, or a
+// fault, cuts the delay short.
 func (s *service) drain(delay time.Duration) {
 	if delay <= 0 {
 		return

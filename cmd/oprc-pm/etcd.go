@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// etcdBackend is a node over a shared etcd.
+// etcdBackend opens a node that stores its state in a shared etcd.
 func etcdBackend(ctx context.Context, cfg config.Config, httpAddr string, deps etcd.Deps) (*backend, error) {
 	ec, err := etcdConfig(cfg, httpAddr, deps.Logger)
 	if err != nil {
@@ -44,7 +44,7 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr string, deps e
 	}, nil
 }
 
-// etcdConfig is for a node whose API is reachable at httpAddr.
+// etcdConfig returns the etcd settings of a node whose API is reachable at httpAddr.
 func etcdConfig(c config.Config, httpAddr string, logger *slog.Logger) (etcd.Config, error) {
 	e := c.Storage.Etcd
 	ec := etcd.DefaultConfig()
@@ -63,15 +63,14 @@ func etcdConfig(c config.Config, httpAddr string, logger *slog.Logger) (etcd.Con
 	return ec, nil
 }
 
-// encrypted tells whether etcd is spoken to over TLS: whoever names certificates means them to be
-// used.
+// encrypted reports whether the connection to etcd uses TLS. Configuring certificates implies TLS.
 func encrypted(e config.Etcd) bool {
 	return e.TLS.Enabled || e.TLS.CACertPath != "" || e.TLS.ClientCertPath != "" ||
 		slices.ContainsFunc(e.Endpoints, func(endpoint string) bool { return strings.HasPrefix(endpoint, "https://") })
 }
 
-// openEtcd says why others, too, may be able to write to the etcd of a node, and so to do
-// everything; "" where its settings show no reason.
+// openEtcd returns a reason why outsiders may be able to write to the node's etcd, which gives them
+// full control. It returns "" if the settings show no such reason.
 func openEtcd(s config.Storage) string {
 	elsewhere := func(endpoint string) bool {
 		_, address, found := strings.Cut(endpoint, "://")
@@ -86,13 +85,13 @@ func openEtcd(s config.Storage) string {
 	case e.Username == "" && e.TLS.ClientCertPath == "":
 		return "the settings have neither a user nor a certificate for it"
 	case !encrypted(e):
-		return "it is spoken to without encryption"
+		return "the connection to it is not encrypted"
 	}
 	return ""
 }
 
-// etcdTLS gives the settings for each new connection: certificates that are renewed need no
-// restart. What cannot be used at the start is an error of the settings.
+// etcdTLS returns a function that builds the TLS settings for each new connection, so that renewed
+// certificates need no restart. Files that are unusable at startup are a configuration error.
 func etcdTLS(t config.TLS, logger *slog.Logger) (func() (*tls.Config, error), error) {
 	files := secretfile.NewTLS(secretfile.TLSConfig{
 		ServerName: t.ServerName, Insecure: t.Insecure,
@@ -109,16 +108,16 @@ func etcdTLS(t config.TLS, logger *slog.Logger) (func() (*tls.Config, error), er
 	return settings, err
 }
 
-// etcdPeers tells of the nodes over one etcd.
+// etcdPeers reports on the nodes that share one etcd.
 type etcdPeers struct {
 	store  *etcd.Store
 	client *http.Client
 }
 
-// peerTimeout bounds the question to another node how far it is.
+// peerTimeout limits the request for another node's progress.
 const peerTimeout = time.Second
 
-// members are the nodes that hold a lease. None of them votes: etcd's servers do.
+// members returns the nodes that hold a lease. None of them is a voter: only etcd's servers vote.
 func (p *etcdPeers) members(ctx context.Context) ([]storage.Member, error) {
 	nodes, leader := p.store.Nodes()
 	own := p.store.Status()
@@ -141,7 +140,7 @@ func (p *etcdPeers) members(ctx context.Context) ([]storage.Member, error) {
 	return list, nil
 }
 
-// ask completes what is known of another node.
+// ask fills in the details of another node by calling it.
 func (p *etcdPeers) ask(ctx context.Context, m *storage.Member) {
 	details, err := p.details(ctx, m.HTTPAddr)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Exit codes, as the help of the program and docs/programs.md tell them.
+// Exit codes, as documented in the program's help and in docs/programs.md.
 const (
 	exitOK          = 0
 	exitFailure     = 1
@@ -23,11 +23,11 @@ const (
 	exitDamaged = 65
 	// exitFault: the node stopped itself because of a fault (EX_SOFTWARE).
 	exitFault = 70
-	// exitInterrupted: a client verb was told to stop (128 + SIGINT).
+	// exitInterrupted: a client command was interrupted (128 + SIGINT).
 	exitInterrupted = 130
 )
 
-// exitError is an error that has decided the exit code.
+// exitError is an error that carries an exit code.
 type exitError struct {
 	code int
 	err  error
@@ -36,22 +36,21 @@ type exitError struct {
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-// usagef makes an error of wrong usage or invalid configuration.
+// usagef returns an error for wrong usage or invalid configuration.
 func usagef(format string, args ...any) error {
 	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
 
-// timeoutf makes an error of something that did not happen in time.
+// timeoutf returns a timeout error.
 func timeoutf(format string, args ...any) error {
 	return &exitError{exitUnavailable, fmt.Errorf(format, args...)}
 }
 
-// errSilent ends the program with a code and without a word: what is to be said
-// has been printed.
+// errSilent exits with a code and no message, because the message was already printed.
 var errSilent = errors.New("silent")
 
-// outputLost is how a run ends whose output was lost. An error that had nothing to do
-// with that comes first.
+// outputLost returns the error of a run whose output could not be written. An unrelated error takes
+// precedence.
 func outputLost(ctx context.Context, err, lost error) error {
 	if err == nil || errors.Is(err, lost) || errors.Is(err, errSilent) || errors.Is(err, context.Canceled) && ctx.Err() == nil {
 		return &exitError{exitFailure, lost}
@@ -59,7 +58,7 @@ func outputLost(ctx context.Context, err, lost error) error {
 	return err
 }
 
-// finish prints err, if there is something to say, and returns the exit code.
+// finish prints err, unless it is nil or silent, and returns the exit code.
 func (p *program) finish(ctx context.Context, err error) int {
 	if err == nil {
 		return exitOK
@@ -94,8 +93,8 @@ func exitCode(ctx context.Context, err error) int {
 	return exitFailure
 }
 
-// errorText is one sentence, with the problems of single fields below it, and without
-// passwords that URLs hold.
+// errorText formats err as one sentence, with field problems below it. Passwords in URLs are
+// masked.
 func errorText(err error) string { return config.MaskURLs(textOf(err)) }
 
 func textOf(err error) string {
@@ -104,7 +103,7 @@ func textOf(err error) string {
 	var text strings.Builder
 	sentence := err.Error()
 	if invalid != nil && len(invalid.Problems) > 0 {
-		// The message of such an error is the problems in one line.
+		// The message of such an error only repeats the problems on one line.
 		counted := "the input has a problem:"
 		if len(invalid.Problems) > 1 {
 			counted = fmt.Sprintf("the input has %d problems:", len(invalid.Problems))

@@ -23,17 +23,17 @@ func (p *program) exportCommand() *cobra.Command {
 	var projects bool
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "export [-f FILE]",
-		Short: "Write all that people asked for as one YAML stream",
-		Long: `Write clusters, packages in the order of their dependencies, deployments and runtime
-states as one YAML stream: what people asked for, of one moment, without what became
-of it. import takes it back, on any control plane; so does apply.
+		Short: "Write the desired state as one YAML stream",
+		Long: `Write clusters, packages in dependency order, deployments and runtime states as one YAML
+stream. It is the desired state at one point in time, without status. You can load it
+into any control plane with import or apply.
 
-With --projects each document says in which project it is, and the projects are there with
-their limits and the roles that were given in them; tokens never are. Only import takes
-that back, each thing to its project.
+With --projects each document names its project, and the stream also contains the
+projects with their limits and grants, but never tokens. Only import can load such a
+stream; it restores each document to its project.
 
-Left out are clusters of the nodes' configuration, deployments that are being deleted,
-unit records, revisions and events: cluster snapshot save keeps those.`,
+The export omits clusters from the nodes' settings, deployments that are being deleted,
+unit records, revisions and events. To keep those, use cluster snapshot save.`,
 		Example: `  oprc-pm export > all.yaml
   oprc-pm export -f all.yaml
   oprc-pm export --projects > all.yaml
@@ -43,7 +43,7 @@ unit records, revisions and events: cluster snapshot save keeps those.`,
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
 	cmd.Flags().StringVar(&from, "from", "", "read the backup in `FILE` instead of a server")
-	cmd.Flags().BoolVar(&projects, "projects", false, "say in which project everything is, and describe projects")
+	cmd.Flags().BoolVar(&projects, "projects", false, "include the projects, and the project of each document")
 	return cmd
 }
 
@@ -68,8 +68,7 @@ func (p *program) writeExport(file string, h backup.Header, documents *export.Do
 	return nil
 }
 
-// documents reads all that people asked for, from a backup or a server. The caller closes
-// them.
+// documents reads the desired state from a backup or a server. The caller closes the result.
 func (p *program) documents(ctx context.Context, from string, projects bool) (documents *export.Documents, h backup.Header, err error) {
 	err = p.withBackup(ctx, from, func(source io.Reader) error {
 		documents, h, err = export.ReadBackup(source, projects)
@@ -78,7 +77,7 @@ func (p *program) documents(ctx context.Context, from string, projects bool) (do
 	return documents, h, err
 }
 
-// withBackup opens the backup in a file, or for "" the one that a server makes.
+// withBackup opens the backup file from or, if from is "", a new backup from the server.
 func (p *program) withBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
 	if from != "" {
 		file, err := os.Open(filepath.Clean(from))

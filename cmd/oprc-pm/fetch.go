@@ -30,8 +30,8 @@ func fetch(ctx context.Context, c *client.Client, g targetGroup, query url.Value
 	return list, nil
 }
 
-// eachFound reads the documents of a group and calls fn for some at a time, and at least
-// once. It reports whether there is more than limit.
+// eachFound reads the documents of a group and calls fn for each batch, at least once. It reports
+// whether there are more than limit.
 func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.Values, limit int, fn func(client.List) error) (more bool, err error) {
 	switch {
 	case len(g.names) > 0:
@@ -49,7 +49,7 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 	case g.kind.below == "" && g.kind.addressable && !g.kind.unpaged:
 		return c.EachPage(ctx, client.Resource(g.kind.collection), query, limit, fn)
 	}
-	// What knows no pages is cut here.
+	// Lists without paging are truncated here.
 	read, told := 0, false
 	err = eachUnpaged(ctx, c, g, query, func(part client.List) error {
 		if limit > 0 && read+len(part.Items) > limit {
@@ -73,10 +73,10 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 	return false, err
 }
 
-// errEnough ends the reading of a list whose rest is not wanted.
+// errEnough stops reading a list when the rest is not needed.
 var errEnough = errors.New("enough is read")
 
-// eachUnpaged reads a collection that knows no pages.
+// eachUnpaged reads a collection that has no paging.
 func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
 	switch {
 	case g.kind.below != "":
@@ -91,7 +91,7 @@ func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url
 	return c.EachPart(ctx, client.Resource(g.kind.collection), query, fn)
 }
 
-// fetchNamed reads the named documents, and misses none.
+// fetchNamed reads the named documents, and fails if one is missing.
 func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.Values) (client.List, error) {
 	var list client.List
 	if g.kind.below == "" && g.kind.addressable {
@@ -126,13 +126,13 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 	return list, nil
 }
 
-// fetchNewest reads the newest documents of a list that holds the oldest of them
-// first. The server cuts it.
+// fetchNewest reads the newest documents of a list that is sorted oldest first. The server
+// truncates it.
 func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url.Values, limit int) (client.List, error) {
 	if limit == 0 {
 		limit = g.kind.newest
 	}
-	// One more tells whether there is more.
+	// One extra item shows whether there are more.
 	query.Set("limit", strconv.Itoa(limit+1))
 	list, err := c.ListRaw(ctx, client.Resource(g.kind.collection), query, 0)
 	if over := len(list.Items) - limit; over > 0 {
@@ -141,8 +141,8 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 	return list, err
 }
 
-// eachBelow reads what belongs to one resource or, resource by resource, to all: the units
-// of a deployment, its revisions.
+// eachBelow reads a sub-collection, such as the units or revisions of a deployment, for one
+// resource or for each resource in turn.
 func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
 	fresh := pick(query, "consistency", "min_index")
 	of := func(owner string) (client.List, error) {

@@ -17,24 +17,24 @@ var filterFlags = []struct{ name, usage string }{
 	{"tag", "packages with any of these tags"},
 	{"name-pattern", "packages whose name contains this"},
 	{"disabled", "packages that are disabled (true) or not (false)"},
-	{"package", "deployments, classes, functions, records of this package"},
-	{"class", "deployments, records of this class"},
+	{"package", "deployments, classes, functions and records of this package"},
+	{"class", "deployments and records of this class"},
 	{"env", "deployments that target this cluster, units in it, records of this environment"},
 	{"cluster", "units and records in this cluster"},
-	{"condition", "deployments in this condition, as RUNNING"},
-	{"status", "records in this condition or phase, as Running"},
+	{"condition", "deployments in this condition, such as RUNNING"},
+	{"status", "records in this condition or phase, such as Running"},
 	{"deployment", "units and revisions of this deployment"},
-	{"kind", "events about deployments, clusters, packages or nodes: deployment, cluster, package or node"},
-	{"name", "events about the one of this name"},
-	{"type", "events of this type, Normal, Warning or Alarm, or of several, as Warning,Alarm"},
-	{"reason", "events with this reason, as Moved"},
-	{"text", "events in whose name, reason, message or cluster this is found"},
-	{"by", "events that somebody of this name led to"},
+	{"kind", "events about this kind of resource: deployment, cluster, package or node"},
+	{"name", "events about the resource with this name"},
+	{"type", "events of this type (Normal, Warning or Alarm), or of several, such as Warning,Alarm"},
+	{"reason", "events with this reason, such as Moved"},
+	{"text", "events whose name, reason, message or cluster contains this text"},
+	{"by", "events caused by the user with this name"},
 	{"before", "events before this sequence number"},
-	{"since", "events since a time, a sequence number, or so long ago, as 1h"},
+	{"since", "events since a time, a sequence number, or a duration ago, such as 1h"},
 }
 
-// recordFilters are those of records and runtimes.
+// recordFilters are the filters of records and runtimes.
 var recordFilters = map[string]string{
 	"package": "package_name", "class": "class_key", "env": "environment", "cluster": "cluster", "status": "status",
 }
@@ -50,8 +50,8 @@ func addFilterFlags(cmd *cobra.Command) {
 	}
 }
 
-// queryOf turns the filters that were given into the kind's query. A filter that
-// the kind does not have is wrong usage, not silently everything.
+// queryOf turns the given filters into the kind's query. A filter that the kind does not support is
+// a usage error, so that it does not silently match everything.
 func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 	query := url.Values{}
 	for _, f := range filterFlags {
@@ -80,8 +80,7 @@ func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 	return query, nil
 }
 
-// The match functions decide on changed documents what the server decides on
-// lists.
+// The match functions filter changed documents in the same way as the server filters lists.
 
 func matchPackage(raw json.RawMessage, query url.Values) bool {
 	var p model.Package

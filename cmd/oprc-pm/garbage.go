@@ -12,24 +12,24 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// What a collection costs is the time of the slowest answers and, while many write, a
-// good part of all the work. A node with little in memory can afford to collect
-// rarely; one with much must not take several times as much. So how much may be
-// allocated between two collections follows from what the last one found in use.
+// Garbage collection adds tail latency and, under heavy writes, takes a large share of the CPU. A
+// node with a small heap can afford to collect rarely, but a node with a large heap must not grow
+// to several times that size. So the allocation allowed between two collections depends on the live
+// heap after the last one.
 const (
-	// heapBudget is what the heap may grow to before collections become as frequent
-	// as they are by default. It is less where the process may not have as much.
+	// heapBudget is the heap size from which collections run at the default frequency. The budget
+	// is lower if the process has a tighter memory limit.
 	heapBudget = 160 << 20
-	// leastGarbage and mostGarbage bound it, in percent of what is in use.
+	// leastGarbage and mostGarbage limit that allocation, in percent of the live heap.
 	leastGarbage = 100
 	mostGarbage  = 400
-	// memoryShare of what its control group allows is for the program, in percent. The
-	// rest is for what the kernel counts beside it, such as buffers of sockets.
+	// memoryShare is the percentage of the cgroup's memory limit that the program uses. The rest is
+	// for kernel memory that counts against the limit, such as socket buffers.
 	memoryShare = 90
 )
 
-// garbagePercent is how much may be allocated until the next collection, in percent of
-// what is in use.
+// garbagePercent returns how much may be allocated until the next collection, in percent of the
+// live heap.
 func garbagePercent(live, budget uint64) int {
 	if live == 0 || live >= budget {
 		return leastGarbage
@@ -38,17 +38,17 @@ func garbagePercent(live, budget uint64) int {
 	return int(min(max(percent, leastGarbage), mostGarbage))
 }
 
-// tuneGarbage sets how often memory is collected and how much of it there may be, until
-// what it returns is called. What the environment says of either stays.
+// tuneGarbage sets the collection frequency and the memory limit until stop is called. It does not
+// override a value that is set in the environment.
 func (p *program) tuneGarbage() (stop func()) { return p.tuneGarbageWithin(memlimit.FromCgroup) }
 
-// tuneGarbageWithin is tuneGarbage with a question that tells how much memory the process
-// may have. An error of it says that there is no bound, or none to be found.
+// tuneGarbageWithin is tuneGarbage with a function that returns the memory limit of the process. An
+// error from allowed means that there is no limit, or that it is unknown.
 func (p *program) tuneGarbageWithin(allowed func() (uint64, error)) (stop func()) {
 	given := func(name string) bool {
 		return slices.ContainsFunc(p.environ, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
 	}
-	limitBefore := debug.SetMemoryLimit(-1) // only asks
+	limitBefore := debug.SetMemoryLimit(-1) // only reads the limit
 	if most, err := allowed(); err == nil && !given("GOMEMLIMIT") {
 		debug.SetMemoryLimit(int64(min(most/100*memoryShare, math.MaxInt64)))
 	}
@@ -80,7 +80,7 @@ func followHeap(budget uint64, done <-chan struct{}) {
 		}
 		metrics.Read(sample)
 		if sample[0].Value.Kind() != metrics.KindUint64 {
-			return // a runtime that does not tell
+			return // the runtime does not report it
 		}
 		if want := garbagePercent(sample[0].Value.Uint64(), budget); want > set+set/10 || want < set-set/10 {
 			debug.SetGCPercent(want)
@@ -89,7 +89,8 @@ func followHeap(budget uint64, done <-chan struct{}) {
 	}
 }
 
-// nextCollection is closed by the next collection: it finds something that nobody uses.
+// nextCollection returns a channel that is closed when the next collection frees an unreferenced
+// object.
 func nextCollection() <-chan struct{} {
 	collected := make(chan struct{})
 	runtime.AddCleanup(new(chan struct{}), func(c chan struct{}) { close(c) }, collected)

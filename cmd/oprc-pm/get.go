@@ -31,13 +31,13 @@ func (p *program) getCommand() *cobra.Command {
 deployments, classes, functions, clusters, units, revisions, events, records,
 runtimes, members and runtime-states.
 
-Records (and runtimes, their older name) are what the clusters themselves say
-they run: every cluster is asked. One that does not answer is named on stderr,
-and the others are listed all the same.
+Records (older name: runtimes) are what the clusters themselves report as running, so
+every cluster is queried. A cluster that does not respond is named on stderr, and the
+others are still listed.
 
-With --watch the list is followed by every change to it, as it happens, also
-across restarts of the server; a name need not exist yet. With -o json each
-change is one line: the change as the API tells it.`,
+With --watch the command prints the list and then every change to it, even across
+restarts of the server. You can watch a name that does not exist yet. With -o json each
+change is one line, in the format of the API.`,
 		Example: `  oprc-pm get packages
   oprc-pm get deployment Record -o yaml
   oprc-pm get deployments --package example --watch
@@ -54,8 +54,8 @@ change is one line: the change as the API tells it.`,
 		},
 	})
 	p.outputFlag(cmd, &o.output)
-	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "go on with every change")
-	cmd.Flags().IntVar(&o.limit, "limit", 0, "show at most so many (0: all, and of events the newest 500)")
+	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
+	cmd.Flags().IntVar(&o.limit, "limit", 0, "maximum number of items (0: all; for events, the newest 500)")
 	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
 	addFilterFlags(cmd)
 	fixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
@@ -110,7 +110,7 @@ func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 	return nil
 }
 
-// getGroup prints the documents of a group as they arrive. alone: nothing else is printed.
+// getGroup prints the documents of a group as they arrive. alone means that it is the only group.
 func (p *program) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
 	list := &listing{p: p, kind: g.kind, output: o.output, single: alone && len(g.names) == 1}
 	first := true
@@ -129,7 +129,7 @@ func (p *program) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	return more, nil
 }
 
-// warnMore tells that a list is not the whole.
+// warnMore warns that a list is incomplete.
 func (p *program) warnMore(k *kind, limit int) {
 	text := "there are more"
 	if k.newest > 0 {
@@ -142,7 +142,7 @@ func (p *program) warnMore(k *kind, limit int) {
 	_, _ = fmt.Fprintf(p.err, "%s; --limit %d was reached\n", text, limit)
 }
 
-// warnFailed names the clusters that a list lacks.
+// warnFailed names the clusters that are missing from a list.
 func (p *program) warnFailed(failed []client.FailedCluster) {
 	for _, f := range failed {
 		switch f.Class {
@@ -156,12 +156,11 @@ func (p *program) warnFailed(failed []client.FailedCluster) {
 	}
 }
 
-// failureText words why a cluster did not answer. A class that is not known here
-// is shown as it is.
+// failureText explains why a cluster did not respond. An unknown class is shown as it is.
 func failureText(class string) string {
 	switch class {
 	case "circuit_open":
-		return "it was not asked, since it has not answered for some time"
+		return "it was skipped, since it has not answered for some time"
 	case "timeout":
 		return "no answer in time"
 	case "retryable":
@@ -171,18 +170,18 @@ func failureText(class string) string {
 	case "not_supported":
 		return "its CRM cannot list"
 	case "no_client":
-		return "the node that was asked does not know how to reach it"
+		return "this node does not know how to reach it"
 	case "busy":
-		return "too many questions wait for it"
+		return "too many requests are queued for it"
 	}
 	return cell(class)
 }
 
-// oldAfter is how long a node may be without its leader before what it tells
-// from its own memory is marked: a few heartbeats are lost now and then.
+// oldAfter is how long a node may be out of contact with the leader before its local reads are
+// marked as stale. It allows for a few lost heartbeats.
 const oldAfter = 3 * time.Second
 
-// warnOld tells that the node that answered may not know what is new.
+// warnOld warns that the response may be stale.
 func (p *program) warnOld(m client.Meta) {
 	switch {
 	case m.LastContact < 0:

@@ -27,24 +27,24 @@ func (p *program) gitopsCommand() *cobra.Command {
 	var o gitopsOptions
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "gitops",
-		Short: "Keep the control plane as resources in Kubernetes say",
-		Long: `Watch resources OPackage, OClassDeployment and OCluster (pm.oaas.io) in Kubernetes, and
-keep the documents of the control plane as they say, until stopped. Each resource says in
-its conditions how that goes. So whatever applies resources, such as Argo CD and Flux,
-runs packages here.
+		Short: "Sync the control plane from resources in Kubernetes",
+		Long: `Watch OPackage, OClassDeployment and OCluster resources (pm.oaas.io) in Kubernetes, and
+keep the documents of the control plane in sync with them, until stopped. Each resource
+reports the result in its conditions. This lets tools such as Argo CD and Flux deploy
+packages.
 
-What others change is put back, and an event says so. A deployment that was rolled back
-stays there until its resource changes; a pause, a cordon and a drain stay. With a
-resource its documents go, except with the annotation pm.oaas.io/on-delete: keep. The
-Helm chart runs this with gitops.enabled.`,
+Changes made in other ways are reverted, with an event. A deployment that was rolled back
+stays rolled back until its resource changes. A pause, a cordon and a drain are kept.
+Deleting a resource deletes its documents, unless the resource has the annotation
+pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled is set.`,
 		Example: `  oprc-pm gitops --namespace shop --kubeconfig ~/.kube/config
   oprc-pm gitops --namespace shop=retail,mail=office --token-file /run/secrets/token`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.gitops(cmd.Context(), o) },
 	})
-	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, and where its documents go (default: that of the access)")
-	cmd.Flags().StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` with the access to Kubernetes (default: the pod's service account)")
-	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGrace, "how long a document stays after its resource ceased to describe it")
+	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, each with the project for its documents (default: the namespace of the kubeconfig or pod)")
+	cmd.Flags().StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
+	cmd.Flags().DurationVar(&o.grace, "grace", gitops.DefaultGrace, "how long to keep a document after its resource stops describing it")
 	cmd.AddCommand(p.gitopsReleaseCommand())
 	return cmd
 }
@@ -53,9 +53,9 @@ func (p *program) gitopsReleaseCommand() *cobra.Command {
 	var cfg kube.Config
 	cmd := &cobra.Command{
 		Use:   "release",
-		Short: "Free resources that cannot vanish because oprc-pm gitops does not run any more",
-		Long: `Let resources vanish that are being deleted and wait for oprc-pm gitops, which is gone.
-What they describe stays in the control plane.`,
+		Short: "Release resources that hang in deletion because oprc-pm gitops no longer runs",
+		Long: `Release resources whose deletion waits for oprc-pm gitops, if that no longer runs.
+Their documents stay in the control plane.`,
 		Example: `  oprc-pm gitops release --kubeconfig ~/.kube/config
   oprc-pm gitops release --namespace shop`,
 		Args: usageArgs(cobra.NoArgs),
@@ -76,7 +76,7 @@ What they describe stays in the control plane.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "`FILE` with the access to Kubernetes (default: the pod's service account)")
+	cmd.Flags().StringVar(&cfg.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
 	cmd.Flags().StringVar(&cfg.Namespace, "namespace", "", "only in this `NAMESPACE`")
 	return cmd
 }
@@ -97,16 +97,17 @@ func (p *program) gitops(ctx context.Context, o gitopsOptions) error {
 			return usagef("--namespace must be NAMESPACE or NAMESPACE=PROJECT, each once, got %q", text)
 		}
 		if !given && len(o.namespaces) > 1 {
-			project = model.DefaultProject // whoever writes there must not reach the others'
+			project = model.DefaultProject // users of this namespace must not reach other projects
 		}
 		namespaces[namespace] = project
 	}
 	logger := slog.New(slog.NewTextHandler(p.err, &slog.HandlerOptions{ReplaceAttr: maskAttr}))
-	logger.Info("keeping the control plane as resources say", "namespaces", strings.Join(o.namespaces, ","), "servers", p.servers)
+	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.servers)
 	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Client: p.lastingClient, Logger: logger, Grace: o.grace})
 }
 
-// lastingClient makes a client for a program that outlives its token: the file is read again.
+// lastingClient returns a client for a process that outlives its token. The client rereads the
+// token file.
 func (p *program) lastingClient(project string) (*client.Client, error) {
 	cfg := client.DefaultConfig()
 	cfg.Servers, cfg.Timeout, cfg.Project, cfg.UserAgent = p.servers, 10*time.Second, project, "oprc-pm-gitops/"+version()
@@ -137,7 +138,7 @@ func (p *program) lastingClient(project string) (*client.Client, error) {
 	return c, nil
 }
 
-// freshToken puts the present token of a file in the place of the one that the client began with.
+// freshToken replaces the client's initial token with the current content of a file.
 type freshToken struct {
 	to *http.Transport
 	// file may be nil: then nothing is replaced.
@@ -147,7 +148,7 @@ type freshToken struct {
 // RoundTrip implements http.RoundTripper.
 func (f *freshToken) RoundTrip(r *http.Request) (*http.Response, error) {
 	if f.file != nil && r.Header.Get("Authorization") != "" {
-		// Kubernetes replaces the file whole, and the last token is good for a while.
+		// Kubernetes replaces the file atomically, and the previous token stays valid for a while.
 		if content, err := f.file.Read(); err == nil && content.Text() != "" {
 			r = r.Clone(r.Context())
 			r.Header.Set("Authorization", "Bearer "+content.Text())

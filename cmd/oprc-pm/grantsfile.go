@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// grantsInterval is how often the leader looks at auth.grants_file.
+	// grantsInterval is how often the leader reads auth.grants_file.
 	grantsInterval = 10 * time.Second
-	// grantsSettle is for how long a new content must stay before it counts.
+	// grantsSettle is how long new content must stay unchanged before it is used.
 	grantsSettle = time.Second
 )
 
-// readSettled reads a file that somebody may be writing. What differs from what was known is
-// read until it stays the same: half of a list is a list as well, and what it lacks would be
-// taken for taken back.
+// readSettled reads a file that another process may be writing. If the content differs from known,
+// it rereads the file until the content is stable: a half-written list is still valid, and its
+// missing grants would be revoked.
 func readSettled(ctx context.Context, path string, known []byte) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	for err == nil && (known == nil || !bytes.Equal(data, known)) {
@@ -44,8 +44,8 @@ func readSettled(ctx context.Context, path string, known []byte) ([]byte, error)
 	return data, err
 }
 
-// keepGrants keeps what auth.grants_file says as long as this node leads. A file that cannot
-// be read changes nothing.
+// keepGrants keeps the grants in sync with auth.grants_file while this node is the leader. An
+// unreadable file changes nothing.
 func (s *service) keepGrants(ctx context.Context, term uint64) {
 	path := s.cfg.Auth.GrantsFile
 	if path == "" {
@@ -59,7 +59,7 @@ func (s *service) keepGrants(ctx context.Context, term uint64) {
 		if err == nil && (kept == nil || !bytes.Equal(data, kept)) {
 			if err = s.applyGrants(ctx, term, data); err == nil {
 				kept = append([]byte{}, data...)
-				s.logger.Info("grants are as auth.grants_file says", "file", path)
+				s.logger.Info("grants match auth.grants_file", "file", path)
 			}
 		}
 		switch {
@@ -67,7 +67,7 @@ func (s *service) keepGrants(ctx context.Context, term uint64) {
 			told = ""
 		case ctx.Err() == nil && err.Error() != told:
 			told = err.Error()
-			s.logger.Error("auth.grants_file is not followed", "file", path, "err", err)
+			s.logger.Error("auth.grants_file could not be applied", "file", path, "err", err)
 		}
 		if !wait.For(ctx, grantsInterval) {
 			return
@@ -75,7 +75,7 @@ func (s *service) keepGrants(ctx context.Context, term uint64) {
 	}
 }
 
-// warnNoAdmin says what to do about a closed control plane that nobody can use yet.
+// warnNoAdmin logs what to do if authentication is enforced and nobody has access yet.
 func (s *service) warnNoAdmin(ctx context.Context) {
 	if s.cfg.Auth.Mode != config.AuthEnforce {
 		return
@@ -86,7 +86,7 @@ func (s *service) warnNoAdmin(ctx context.Context) {
 		return err
 	})
 	if err == nil && !held {
-		// The first admin would keep the tokens of a backup from coming back.
+		// Creating the first admin would prevent restoring the tokens of a backup.
 		s.logger.Warn("no admin exists yet, so every request is refused: restore a backup if there is one, or else make an admin, on this machine",
 			"restore", "oprc-pm cluster snapshot restore FILE --data-dir "+shell.Quote(s.cfg.Cluster.DataDir),
 			"make_admin", "oprc-pm access init --data-dir "+shell.Quote(s.cfg.Cluster.DataDir))
@@ -123,7 +123,8 @@ func readGrants(data []byte) (grants []model.Grant, tokens []model.AccessToken, 
 	return grants, tokens, nil
 }
 
-// writeGrants makes a token without a server: a new file for auth.grants_file knows it.
+// writeGrants creates a token without a server, and writes a new file for auth.grants_file that
+// lists it.
 func (p *program) writeGrants(path, name, role string, lifetime time.Duration) error {
 	t, token, err := identity.Issue(name, "", lifetime, p.now())
 	if err != nil {

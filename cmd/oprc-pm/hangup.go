@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// SIGHUP has two meanings: read the settings again, and: the terminal is gone. A node takes
-// the first for what it is told, and ends in good order with its terminal; under nohup it
-// outlives that. All other verbs end in both cases, and tidy up first.
+// SIGHUP has two meanings: reload the settings, and the terminal is gone. A node reloads, unless it
+// has lost its terminal: then it stops gracefully, except under nohup. All other commands clean up
+// and exit in both cases.
 
 // terminalFile opens only for a process that has a terminal.
 const terminalFile = "/dev/tty"
@@ -20,11 +20,11 @@ func hasTerminal() bool {
 	if err != nil {
 		return false
 	}
-	_ = file.Close() // it was only asked for
+	_ = file.Close() // opened only as a test
 	return true
 }
 
-// endsWithHangup makes a context that SIGHUP ends, too, except under nohup.
+// endsWithHangup returns a context that SIGHUP also cancels, except under nohup.
 func endsWithHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 	if signal.Ignored(syscall.SIGHUP) {
 		return ctx, func() {}
@@ -32,17 +32,17 @@ func endsWithHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
-// outliveLogReader keeps a node from ending with whoever reads its log through a pipe:
-// without it the next line would end the process (SIGPIPE).
+// outliveLogReader keeps a node running when the reader of its log pipe exits. Otherwise the next
+// log line would kill the process (SIGPIPE).
 func outliveLogReader() (stop func()) {
-	// Nobody reads it. That it is asked for makes the write fail, and do nothing else.
+	// Nobody reads this channel. Subscribing to the signal is enough to make the write just fail.
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)
 	return func() { signal.Stop(broken) }
 }
 
-// onHangup calls reload for each SIGHUP until the context that it returns ends, which a lost
-// terminal does as well.
+// onHangup calls reload for each SIGHUP until the returned context is canceled. Losing the terminal
+// also cancels it.
 func onHangup(ctx context.Context, logger *slog.Logger, reload func()) (context.Context, context.CancelFunc) {
 	leaves := hasTerminal() && !signal.Ignored(syscall.SIGHUP)
 	ctx, cancel := context.WithCancel(ctx)

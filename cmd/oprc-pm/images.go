@@ -7,13 +7,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// images is what --image says: pipelines build an image, and deploy files that can't name it.
+// images holds the values of --image. A pipeline builds an image and then deploys files that can't
+// know its name.
 type images struct {
-	// every is for all functions that run in a container, "" if it is not given; of is for single
-	// ones, and counts more.
+	// every applies to all functions that run in a container, and is "" if not given. of applies to
+	// single functions and takes precedence.
 	every string
 	of    map[string]string
-	// functions are those that run in a container, as far as files were read.
+	// functions lists the container functions in the files read so far.
 	functions []string
 }
 
@@ -63,7 +64,7 @@ func (i *images) put(m *model.Manifest) {
 		}
 		left = append(left, d.Validate()...)
 	}
-	// What stood there may have been a placeholder.
+	// The previous value may have been a placeholder.
 	m.Unrunnable = slices.DeleteFunc(m.Unrunnable, func(was model.Problem) bool {
 		return !slices.ContainsFunc(left, func(is model.Problem) bool {
 			return strings.HasSuffix(was.Path, is.Path) && strings.HasPrefix(was.Message, is.Message)

@@ -19,18 +19,18 @@ func (p *program) importCommand() *cobra.Command {
 	var prune, take bool
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "import -f FILE",
-		Short: "Store all that an export holds",
-		Long: `Store what export wrote: clusters, packages, deployments and runtime states, as they
-were, pauses and cordons too. Everything is checked before anything is sent; what is
-as described already stays unchanged, so an import that was broken off can be repeated.
+		Short: "Load an export into the control plane",
+		Long: `Load what export wrote: clusters, packages, deployments and runtime states, including
+pauses and cordons. Everything is validated before anything is sent. Resources that
+already match stay unchanged, so you can repeat an interrupted import.
 
-What export --projects wrote goes back to its projects. They are made, and get their limits
-and roles, which takes the role admin.
+If the stream comes from export --projects, each document is restored to its project.
+The projects are created with their limits and grants, which requires the admin role.
 
-With --prune, what the stream does not describe is deleted afterwards: deployments,
-packages and clusters that the API manages. Runtime states, projects and roles stay, and so
-does all in projects that the stream does not have, if it has any. An export ends with the
-number of its documents; without that it may have been cut off, and is not pruned by.`,
+With --prune, deployments, packages and API-managed clusters that are not in the stream
+are deleted afterwards. Runtime states, projects and grants are never pruned. If the
+stream has projects, other projects are not touched. An export ends with the number of
+its documents. If that line is missing, the file may be truncated and --prune refuses it.`,
 		Example: `  oprc-pm import -f all.yaml
   oprc-pm export --server http://old:8080 | oprc-pm import --server http://new:8080 -f -
   oprc-pm import -f all.yaml --prune`,
@@ -38,7 +38,7 @@ number of its documents; without that it may have been cut off, and is not prune
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.importAll(cmd.Context(), file, prune, take) },
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` that export wrote, or - for standard input")
-	cmd.Flags().BoolVar(&prune, "prune", false, "delete what the stream does not describe")
+	cmd.Flags().BoolVar(&prune, "prune", false, "delete resources that are not in the stream")
 	takeOverFlag(cmd, &take)
 	return cmd
 }
@@ -52,19 +52,19 @@ func (p *program) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
-	// They may have been stored for long.
+	// These mistakes may have been in the store for a long time.
 	if err := p.tellMistakes(set.functions.Problems(), false); err != nil {
 		return err
 	}
 	switch {
 	case set.doubt != "" && prune:
-		return usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is whole",
+		return usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is complete",
 			set.doubt, export.ClosingLine(set.Len()))
 	case set.doubt != "":
 		p.errorf("warning: %s; what it holds is stored\n", set.doubt)
 	}
 	if len(set.Projects) > 0 && p.project != "" {
-		return usagef("the file says in which project everything is: leave out --project %s, or OPRC_PROJECT", p.project)
+		return usagef("the file names the project of each document: leave out --project %s, or OPRC_PROJECT", p.project)
 	}
 	c, err := p.client()
 	if err != nil {
@@ -97,7 +97,7 @@ func (p *program) importAll(ctx context.Context, file string, prune, take bool) 
 	return p.prune(ctx, c, set.Documents)
 }
 
-// prune deletes what set does not describe, what needs others before them.
+// prune deletes everything that is not in set, dependents before their dependencies.
 func (p *program) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
 	var present export.Documents
 	err := p.withBackup(ctx, "", func(source io.Reader) error {

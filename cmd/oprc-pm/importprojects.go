@@ -19,19 +19,19 @@ import (
 type describedProjects struct {
 	p      *program
 	wanted []model.DescribedProject
-	// limits are those that projects have by now. The default one is always there.
+	// limits holds the current limits of each project. The default project is always present.
 	limits map[string]model.ProjectLimits
 }
 
-// beginProjects makes the projects that are described, and gives the roles in them. Until their
-// documents are stored they may hold what they are to hold later or what they may hold now,
-// whichever is more: what was there when it was exported may be more than the bound.
+// beginProjects creates the described projects and their grants. Until the documents are stored,
+// each limit is the higher of the current and the imported one, because the exported content may
+// exceed the imported limit.
 func (p *program) beginProjects(ctx context.Context, wanted []model.DescribedProject) (*describedProjects, error) {
 	d := &describedProjects{p: p, wanted: wanted, limits: map[string]model.ProjectLimits{model.DefaultProject: {}}}
 	if len(wanted) == 0 {
 		return d, nil
 	}
-	var given []grant // asked for first: it takes the role that is needed for all that follows
+	var given []grant // read first, because it requires the same role as everything that follows
 	if err := p.access(ctx, http.MethodGet, []string{"grants"}, nil, &given); err != nil {
 		return nil, fmt.Errorf("read roles: %w", err)
 	}
@@ -80,7 +80,7 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 	return nil
 }
 
-// bound gives all projects the limits that are described, once everything is there.
+// bound sets the imported limits on all projects, after all documents are stored.
 func (d *describedProjects) bound(ctx context.Context) error {
 	for _, wanted := range d.wanted {
 		limits := limitsOf(wanted.Limits)
@@ -106,7 +106,7 @@ func limitsOf(limits *model.ProjectLimits) model.ProjectLimits {
 	return *limits
 }
 
-// widerLimits let through what either of two lets through.
+// widerLimits returns limits that allow whatever a or b allows.
 func widerLimits(a, b model.ProjectLimits) model.ProjectLimits {
 	wider := func(a, b uint64) uint64 {
 		if a == 0 || b == 0 {
@@ -120,8 +120,8 @@ func widerLimits(a, b model.ProjectLimits) model.ProjectLimits {
 // mostMoved is how many packages one request may move.
 const mostMoved = 1000
 
-// movePlaced moves packages that are there, and in another project than the set says, with all that
-// hangs on them.
+// movePlaced moves existing packages to the project that the set names, with everything that
+// belongs to them.
 func (p *program) movePlaced(ctx context.Context, places map[string]string) error {
 	if len(places) == 0 {
 		return nil
@@ -140,7 +140,7 @@ func (p *program) movePlaced(ctx context.Context, places map[string]string) erro
 	if err != nil {
 		return fmt.Errorf("read where packages are: %w", err)
 	}
-	// What others may need comes first.
+	// Moves to the shared project come first, because other packages may depend on those.
 	order := slices.Sorted(maps.Keys(moving))
 	if i := slices.Index(order, model.SharedProject); i > 0 {
 		order = slices.Insert(slices.Delete(order, i, i+1), 0, model.SharedProject)
@@ -158,8 +158,8 @@ func (p *program) movePlaced(ctx context.Context, places map[string]string) erro
 	return nil
 }
 
-// prunes tells whether what is there goes if a set does not describe it: an import into one
-// project, or of some, is about these only.
+// prunes reports whether a stored resource is deleted if the set does not contain it. An import
+// into one project, or of some projects, prunes only those projects.
 func (p *program) prunes(set *export.Documents, a export.Asked) bool {
 	project := cmp.Or(a.Project, model.DefaultProject)
 	switch {

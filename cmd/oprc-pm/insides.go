@@ -20,7 +20,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// inspect has the node with an id or name, or this one for "", answer a question.
+// inspect asks the node with the given id or name a question; "" means this node.
 func (s *service) inspect(ctx context.Context, node string, question diagnosis.Question) ([]byte, error) {
 	if node == "" || node == s.cfg.Cluster.NodeName || node == s.backend.store.Status().NodeID {
 		return s.answer(ctx, question)
@@ -29,7 +29,7 @@ func (s *service) inspect(ctx context.Context, node string, question diagnosis.Q
 		if st := s.backend.store.Status(); node == st.LeaderID && st.LeaderHTTPAddr != "" {
 			node = st.LeaderHTTPAddr
 		}
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node reaches no other: ask %s itself (--server)", node)
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node can't reach other nodes: ask %s itself (--server)", node)
 	}
 	data, err := json.Marshal(question)
 	if err != nil {
@@ -38,7 +38,8 @@ func (s *service) inspect(ctx context.Context, node string, question diagnosis.Q
 	return s.backend.inspect(ctx, node, data)
 }
 
-// inspected answers what another node was asked about this one. Who may ask, it has looked at.
+// inspected answers a question that another node forwarded. That node has already authorized the
+// caller.
 func (s *service) inspected(ctx context.Context, data []byte) ([]byte, error) {
 	if !s.up.Load() {
 		return nil, model.Errorf(model.CodeUnavailable, "this node is starting")
@@ -87,13 +88,13 @@ func (s *service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 		answer.Until = &until
 	}
 	answer.Level = strings.ToLower(s.log.level.Level().String())
-	// At the level that was asked for, so that it is heard.
+	// Log at the new level, so that the line is not filtered out.
 	s.logger.Log(context.Background(), max(s.log.level.Level(), slog.LevelInfo), "the log level was changed on request", "level", answer.Level, "until", answer.Until)
 	return json.Marshal(answer)
 }
 
-// reportParts are the files of the report of a node. Metrics stand at both ends, so that there
-// is time between them.
+// reportParts returns the files of a node's report. Metrics come first and last, so that time
+// passes between the two samples.
 func (s *service) reportParts(span time.Duration) []diagnosis.Part {
 	cfg := *s.live.Load()
 	metrics := func(_ context.Context, w io.Writer) error { s.writeMetrics(w); return nil }
@@ -127,7 +128,7 @@ func (s *service) reportParts(span time.Duration) []diagnosis.Part {
 	return append(parts, diagnosis.Part{Name: "metrics-2.txt", Write: metrics}, diagnosis.Part{Name: "log.txt", Write: s.log.lines.Copy})
 }
 
-// reportedEvents is how many events a report has, the newest.
+// reportedEvents is how many of the newest events a report includes.
 const reportedEvents = 1000
 
 func (s *service) writeEvents(ctx context.Context, w io.Writer) error {
@@ -141,7 +142,7 @@ func (s *service) writeEvents(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	encoder := json.NewEncoder(w) // a line for each, as masks work line by line
+	encoder := json.NewEncoder(w) // one line per event, because masking works line by line
 	for _, event := range events {
 		if err := encoder.Encode(event); err != nil {
 			return err
@@ -150,7 +151,7 @@ func (s *service) writeEvents(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// given tells where the settings come from that are not defaults.
+// given writes the source of each setting that is not a default.
 func given(w io.Writer, cfg config.Config) error {
 	for _, key := range slices.Sorted(maps.Keys(cfg.Sources)) {
 		if _, err := fmt.Fprintf(w, "%s: %s\n", key, cfg.Sources[key]); err != nil {
@@ -172,13 +173,13 @@ type nodeReport struct {
 	Store     storage.Status `json:"store"`
 	Disk      *datadir.Space `json:"disk,omitempty"`
 	Processor int            `json:"processors"`
-	// Members and Health are what this node knows of all; Trouble is what it could not say.
+	// Members and Health are this node's view of all nodes; Trouble is what it could not find out.
 	Members []storage.Member      `json:"members"`
 	Health  *storage.ClusterState `json:"health,omitempty"`
 	Trouble []string              `json:"trouble,omitempty"`
 }
 
-// describePatience is how long a report waits for what other nodes must say.
+// describePatience is how long a report waits for data from other nodes.
 const describePatience = 5 * time.Second
 
 func (s *service) describe(ctx context.Context, w io.Writer) error {

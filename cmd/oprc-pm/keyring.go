@@ -20,11 +20,11 @@ func (p *program) clusterKeyringCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "keyring",
 		Short: "Show how each node is secured, and which gossip keys it has",
-		Long: `Show for each node the step of cluster.security that it is at, and its gossip keys by
-their fingerprints: the one that it sends with, and all that it understands. So no step
-of a change comes too early (see oprc-pm tls gossip-key --help).
+		Long: `Show each node's cluster.security step and the fingerprints of its gossip keys: the key
+that it sends with, and all keys that it accepts. Check this before each step of a change
+(see oprc-pm tls gossip-key --help).
 
-Exit code 1 says that the nodes do not agree, or that one does not answer.`,
+The command exits with 1 if the nodes don't agree or one of them does not respond.`,
 		Example: `  oprc-pm cluster keyring
   oprc-pm cluster keyring -o json`,
 		Args: usageArgs(cobra.NoArgs),
@@ -34,7 +34,7 @@ Exit code 1 says that the nodes do not agree, or that one does not answer.`,
 	return cmd
 }
 
-// nodeKeys is what is told of one node.
+// nodeKeys is the output for one node.
 type nodeKeys struct {
 	Name     string   `json:"name"`
 	Alive    bool     `json:"alive"`
@@ -94,8 +94,8 @@ func (p *program) printKeyring(nodes []nodeKeys, agree bool) {
 	}
 	t.write(p.out)
 	if agree {
-		p.printf("\nAll nodes agree; the next step may follow.\n")
+		p.printf("\nAll nodes agree; you can take the next step.\n")
 	} else {
-		p.printf("\nThe nodes do not agree; no further step before they do.\n")
+		p.printf("\nThe nodes do not agree; wait until they do before the next step.\n")
 	}
 }

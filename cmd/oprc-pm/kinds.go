@@ -12,34 +12,33 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// kind is one sort of resource that the verbs know.
+// kind is a type of resource that the commands support.
 type kind struct {
-	// name is the plural, by which it is listed; singular stands before a name,
-	// as in package/example.
+	// name is the plural, used for listing; singular precedes a name, as in package/example.
 	name     string
 	singular string
 	aliases  []string
 	// collection is its path segment.
 	collection string
-	// addressable kinds have a path for each of them; of the others the list is
-	// searched.
+	// addressable kinds have a URL path per resource; for other kinds the list is searched.
 	addressable bool
-	// unpaged lists know no pages: what is beyond a limit is cut off here.
+	// unpaged lists have no paging, so the client truncates them to the limit.
 	unpaged bool
-	// below is the collection whose resources each have a list of this kind
-	// below them, as deployments have units; empty for the others.
+	// below is the parent collection of this kind, such as deployments for units; empty if there is
+	// none.
 	below string
-	// parameter of the query that names the owner in below.
+	// parameter is the query parameter that names the parent in below.
 	parameter string
 	// event is the kind in the change stream; empty where there is none.
 	event storage.Kind
-	// alsoOn are further kinds whose changes make the list worth another look;
-	// its documents are then not those of the stream.
+	// alsoOn lists other kinds whose changes require rereading the list. The documents then come
+	// from the list, not from the stream.
 	alsoOn []storage.Kind
-	// newest is how many documents a list without a limit holds, of a kind whose
-	// lists are cut at the old end; 0 for the others, which are cut at the end.
+	// newest is the default length of a list that drops its oldest documents. It is 0 for other
+	// kinds, whose lists are truncated at the end.
 	newest int
-	// fades: old documents make room for new ones, which is no news.
+	// fades is true if old documents expire to make room for new ones. Their removal is not
+	// reported.
 	fades bool
 	// filters maps flags to query parameters.
 	filters map[string]string
@@ -48,14 +47,14 @@ type kind struct {
 	// changeKey is the key of a document in the change stream; nil: the same as
 	// key.
 	changeKey func(raw json.RawMessage) string
-	// matches says whether a changed document passes the filters. nil means that
-	// there are none to pass.
+	// matches reports whether a changed document passes the filters. It is nil if the kind has no
+	// filters.
 	matches func(raw json.RawMessage, query url.Values) bool
-	// tabulate makes one row per document.
+	// tabulate builds one row per document.
 	tabulate func(raws []json.RawMessage, wide bool, now time.Time) (table, error)
 }
 
-// kinds is what get and describe know, in the order of their help.
+// kinds lists the kinds that get and describe support, in the order of their help.
 var kinds = []*kind{
 	{
 		name: "packages", singular: "package", aliases: []string{"pkg", "pkgs"},
@@ -207,7 +206,7 @@ type column[T any] struct {
 	value func(v T, now time.Time) string
 }
 
-// tabulate makes the function that turns documents into a table.
+// tabulate returns a function that turns documents into a table.
 func tabulate[T any](columns []column[T]) func([]json.RawMessage, bool, time.Time) (table, error) {
 	return func(raws []json.RawMessage, wide bool, now time.Time) (table, error) {
 		documents := make([]T, len(raws))

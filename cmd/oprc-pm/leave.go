@@ -22,19 +22,19 @@ func (p *program) clusterLeaveCommand() *cobra.Command {
 	var o leaveOptions
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "leave",
-		Short: "Take the node at --server out of the cluster and stop it",
-		Long: `Take the node at --server out of the cluster: it hands leadership over, gives up
-its vote, answers what it has accepted, and stops with exit code 0. Its data
-directory stays. Started again, it stays away until it is asked back:
-oprc-pm cluster join ADDR --server URL, with the address of any other node.
+		Short: "Remove the node at --server from the control plane and stop it",
+		Long: `Remove the node at --server from the control plane. The node transfers leadership, gives
+up its vote, finishes the requests in progress, and exits with 0. Its data directory is
+kept. If you restart the node, it stays out until you add it back with
+oprc-pm cluster join ADDR --server URL, where ADDR is the address of any other node.
 
-The last voter cannot leave, and none without which those that answer are no
-majority.
+A node can't leave if it is the last voter, or if the remaining reachable voters would
+not be a majority.
 
---if-scaled-down is for the preStop hook of a StatefulSet. The node leaves only if
-the set is to go on with fewer replicas, without this pod; it belongs to the cluster
-again when the set is scaled up. The name of the pod is POD_NAME or the host's. Its
-service account needs the right to get its StatefulSet.`,
+--if-scaled-down is for the preStop hook of a StatefulSet. The node leaves only if the
+set was scaled down below this pod, and joins again when the set is scaled up. The pod's
+name is POD_NAME, or else the host name. Its service account needs the right to get its
+StatefulSet.`,
 		Example: `  oprc-pm cluster leave --server http://n3:8080
   oprc-pm cluster leave --if-scaled-down --timeout 10s`,
 		Args: usageArgs(cobra.NoArgs),
@@ -42,8 +42,8 @@ service account needs the right to get its StatefulSet.`,
 	})
 	flags := cmd.Flags()
 	flags.BoolVar(&o.force, "force", false, forceHelp+"; the last voter only stops")
-	flags.BoolVar(&o.ifScaledDown, "if-scaled-down", false, "leave only if this pod's StatefulSet has fewer replicas by now")
-	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` with the access to Kubernetes (default: the pod's service account)")
+	flags.BoolVar(&o.ifScaledDown, "if-scaled-down", false, "leave only if the StatefulSet was scaled down below this pod")
+	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
 	return cmd
 }
 
@@ -65,7 +65,8 @@ func (p *program) leave(ctx context.Context, o leaveOptions) error {
 	return p.administer(ctx, []string{"leave"}, url.Values{"until_start": {"true"}}, nil)
 }
 
-// scaledDown asks Kubernetes whether this pod is one too many, and says why it is not.
+// scaledDown asks Kubernetes whether the StatefulSet was scaled down below this pod. If not, it
+// prints why the node stays.
 func (p *program) scaledDown(ctx context.Context, kubeconfig string) (bool, error) {
 	name := p.getenv("POD_NAME")
 	if name == "" {
@@ -77,7 +78,7 @@ func (p *program) scaledDown(ctx context.Context, kubeconfig string) (bool, erro
 	}
 	pod, ok := p.pod(name)
 	if !ok {
-		return false, usagef("--if-scaled-down is for pods of a StatefulSet, and %q is none; set POD_NAME if the pod has another name", name)
+		return false, usagef("--if-scaled-down is for pods of a StatefulSet, and %q is not one; set POD_NAME if the pod has another name", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -87,7 +88,7 @@ func (p *program) scaledDown(ctx context.Context, kubeconfig string) (bool, erro
 	}
 	defer namespace.Close()
 	down, replicas, err := namespace.ScaledDown(ctx, pod.set, pod.ordinal)
-	if errors.Is(err, kube.ErrNotFound) { // deleted as a whole, and its pods go after it
+	if errors.Is(err, kube.ErrNotFound) { // the whole StatefulSet was deleted, and its pods follow
 		p.printf("the node stays: there is no StatefulSet %s any more\n", pod.set)
 		return false, nil
 	}

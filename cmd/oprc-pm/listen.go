@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// lockMargin is how much longer than a stop may take a node waits for the process
-	// before: one that was told to stop has ended then, and any other is no predecessor.
+	// lockMargin is added to the shutdown timeout when a node waits for its previous process. A
+	// process that was asked to stop has exited by then; one that still runs is not a predecessor.
 	lockMargin = 5 * time.Second
-	// portMargin is how long a port may be taken after the data directory is free: a
-	// process that is killed gives both back, one after the other.
+	// portMargin is how long a port may stay in use after the data directory is free. A killed
+	// process releases one after the other.
 	portMargin = 300 * time.Millisecond
 	// portInterval is how often a port is tried.
 	portInterval = 20 * time.Millisecond
 )
 
-// awaitAPI is listenAPI that waits while the port belongs to the process before this one,
-// which has the data directory too. A port that anybody else has is refused.
+// awaitAPI is like listenAPI, but waits while the node's previous process holds the port and the
+// data directory. It fails if any other process holds the port.
 func awaitAPI(ctx context.Context, c config.Config, logger *slog.Logger) (net.Listener, error) {
 	return awaitPort(ctx, c, logger, func() (net.Listener, error) { return listenAPI(ctx, c.Server, logger) })
 }
 
-// awaitPort does it for any port of the API.
+// awaitPort is awaitAPI for any port of the API.
 func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen func() (net.Listener, error)) (net.Listener, error) {
 	listener, err := listen()
 	begun := time.Now()
@@ -40,7 +40,7 @@ func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen
 		if datadir.InUse(c.Cluster.DataDir) {
 			inUse = time.Now()
 			if !told {
-				logger.Warn("another process has the data directory and the API's port; this node starts when that has ended", "dir", c.Cluster.DataDir)
+				logger.Warn("another process has the data directory and the API's port; this node starts when that process exits", "dir", c.Cluster.DataDir)
 				told = true
 			}
 		}
@@ -57,9 +57,9 @@ func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen
 	return listener, err
 }
 
-// listenAPI takes the port of the API. SERVER_HOST may name a Kubernetes service or another
-// address that is not this machine's: earlier package managers put it into URLs and did not
-// listen there. Then all addresses are listened on.
+// listenAPI opens the port of the API. SERVER_HOST may name a Kubernetes service or another address
+// that is not local, because legacy package managers used it only in URLs. In that case the node
+// listens on all addresses.
 func listenAPI(ctx context.Context, c config.Server, logger *slog.Logger) (net.Listener, error) {
 	listener, err := listenTCP(ctx, c.HTTPAddr)
 	host, port, splitErr := net.SplitHostPort(c.HTTPAddr)
@@ -70,8 +70,8 @@ func listenAPI(ctx context.Context, c config.Server, logger *slog.Logger) (net.L
 	return listenTCP(ctx, net.JoinHostPort("", port))
 }
 
-// isElsewhere tells whether an address cannot be listened on because it is not this machine's,
-// or means none.
+// isElsewhere reports whether listening failed because the address is not local or does not
+// resolve.
 func isElsewhere(err error) bool {
 	var name *net.DNSError
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.As(err, &name)

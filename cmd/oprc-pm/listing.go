@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// heldRows is how many rows of a table are held back, so that all of them fit its columns.
-// In a longer table columns get wider on the way.
+// heldRows is how many rows are buffered to compute the column widths. In a longer table, later
+// rows may widen the columns.
 const heldRows = 10_000
 
 // listing prints documents of a kind as they arrive, in one of the formats of get: as one
@@ -24,11 +24,11 @@ type listing struct {
 	count  int
 	held   table
 	widths []int
-	// titled: the header of the table is printed.
+	// titled is true once the table header is printed.
 	titled bool
 }
 
-// printDocuments prints documents that are at hand.
+// printDocuments prints documents that are already in memory.
 func (p *program) printDocuments(k *kind, raws []json.RawMessage, single bool, output string) error {
 	list := &listing{p: p, kind: k, output: output, single: single}
 	if err := list.add(raws); err != nil {
@@ -63,7 +63,7 @@ func (l *listing) add(raws []json.RawMessage) error {
 	return nil
 }
 
-// document prints one document for programs.
+// document prints one document in a machine-readable format.
 func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	var text []byte
 	var err error
@@ -89,7 +89,7 @@ func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	return err
 }
 
-// end prints what makes the list whole.
+// end finishes the list.
 func (l *listing) end() {
 	switch {
 	case l.output == outputJSON && l.single:
@@ -106,17 +106,18 @@ func (l *listing) end() {
 	}
 }
 
-// writeRows prints the rows that were held back.
+// writeRows prints the buffered rows.
 func (l *listing) writeRows() {
 	l.widths = l.held.widths(l.widths)
 	l.held.writeWidths(l.p.out, l.widths, !l.titled)
 	l.titled, l.held.rows = true, nil
 }
 
-// widestSentence is how many columns of a terminal a message may take in a table.
+// widestSentence is the maximum width of a message in a table, in terminal columns.
 const widestSentence = 100
 
-// tableFor makes the table of documents. Only a terminal gets long messages cut, and not with -o wide.
+// tableFor builds the table for the documents. Long messages are truncated only on a terminal, and
+// never with -o wide.
 func (p *program) tableFor(k *kind, raws []json.RawMessage, output string) (table, error) {
 	t, err := k.tabulate(raws, output == outputWide, p.now())
 	if output == outputWide || !p.terminal(p.out) {
@@ -124,7 +125,7 @@ func (p *program) tableFor(k *kind, raws []json.RawMessage, output string) (tabl
 	}
 	for _, row := range t.rows {
 		for i, text := range row {
-			if strings.Contains(text, " ") { // names have none, and stay whole
+			if strings.Contains(text, " ") { // names have no spaces and are never truncated
 				row[i] = shorten(text, widestSentence)
 			}
 		}

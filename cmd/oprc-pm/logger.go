@@ -16,7 +16,7 @@ type nodeLog struct {
 	lines *diagnosis.Lines
 }
 
-// newLogger makes the log that the configuration asks for.
+// newLogger creates the configured logger.
 func newLogger(w io.Writer, o config.Observability) (*nodeLog, error) {
 	begun, err := levelOf(o.LogLevel)
 	if err != nil {
@@ -33,11 +33,11 @@ func newLogger(w io.Writer, o config.Observability) (*nodeLog, error) {
 	return &nodeLog{slog.New(handler), level, lines}, nil
 }
 
-// maskAttr hides passwords in URLs, also in those that errors of libraries quote.
+// maskAttr hides passwords in URLs, including URLs that library errors quote.
 func maskAttr(_ []string, a slog.Attr) (masked slog.Attr) {
 	defer func() {
 		if recover() != nil {
-			masked = slog.String(a.Key, "<nil>") // a pointer to nothing that has a method
+			masked = slog.String(a.Key, "<nil>") // a method was called on a nil pointer
 		}
 	}()
 	switch value := a.Value.Any().(type) {

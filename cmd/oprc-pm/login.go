@@ -33,9 +33,9 @@ func (p *program) loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "login",
 		Short: "Sign in with your account, in a browser",
-		Long: `Sign in at the issuer that the servers believe (auth.issuers), in a browser on this
-machine or, with --device, on any other. For the next 12 hours verbs that ask these servers
-are yours, and ask them where nothing else says whom. An admin gives you a role:
+		Long: `Sign in with an identity provider that the servers trust (auth.issuers). Use a browser on
+this machine or, with --device, on another one. For the next 12 hours, commands to these
+servers run as you, and use these servers by default. To get a role, ask an admin to run
 oprc-pm access grant.`,
 		Example: `  oprc-pm login --server https://pm.example.com
   oprc-pm login --device
@@ -49,15 +49,15 @@ oprc-pm access grant.`,
 		return nil
 	}
 	p.clientFlags(cmd)
-	cmd.Flags().StringVar(&o.issuer, "issuer", "", "`NAME` of the issuer, where there are several")
-	cmd.Flags().StringVar(&o.context, "context", "", "`NAME` to keep it under (default: that of the first server)")
+	cmd.Flags().StringVar(&o.issuer, "issuer", "", "`NAME` of the issuer, if there are several")
+	cmd.Flags().StringVar(&o.context, "context", "", "`NAME` of the context to save the login in (default: named after the first server)")
 	cmd.Flags().BoolVar(&o.device, "device", false, "sign in with a browser on another device")
 	return cmd
 }
 
 func (p *program) login(ctx context.Context, o loginOptions) error {
 	if p.keptErr != nil {
-		return p.keptErr // before somebody signs in for nothing
+		return p.keptErr // fail before the user signs in for nothing
 	}
 	path := client.Resource("login")
 	var doors []issuers.Door
@@ -71,7 +71,7 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 	if door.Refusal != "" {
 		return model.Errorf(model.CodeFailedPrecondition, "%s", door.Refusal)
 	}
-	// Nobody is to sign in for a token that can't be kept.
+	// Check first that the token can be saved, so that the user doesn't sign in for nothing.
 	if err := p.keepContexts(func(*contexts) {}); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 	}
 	p.printf("signed in as %s until %s; context %s\n", t.Principal, t.ExpiresAt.Local().Format("2006-01-02 15:04"), name)
 	if p.getenv("OPRC_TOKEN") != "" || p.getenv("OPRC_TOKEN_FILE") != "" {
-		_, _ = fmt.Fprintln(p.err, "OPRC_TOKEN or OPRC_TOKEN_FILE is set, and is shown in place of this login")
+		_, _ = fmt.Fprintln(p.err, "OPRC_TOKEN or OPRC_TOKEN_FILE is set, and is used instead of this login")
 	}
 	if t.Warning != "" {
 		p.warn(t.Principal, t.Warning)
@@ -109,7 +109,7 @@ func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
 	}
 	switch {
 	case len(doors) == 0:
-		return issuers.Door{}, usagef("the server knows no issuer at which people sign in (auth.issuers, client_id); use a token")
+		return issuers.Door{}, usagef("the server has no issuer to sign in with (auth.issuers, client_id); use a token")
 	case name != "":
 		return issuers.Door{}, usagef("--issuer must be %s, not %q", strings.Join(names, " or "), name)
 	case len(doors) > 1:
@@ -118,7 +118,7 @@ func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
 	return doors[0], nil
 }
 
-// signIn gets the issuer's word on who sits here.
+// signIn authenticates the user with the issuer and returns the issuer's tokens.
 func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (issuers.Tokens, error) {
 	trusted, err := p.issuerTLS()
 	if err != nil {
@@ -138,8 +138,8 @@ func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (i
 	})
 }
 
-// issuerTLS trusts the authorities of the system, and those of the servers: a company has one
-// authority for both.
+// issuerTLS trusts the system's CAs and the CAs configured for the servers, because a company often
+// uses one CA for both servers and issuer.
 func (p *program) issuerTLS() (*tls.Config, error) {
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
 	if p.files.ca == "" {
@@ -158,7 +158,7 @@ func (p *program) issuerTLS() (*tls.Config, error) {
 	return settings, nil
 }
 
-// keepLogin keeps a token for the servers that gave it, and returns the context's name.
+// keepLogin saves a token for the servers that issued it, and returns the context's name.
 func (p *program) keepLogin(name string, t issuedToken) (string, error) {
 	c := loginContext{Token: t.Token, Principal: t.Principal, ExpiresAt: t.ExpiresAt}
 	for _, server := range p.servers {
@@ -167,7 +167,7 @@ func (p *program) keepLogin(name string, t issuedToken) (string, error) {
 	if p.files.ca != "" {
 		var err error
 		if c.CAFile, err = filepath.Abs(p.files.ca); err != nil {
-			return "", fmt.Errorf("keep the context: %w", err)
+			return "", fmt.Errorf("save the context: %w", err)
 		}
 	}
 	if name == "" {
@@ -176,7 +176,8 @@ func (p *program) keepLogin(name string, t issuedToken) (string, error) {
 	return name, p.keepContexts(func(all *contexts) { all.Current, all.Contexts[name] = name, c })
 }
 
-// contextName is that of the context which has these servers, or the first one's host.
+// contextName returns the name of the context with these servers, or else the host of the first
+// server.
 func contextName(kept contexts, servers []string) string {
 	for name, c := range kept.Contexts {
 		if slices.Equal(c.Servers, servers) {
@@ -192,7 +193,7 @@ func contextName(kept contexts, servers []string) string {
 func (p *program) logoutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "logout",
-		Short:   "Sign out: end the token that login got, here and on the servers",
+		Short:   "Sign out: revoke the login token and delete it from this machine",
 		Example: `  oprc-pm logout`,
 		Args:    usageArgs(cobra.NoArgs),
 	}
@@ -204,7 +205,7 @@ func (p *program) logoutCommand() *cobra.Command {
 		if here.Token == "" {
 			return usagef("you are not signed in to %s", strings.Join(p.servers, ", "))
 		}
-		// What else there is to show has nothing to do with it.
+		// Use the login's token, whatever other token is configured.
 		p.tokenFile, p.shown = "", here.Token
 		failed := p.ask(cmd.Context(), http.MethodDelete, client.Resource("login"), nil, nil)
 		err = p.keepContexts(func(all *contexts) {
@@ -216,7 +217,7 @@ func (p *program) logoutCommand() *cobra.Command {
 			}
 		})
 		if failed != nil {
-			return fmt.Errorf("logout: the token is forgotten here, and good on the servers until %s: %w", here.ExpiresAt.Local().Format("2006-01-02 15:04"), failed)
+			return fmt.Errorf("logout: the token is deleted here, but stays valid on the servers until %s: %w", here.ExpiresAt.Local().Format("2006-01-02 15:04"), failed)
 		}
 		if err != nil {
 			return err

@@ -8,19 +8,19 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// logLevel is how much a node logs: what its settings say, or for a while something else.
+// logLevel is a node's log level: the configured one, or a temporary override.
 type logLevel struct {
 	slog.LevelVar
 
 	mu sync.Mutex // guards the fields below, and changes of the level
-	// settled is the level of the settings.
+	// settled is the configured level.
 	settled slog.Level
-	// back ends what holds in its place; nil: nothing does. turn counts what did.
+	// back ends the override; it is nil if there is none. turn counts the overrides.
 	back *time.Timer
 	turn int
 }
 
-// levelOf reads a level of the settings, which are checked.
+// levelOf parses a level from the validated settings.
 func levelOf(level config.LogLevel) (slog.Level, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
@@ -29,7 +29,7 @@ func levelOf(level config.LogLevel) (slog.Level, error) {
 	return l, nil
 }
 
-// settle takes the level of the settings, which holds unless another does for a while.
+// settle sets the configured level, which applies unless an override is active.
 func (l *logLevel) settle(level slog.Level) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -39,7 +39,7 @@ func (l *logLevel) settle(level slog.Level) {
 	}
 }
 
-// borrow sets another level for a while, and returns until when.
+// borrow overrides the level temporarily, and returns when the override expires.
 func (l *logLevel) borrow(level slog.Level, span time.Duration) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,7 +53,7 @@ func (l *logLevel) borrow(level slog.Level, span time.Duration) time.Time {
 	return time.Now().Add(span)
 }
 
-// giveBack ends a borrowed level: that of the settings holds.
+// giveBack ends the override and restores the configured level.
 func (l *logLevel) giveBack() {
 	l.mu.Lock()
 	turn := l.turn
@@ -61,7 +61,7 @@ func (l *logLevel) giveBack() {
 	l.end(turn)
 }
 
-// end is giveBack unless another level was borrowed since that turn.
+// end is giveBack, unless a newer override was set after turn.
 func (l *logLevel) end(turn int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// logLevels are what a log level may be changed to.
+// logLevels are the levels that the command accepts.
 var logLevels = []string{"debug", "info", "warn", "error", "default"}
 
 func (p *program) clusterLogLevelCommand() *cobra.Command {
@@ -24,9 +24,10 @@ func (p *program) clusterLogLevelCommand() *cobra.Command {
 	span := 10 * time.Minute
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "log-level LEVEL",
-		Short: "Change for a while how much the nodes log",
-		Long: `Make all nodes, or the node NODE, log from LEVEL on: debug, info, warn or error. After
-the time of --for the level of their settings is back by itself; with default it is at once.`,
+		Short: "Change the nodes' log level temporarily",
+		Long: `Set the log level of all nodes, or of the node NODE, to debug, info, warn or error. The
+configured level returns after the time given by --for. The level default restores it
+at once.`,
 		Example: `  oprc-pm cluster log-level debug --for 10m
   oprc-pm cluster log-level debug --node n2
   oprc-pm cluster log-level default`,
@@ -40,8 +41,8 @@ the time of --for the level of their settings is back by itself; with default it
 			return p.changeLogLevels(cmd.Context(), level, node, span)
 		},
 	})
-	cmd.Flags().DurationVar(&span, "for", span, "how long, at most 24h")
-	cmd.Flags().StringVar(&node, "node", "", "name or id of the only `NODE`; default: all")
+	cmd.Flags().DurationVar(&span, "for", span, "how long the level applies, at most 24h")
+	cmd.Flags().StringVar(&node, "node", "", "change only the `NODE` with this name or id; default: all")
 	return cmd
 }
 
@@ -56,7 +57,7 @@ func (p *program) changeLogLevels(ctx context.Context, level, node string, span 
 		return fmt.Errorf("cluster log-level: %w", err)
 	}
 	request := func(id string) client.Request {
-		body, _ := json.Marshal(map[string]string{"level": level, "for": span.String(), "node": id}) // texts only
+		body, _ := json.Marshal(map[string]string{"level": level, "for": span.String(), "node": id}) // strings only, so it can't fail
 		return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "log-level"), Body: body, Once: true}
 	}
 	var failed error
@@ -70,9 +71,9 @@ func (p *program) changeLogLevels(ctx context.Context, level, node string, span 
 			failed = err
 			_, _ = fmt.Fprint(p.err, message(fmt.Sprintf("node/%s keeps its log level: %v", m.Name, err))+"\n")
 		case now.Until == nil:
-			p.printf("node/%s logs from %s on, as its settings say\n", m.Name, now.Level)
+			p.printf("node/%s logs at level %s, as its settings say\n", m.Name, now.Level)
 		default:
-			p.printf("node/%s logs from %s on until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
+			p.printf("node/%s logs at level %s until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
 		}
 	})
 	if failed != nil {

@@ -20,11 +20,11 @@ func (p *program) logsCommand() *cobra.Command {
 	var follow bool
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "logs DEPLOYMENT",
-		Short: "Print what the pods of a deployment write",
-		Long: `Print the newest lines of a deployment's functions, from all clusters, in the order
-of time. Each line begins with its cluster and pod.
+		Short: "Print the logs of a deployment's pods",
+		Long: `Print the newest log lines of a deployment's functions, from all clusters, in time
+order. Each line begins with its cluster and pod.
 
-You need the role developer in the deployment's project, and the control plane
+You need the developer role in the deployment's project, and the control plane
 needs access to Kubernetes (see clusters access).`,
 		Example: `  oprc-pm logs Record
   oprc-pm logs Record --previous
@@ -41,8 +41,8 @@ needs access to Kubernetes (see clusters access).`,
 	cmd.Flags().BoolVar(&q.DataGrid, "data-grid", false, "show the data grid, which also runs WebAssembly functions")
 	cmd.Flags().BoolVar(&q.Previous, "previous", false, "show the containers that ran before the last crash")
 	cmd.Flags().StringVar(&q.Cluster, "cluster", "", "show this cluster only")
-	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "how many of the newest lines of each pod")
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on with new lines and new pods until interrupted")
+	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "number of recent lines to show for each pod")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, also of new pods, until interrupted")
 	return cmd
 }
 
@@ -80,7 +80,8 @@ func (p *program) logs(ctx context.Context, key string, q model.LogQuery, follow
 	}
 }
 
-// withoutControl keeps a pod from steering the terminal. Tabs indent stack traces.
+// withoutControl keeps a pod from sending control characters to the terminal. Tabs are kept,
+// because they indent stack traces.
 func withoutControl(r rune) rune {
 	if r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
 		return unicode.ReplacementChar

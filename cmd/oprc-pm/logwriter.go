@@ -9,31 +9,31 @@ import (
 )
 
 const (
-	// logLines bounds the lines that wait to be written.
+	// logLines limits the number of queued lines.
 	logLines = 8192
-	// logPatience is how long the end of the program waits for them.
+	// logPatience is how long the program waits at exit for queued lines.
 	logPatience = 2 * time.Second
 )
 
-// logWriter takes log lines and writes them from a goroutine of its own, so that
-// nobody waits for whoever reads the log: a pipe that is full would stop Raft and the
-// API with the first line. What finds no room is dropped, counted and told of later.
+// logWriter queues log lines and writes them from its own goroutine, so that nothing blocks on the
+// log's reader. Otherwise a full pipe would stop Raft and the API at their next log line. If the
+// queue is full, lines are dropped, and their number is logged later.
 type logWriter struct {
 	out     io.Writer
 	lines   chan []byte
 	dropped atomic.Uint64
-	// tell logs, straight to out, how many lines were dropped.
+	// tell logs the number of dropped lines, directly to out.
 	tell func(count uint64)
 
 	closeOnce  sync.Once
 	stop, done chan struct{}
 }
 
-// newLogWriter begins to write; close ends that.
+// newLogWriter starts the writer; close stops it.
 func newLogWriter(out io.Writer) *logWriter {
 	w := &logWriter{out: out, lines: make(chan []byte, logLines), stop: make(chan struct{}), done: make(chan struct{})}
 	w.tell = func(count uint64) {
-		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because nobody took them", "count", count)
+		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because nobody read them", "count", count)
 	}
 	go w.run()
 	return w
@@ -71,8 +71,8 @@ func (w *logWriter) run() {
 	}
 }
 
-// write writes one line, and what was dropped since the last time. There is nobody to
-// tell that the log cannot be written.
+// write writes one line, and reports lines dropped since the last report. Write errors are ignored,
+// because there is nowhere to report them.
 func (w *logWriter) write(line []byte, told uint64) uint64 {
 	_, _ = w.out.Write(line)
 	dropped := w.dropped.Load()
@@ -82,8 +82,8 @@ func (w *logWriter) write(line []byte, told uint64) uint64 {
 	return dropped
 }
 
-// close writes what waits, as far as somebody takes it. If nobody does, the goroutine
-// ends with the program.
+// close flushes the queue, as long as the reader accepts lines. If the reader is stuck, the
+// goroutine lives until the program exits.
 func (w *logWriter) close() {
 	w.closeOnce.Do(func() { close(w.stop) })
 	timer := time.NewTimer(logPatience)

@@ -9,14 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// waitsForObjects tells whether the change of a deployment waits, since it would lose objects.
+// waitsForObjects reports whether a deployment's change is on hold because it would lose objects.
 func waitsForObjects(d model.Deployment) bool {
 	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
 		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
 	})
 }
 
-// warnOfStakes tells what a change waits for, when it would lose objects, and the ways on.
+// warnOfStakes warns if a change is on hold because it would lose objects, and lists the user's
+// options.
 func (p *program) warnOfStakes(d client.Plan) {
 	if d.Waits != "" {
 		_, _ = fmt.Fprintf(p.err, "warning: deployment/%s waits: %s\n", d.ID, cell(d.Waits))
@@ -26,12 +27,12 @@ func (p *program) warnOfStakes(d client.Plan) {
 	}
 }
 
-// warnOfAllStakes is warnOfStakes for what an apply of a set would lead to, as far as
-// the server can plan it.
+// warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
+// server can plan them.
 func (p *program) warnOfAllStakes(ctx context.Context, c *client.Client, set manifests) {
 	found, err := askPlans(ctx, c, nil, set)
 	if err != nil {
-		_, _ = fmt.Fprintf(p.err, "warning: what would become of objects is not known: %v\n", err)
+		_, _ = fmt.Fprintf(p.err, "warning: can't tell whether objects would be lost: %v\n", err)
 		return
 	}
 	for _, d := range found.Deployments {
@@ -44,9 +45,9 @@ func (p *program) warnOfAllStakes(ctx context.Context, c *client.Client, set man
 	}
 }
 
-// tellStakes says which of the deployments just applied wait, because their change would
-// lose objects; with lose it allows that. The server that cannot tell is an older one,
-// whose dispatcher waits for nothing.
+// tellStakes reports which of the applied deployments are on hold because their change would lose
+// objects. With lose it allows the loss. A server that can't report this is an older one, whose
+// dispatcher never holds a change.
 func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []appliedDeployment, lose bool) error {
 	for i := range applied {
 		if !applied[i].changed && !applied[i].repackaged && !lose {

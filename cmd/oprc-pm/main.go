@@ -1,13 +1,11 @@
-// Command oprc-pm is the Package Manager of an Object-as-a-Service platform: a
-// node of its replicated control plane (server, dev), the command line for its
-// API (apply, get, describe, diff, delete, cluster) and a simulated cluster
-// (crm-sim).
+// Command oprc-pm is the Package Manager of an Object-as-a-Service platform: a node of its
+// replicated control plane (server, dev), the command line for its API (apply, get, describe, diff,
+// delete, cluster) and a simulated cluster (crm-sim).
 //
-// This package is the composition root. It reads flags, environment and file
-// into a configuration, hands each part of the program what it needs, and starts
-// and stops the parts in order. It holds no rule about packages, deployments,
-// replication or clusters: those are in model, fsm, cluster and crm. Each verb
-// is one file.
+// This package is the composition root. It builds a configuration from flags, environment and file,
+// passes each component what it needs, and starts and stops the components in order. It contains no
+// rules about packages, deployments, replication or clusters: those are in model, fsm, cluster and
+// crm. Each command has its own file.
 package main
 
 import (
@@ -19,8 +17,8 @@ import (
 
 func main() { os.Exit(mainWithSignals()) }
 
-// mainWithSignals ends the program's context on the first signal and gives the
-// second its usual effect back, so that it ends the process at once.
+// mainWithSignals cancels the program's context on the first signal. It then restores the default
+// handling, so that a second signal kills the process at once.
 func mainWithSignals() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

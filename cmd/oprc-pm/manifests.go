@@ -10,29 +10,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// manifests is what the files of a command say, in the order in which it is to
-// be applied.
+// manifests is the content of a command's files, in the order in which it is applied.
 type manifests struct {
 	manifest.Set
-	// functions finds mistakes about them.
+	// functions finds mistakes in the documents' use of functions.
 	functions manifest.Functions
-	// force stores packages although classes vanish that are deployed, and what no cluster
-	// can run.
+	// force stores packages that drop deployed classes, and values that no cluster can run.
 	force bool
-	// takeOver stores deployments although they belong to packages that are not in the set.
+	// takeOver stores deployments even if they belong to packages outside the set.
 	takeOver bool
-	// pruned are deployments that go, with the packages they belong to.
+	// pruned maps each deployment to delete to its package.
 	pruned map[string]string
-	// placed: each document goes to the project that it says.
+	// placed is true if each document goes to the project that it names.
 	placed bool
-	// described tells whether a package is in the files that this is a part of; nil: this
-	// is the whole.
+	// described reports whether a package is in the files, when this set is only a batch of them.
+	// It is nil if the set is complete.
 	described func(pkg string) bool
-	// switches are to stay; nil: what people have switched does not matter.
+	// switches are the pauses, cordons and drains to keep; nil means that they are not kept.
 	switches *switches
 }
 
-// projectOf is the project that a document is stored in, "" where the set does not say.
+// projectOf returns the project that a document is stored in, or "" if the set does not name one.
 func (s *manifests) projectOf(said string) string {
 	if !s.placed {
 		return ""
@@ -40,9 +38,8 @@ func (s *manifests) projectOf(said string) string {
 	return said
 }
 
-// loadManifests reads files, directories (their .yml, .yaml and .json files, not
-// those of directories below), URLs and - for standard input. All problems of all
-// files are reported at once.
+// loadManifests reads files, directories (their .yml, .yaml and .json files, not recursively), URLs
+// and - for standard input. It reports the problems of all files together.
 func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptions) (manifests, error) {
 	if len(paths) == 0 {
 		return manifests{}, usagef("-f FILE is missing; - reads standard input")
@@ -68,7 +65,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 			for _, m := range found {
 				problems = append(problems, p.unknownFields(file, m, o.strict)...)
 				if len(m.Projects) > 0 {
-					problems = append(problems, model.Problem{Path: fmt.Sprintf("%s: document %d", fileName(file), m.Index), Message: "describes projects, which only oprc-pm import takes"})
+					problems = append(problems, model.Problem{Path: fmt.Sprintf("%s: document %d", fileName(file), m.Index), Message: "describes projects, which only oprc-pm import accepts"})
 				}
 				images.put(&m)
 				m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
@@ -95,7 +92,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 	return set, set.Order()
 }
 
-// inFile puts the file before the problems of a decoding error.
+// inFile prefixes the problems of a decoding error with the file name.
 func inFile(path string, err error) []model.Problem {
 	if err == nil {
 		return nil

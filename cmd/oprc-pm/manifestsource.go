@@ -23,7 +23,7 @@ const (
 	fetchTimeout = 30 * time.Second
 )
 
-// manifestFiles lists what a -f stands for.
+// manifestFiles lists the files that one -f value refers to.
 func manifestFiles(path string) ([]string, error) {
 	if path == "-" || isURL(path) {
 		return []string{path}, nil
@@ -51,8 +51,8 @@ func manifestFiles(path string) ([]string, error) {
 	return files, nil
 }
 
-// isManifestName tells whether a file of a directory is meant. Hidden ones are the copies
-// and locks of editors, and what systems add by themselves.
+// isManifestName reports whether a file in a directory should be read. Hidden files are skipped:
+// they are editor backups and locks, or files that the system adds.
 func isManifestName(name string) bool {
 	switch strings.ToLower(filepath.Ext(name)) {
 	case ".yml", ".yaml", ".json":
@@ -66,8 +66,8 @@ func isURL(path string) bool {
 	return found && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https"))
 }
 
-// fileName names a source in messages: a URL without its credentials and its query, which
-// may be one.
+// fileName names a source in messages. For a URL it removes the credentials, and the query, which
+// may contain a secret.
 func fileName(path string) string {
 	if path == "-" {
 		return "standard input"
@@ -89,7 +89,7 @@ func (p *program) readManifest(ctx context.Context, path string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = source.Close() }() // only read
+	defer func() { _ = source.Close() }() // opened read-only
 	data, err := io.ReadAll(io.LimitReader(source, maxManifestBytes+1))
 	switch {
 	case err != nil && isURL(path):
@@ -97,7 +97,7 @@ func (p *program) readManifest(ctx context.Context, path string) ([]byte, error)
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", fileName(path), err)
 	case len(data) > maxManifestBytes:
-		return nil, usagef("%s is larger than %d MiB: give it in parts, or to oprc-pm import, which takes files of any size", fileName(path), maxManifestBytes>>20)
+		return nil, usagef("%s is larger than %d MiB: split it, or use oprc-pm import, which accepts files of any size", fileName(path), maxManifestBytes>>20)
 	}
 	return data, nil
 }
@@ -117,7 +117,7 @@ func (p *program) openManifest(ctx context.Context, path string) (io.ReadCloser,
 	return file, nil
 }
 
-// fetchManifest asks a web server for a file.
+// fetchManifest downloads a file from a web server.
 func fetchManifest(ctx context.Context, address string) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
@@ -141,20 +141,20 @@ func fetchManifest(ctx context.Context, address string) (io.ReadCloser, error) {
 	return nil, errors.Join(err, response.Body.Close())
 }
 
-// checkRedirect follows a server elsewhere, but not from https to what anybody on the way
-// can change.
+// checkRedirect follows redirects, but not from https to http, where the content could be changed
+// in transit.
 func checkRedirect(next *http.Request, via []*http.Request) error {
 	const most = 10
 	if len(via) >= most {
 		return fmt.Errorf("more than %d redirects", most)
 	}
 	if via[0].URL.Scheme == "https" && next.URL.Scheme != "https" {
-		return errors.New("it leads from https to http")
+		return errors.New("it redirects from https to http")
 	}
 	return nil
 }
 
-// fetchError words why a URL could not be read, without the URL as it was given.
+// fetchError explains why a URL could not be read, without quoting the raw URL.
 func fetchError(address string, err error) error {
 	var failed *url.Error
 	if errors.As(err, &failed) {
@@ -166,7 +166,8 @@ func fetchError(address string, err error) error {
 	return &exitError{exitUnavailable, fmt.Errorf("%s: %w", fileName(address), err)}
 }
 
-// formatOf takes the name's word for JSON, which is strict then. YAML reads both.
+// formatOf returns strict JSON if the file name says JSON. Otherwise it returns YAML, which accepts
+// both.
 func formatOf(path string) model.Format {
 	if isURL(path) {
 		path = fileName(path)
@@ -177,13 +178,13 @@ func formatOf(path string) model.Format {
 	return model.YAML
 }
 
-// loadOptions are how files are read.
+// loadOptions control how files are read.
 type loadOptions struct {
-	// strict makes unknown fields a problem; otherwise they are told as warnings.
+	// strict makes unknown fields an error instead of a warning.
 	strict bool
-	// stored keeps values that no cluster can run for a later judgement: a document that is
-	// stored may have them.
+	// stored defers the check of values that no cluster can run, because the stored document may
+	// already have them.
 	stored bool
-	// images are those of --image.
+	// images are the values of --image.
 	images []string
 }

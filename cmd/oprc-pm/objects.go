@@ -24,17 +24,17 @@ func (p *program) objectsCommand() *cobra.Command {
 		Use:   "copy FROM TO",
 		Short: "Copy the objects of one deployment to another",
 		Long: `Copy the objects of one deployment to another, through the platform's gateway.
-Collections are paired in their order; objects keep their partitions and ids. Each
-copy is read back. FROM is only read, so you can interrupt and repeat the command.
+Collections are paired in order, and objects keep their partitions and ids. Each copy is
+read back to verify it. FROM is only read, so you can interrupt and repeat the command.
 
 To move a class from memory to a volume:
-  1. Give the class state_spec.persistent: true. What runs stays as it is.
-  2. Apply a second deployment, in one cluster, with other odgm.collections.
+  1. Set state_spec.persistent: true on the class. Running units don't change.
+  2. Apply a second deployment, in one cluster, with different odgm.collections.
   3. Stop the writers, and copy.
   4. Point the callers at the new collection, and delete the first deployment.
 
-For a shorter stop, copy beforehand too, and use --overwrite in step 3. But nothing
-is deleted in TO: neither objects nor entries. Triggers are copied, and may fire.`,
+To shorten the downtime, copy once in advance and use --overwrite in step 3. Note that
+the command never deletes objects or entries in TO. Triggers are copied, and may fire.`,
 		Example:           example,
 		Args:              usageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
@@ -46,7 +46,7 @@ is deleted in TO: neither objects nor entries. Triggers are copied, and may fire
 		},
 	})
 	copying.Flags().StringVar(&gateway, "gateway", "", "URL of the platform's gateway (required)")
-	copying.Flags().BoolVar(&overwrite, "overwrite", false, "replace objects that have another value in TO")
+	copying.Flags().BoolVar(&overwrite, "overwrite", false, "replace objects that have a different value in TO")
 	cmd := group(&cobra.Command{Use: "objects", Short: "Copy objects between deployments", Example: example})
 	cmd.AddCommand(copying)
 	return cmd
@@ -110,7 +110,7 @@ func (p *program) copyObjects(ctx context.Context, from, to, gateway string, ove
 				p.errorf("partition %d of %d: %s\n", i+1, len(pairs), tally())
 			}
 		}); err != nil {
-			return fmt.Errorf("%w\n%s; the same command goes on", err, tally())
+			return fmt.Errorf("%w\n%s; repeat the command to continue", err, tally())
 		}
 	}
 	p.printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
@@ -137,7 +137,7 @@ func objectsFields(d model.Deployment) []string {
 	}
 	return []string{
 		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + "; they end with the last pod that has them",
-		"", "the way to a volume: a second deployment of a persistent class, then",
+		"", "to move them to a volume: apply a second deployment of a persistent class, then",
 		"", "oprc-pm objects copy " + d.Key + " SECOND, then switch the callers (--help has the steps)",
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Output formats of get and its like.
+// Output formats of get and similar commands.
 const (
 	outputTable = "table"
 	outputWide  = "wide"
@@ -53,8 +53,8 @@ func (p *program) printStructured(format string, v any) error {
 	return nil
 }
 
-// indentedJSON is v for people and programs; prefix begins every line but the first. What
-// a terminal could take for a command is escaped, as JSON demands of only some of it.
+// indentedJSON formats v as indented JSON; prefix begins every line but the first. It escapes all
+// characters that a terminal could interpret, although JSON requires that for only some.
 func indentedJSON(v any, prefix string) ([]byte, error) {
 	text, err := json.MarshalIndent(v, prefix, "  ")
 	if err != nil || !bytes.ContainsFunc(text, isControl) {
@@ -116,7 +116,7 @@ func (t table) writeWidths(w io.Writer, widths []int, header bool) {
 	_, _ = w.Write(text.Bytes())
 }
 
-// optional is the text behind a pointer, or "".
+// optional returns *text, or "" if text is nil.
 func optional(text *string) string {
 	if text == nil {
 		return ""
@@ -124,7 +124,7 @@ func optional(text *string) string {
 	return *text
 }
 
-// age is the time since t for people.
+// age formats the time since t.
 func age(now time.Time, t *time.Time) string {
 	if t == nil || t.IsZero() {
 		return ""

@@ -11,15 +11,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A deployment belongs to the package that it names. Two files with one key, of two teams
-// perhaps, must not take it from each other unnoticed.
+// A deployment belongs to the package that it names. If two files use the same key, perhaps in two
+// teams, they must not silently overwrite each other's deployment.
 
 // takeOverFlag declares --take-over.
 func takeOverFlag(cmd *cobra.Command, take *bool) {
-	cmd.Flags().BoolVar(take, "take-over", false, "let packages have deployments that belong to others now")
+	cmd.Flags().BoolVar(take, "take-over", false, "let the packages in the files take over deployments that belong to other packages")
 }
 
-// describes tells whether a package is in the set.
+// describes reports whether a package is in the set.
 func (s *manifests) describes(pkg string) bool {
 	if s.described != nil {
 		return s.described(pkg)
@@ -27,8 +27,8 @@ func (s *manifests) describes(pkg string) bool {
 	return s.Describes(pkg)
 }
 
-// checkOwner refuses a deployment that belongs to another package, before anything is sent.
-// Whoever describes both packages may move it, and one whose package is gone is free.
+// checkOwner refuses a deployment that belongs to another package, before anything is sent. The
+// move is allowed if the set contains both packages, or if the old package no longer exists.
 func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.Deployment, set manifests) error {
 	owner := present.PackageName
 	if owner == "" || owner == wanted.PackageName || present.DeletionRequestedAt != nil || set.takeOver || set.describes(owner) {
@@ -44,7 +44,7 @@ func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.De
 		wanted.Key, owner, wanted.PackageName)
 }
 
-// putDeployment stores a deployment of a set, if it may have it.
+// putDeployment stores a deployment of a set, if the ownership check allows it.
 func (p *program) putDeployment(ctx context.Context, c *client.Client, d model.Deployment, set manifests) (client.WriteResult, error) {
 	return p.putSwitched(ctx, c, manifest.Set{Deployments: []model.Deployment{d}}, set, "deployment/"+d.Key, func(now manifest.Set, version uint64) (client.WriteResult, error) {
 		return putOwned(ctx, c, now.Deployments[0], set, version)
@@ -66,13 +66,13 @@ func putOwned(ctx context.Context, c *client.Client, d model.Deployment, set man
 	return c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.force, TakeOver: true})
 }
 
-// foreignError says that a deployment belongs to another package.
+// foreignError means that a deployment belongs to another package.
 type foreignError struct{ owner string }
 
 func (e *foreignError) Error() string { return "belongs to package " + e.owner }
 
-// deleteOwn deletes a deployment only while it belongs to a package, and fails with a
-// foreignError when it does not.
+// deleteOwn deletes a deployment only if it still belongs to pkg. Otherwise it returns a
+// foreignError.
 func deleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.WriteOptions) (client.WriteResult, error) {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
@@ -87,7 +87,7 @@ func deleteOwn(ctx context.Context, c *client.Client, key, pkg string, o client.
 		if present.PackageName != pkg {
 			return client.WriteResult{}, &foreignError{present.PackageName}
 		}
-		// What is observed of it changes its version, too, so another try may be needed.
+		// Status updates also change the version, so a retry may be needed.
 		o.IfMatch = meta.ResourceVersion
 		result, err := c.DeleteDeployment(ctx, key, o)
 		if model.CodeOf(err) != model.CodeFailedPrecondition || attempt == attempts {

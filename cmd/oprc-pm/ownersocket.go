@@ -11,8 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/ownersocket"
 )
 
-// listenOwner makes the socket by which the owner of the data directory is admin. While
-// nobody needs that, a node starts without it. nil: there is none.
+// listenOwner creates the socket that gives the owner of the data directory admin rights. If that
+// fails and the socket is not needed, the node starts without it. The listener is nil if there is
+// no socket.
 func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 	dir, needed := c.Cluster.DataDir, c.Auth.Mode != config.AuthOff
 	if _, err := os.Stat(dir); err != nil && !needed {
@@ -27,22 +28,22 @@ func listenOwner(c config.Config, logger *slog.Logger) (net.Listener, error) {
 	case err == nil:
 		return l, nil
 	case needed:
-		return nil, fmt.Errorf("make the socket for whoever is locked out: %w", err)
+		return nil, fmt.Errorf("create the admin socket: %w", err)
 	}
 	logger.Warn("there is no socket for the owner of this node", "err", err)
 	return nil, nil
 }
 
-// warnOfStrangers tells that whoever reaches the API may do everything or, where that is closed,
-// whoever reaches etcd.
+// warnOfStrangers warns if anyone who reaches the API has full access or, if the API is protected,
+// anyone who reaches etcd.
 func warnOfStrangers(c config.Config, logger *slog.Logger) {
 	if c.Auth.Mode == config.AuthEnforce {
 		if why := openEtcd(c.Storage); why != "" {
-			logger.Warn("whoever reaches etcd may be able to do everything", "why", why, "endpoints", c.Storage.Etcd.Endpoints)
+			logger.Warn("anyone who reaches etcd may be able to do everything", "why", why, "endpoints", c.Storage.Etcd.Endpoints)
 		}
 		return
 	}
 	if !config.OnLoopback(c.Server.HTTPAddr) {
-		logger.Warn("whoever reaches the API may do everything; docs/security.md says how to close it", "http_addr", c.Server.HTTPAddr, "auth_mode", c.Auth.Mode)
+		logger.Warn("anyone who reaches the API may do everything; docs/security.md says how to close it", "http_addr", c.Server.HTTPAddr, "auth_mode", c.Auth.Mode)
 	}
 }

@@ -29,21 +29,21 @@ func (p *program) planCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "plan -f FILE|DIR|- | plan DEPLOYMENT...",
 		Short: "Show where deployments would run, why, and what would change",
-		Long: `Ask the server where the deployments of files would run: which clusters are
-selected, why these and not the others, and which units would be created,
-replaced, kept or removed. Packages of the files count as if they were stored;
-their other deployments are shown where units would change. Nothing is changed.
+		Long: `Show where the deployments in the files would run: which clusters are selected and why,
+and which units would be created, replaced, kept or removed. Packages in the files are
+treated as if they were stored. Their other deployments are shown too, if their units
+would change. Nothing is changed.
 
-With names instead of files, the deployments are planned as they are stored.
+With names instead of files, the stored deployments are planned.
 
-The exit code is 0 when nothing would change and 1 when something would.`,
+The command exits with 0 if nothing would change, and with 1 if something would.`,
 		Example: `  oprc-pm plan -f deploy/examples/echo.yml
   oprc-pm plan -f deploy/examples -o json
   oprc-pm plan Record`,
 		RunE: func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
 	})
 	sourceFlags(cmd, &o.source)
-	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages although classes vanish that are deployed")
+	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages even if they drop deployed classes")
 	takeOverFlag(cmd, &o.take)
 	p.outputFlag(cmd, &o.output)
 	return cmd
@@ -108,7 +108,7 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 	return err
 }
 
-// plans is the answer to plan, as programs read it.
+// plans is the machine-readable output of plan.
 type plans struct {
 	Packages    []client.PackagePlan `json:"packages"`
 	Deployments []client.Plan        `json:"deployments"`
@@ -120,8 +120,8 @@ func (s plans) changed() bool {
 	})
 }
 
-// askPlans asks for the plans of a set, or of stored deployments. A deployment is
-// sent with its package where that is in the set: it may not exist yet.
+// askPlans requests the plans of a set, or of stored deployments. If a deployment's package is in
+// the set, it is sent along, because it may not be stored yet.
 func askPlans(ctx context.Context, c *client.Client, names []string, set manifests) (plans, error) {
 	found := plans{Packages: []client.PackagePlan{}, Deployments: []client.Plan{}}
 	for _, name := range names {
@@ -141,7 +141,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 		}
 		planned, err := c.PlanPackage(ctx, pkg, along, set.force)
 		if dropsDeployed(err) {
-			// Deployments may be on their way to other packages of the set.
+			// Deployments may be moving to other packages of the set.
 			if leaving, unknown := leavers(ctx, c, set, pkg); unknown == nil && leaving.complete {
 				planned, err = c.PlanPackage(ctx, pkg, along, true)
 			}
@@ -150,7 +150,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 			return found, fmt.Errorf("plan package/%s: %w", pkg.Name, err)
 		}
 		found.Deployments = append(found.Deployments, planned.Plans...)
-		planned.Plans = nil // they are in the list of all
+		planned.Plans = nil // they are in the combined list
 		planned.Deployments = slices.DeleteFunc(planned.Deployments, func(d client.Plan) bool { return sent[d.ID] })
 		found.Packages = append(found.Packages, planned)
 	}
@@ -167,7 +167,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 	return found, nil
 }
 
-// printPlans prints plans for people.
+// printPlans prints plans as text.
 func (p *program) printPlans(found plans, wide bool) {
 	for _, pkg := range found.Packages {
 		p.printf("package/%s: %s\n", pkg.ID, wouldText(pkg.Would))
@@ -179,7 +179,7 @@ func (p *program) printPlans(found plans, wide bool) {
 			}
 		}
 		if pkg.Omitted > 0 {
-			p.printf("\n%d further deployments of the package were not looked at\n", pkg.Omitted)
+			p.printf("\n%d further deployments of the package were not checked\n", pkg.Omitted)
 		}
 	}
 	for i, d := range found.Deployments {
@@ -275,8 +275,7 @@ func (p *program) printChanges(d client.Plan) {
 	p.printIndented(t)
 }
 
-// maxVerdicts is how many clusters that were not selected are shown, except with
-// -o wide.
+// maxVerdicts is how many unselected clusters are shown, except with -o wide.
 const maxVerdicts = 20
 
 func (p *program) printVerdicts(d client.Plan, wide bool) {
@@ -319,7 +318,7 @@ func verdictTable(verdicts []plan.Verdict, all bool) table {
 	return t
 }
 
-// dryRunManifests says what apply would do, thing by thing.
+// dryRunManifests prints what apply would do to each resource.
 func (p *program) dryRunManifests(ctx context.Context, c *client.Client, set manifests) error {
 	for _, cluster := range set.Clusters {
 		before, err := serverForm(ctx, c, client.Resource(client.Clusters, cluster.Name), model.ParseCluster, manifest.EncodeCluster)
@@ -354,14 +353,13 @@ func (p *program) dryRunManifests(ctx context.Context, c *client.Client, set man
 	return nil
 }
 
-// dryRunDeployment says what an apply would do to a deployment, and warns when
-// that would not make it run as asked for. What it lacks may come with the same
-// files.
+// dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
+// specified. The same files may supply what it lacks.
 func (p *program) dryRunDeployment(d client.Plan, set manifests) {
 	p.printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):
-		// The plan was made without them.
+		// The files supply these clusters, but the plan was made without them.
 	case d.Reason != "":
 		_, _ = fmt.Fprintf(p.err, "warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cell(d.Reason), cell(d.Message))
 	case d.Shortfall != "":

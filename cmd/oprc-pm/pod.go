@@ -8,18 +8,18 @@ import (
 // replica is a pod of a StatefulSet.
 type replica struct {
 	pod, set string
-	// ordinal is its number in the set, which Kubernetes takes pods away by.
+	// ordinal is the pod's number in the set. Kubernetes scales down by ordinal.
 	ordinal int
 }
 
 // replicaName is how Kubernetes names the pods of a StatefulSet.
 var replicaName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,9})$`)
 
-// pod tells which replica this program runs in, if it does run in one: by the name of its
-// node, which is the pod's.
+// pod returns the StatefulSet replica that this program runs in, if any. It goes by the node's
+// name, which is the pod's name.
 func (p *program) pod(name string) (replica, bool) {
 	parts := replicaName.FindStringSubmatch(name)
-	// Kubernetes sets this in every pod, whatever services there are.
+	// Kubernetes sets this in every pod, regardless of which services exist.
 	if parts == nil || p.getenv("KUBERNETES_SERVICE_HOST") == "" {
 		return replica{}, false
 	}

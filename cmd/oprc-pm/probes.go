@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// probesPort is the port that observability.metrics_port names. It never keeps a node from
-// starting: environments set it that mean another program, or several nodes of one machine.
+// probesPort is the port set by observability.metrics_port. It never keeps a node from starting,
+// because an environment may set it for another program, or for several nodes on one machine.
 type probesPort struct {
 	server *httpapi.Probes
 	stop   context.CancelFunc
@@ -24,13 +24,13 @@ type probesPort struct {
 }
 
 const (
-	// probesInterval is how often a port is tried that another process has.
+	// probesInterval is how often to retry a port that is in use.
 	probesInterval = time.Second
-	// probesPatience is how long the end waits for answers under way.
+	// probesPatience is how long shutdown waits for requests in progress.
 	probesPatience = time.Second
 )
 
-// openProbes opens the port, or goes on trying to. It returns nil when there is none.
+// openProbes opens the port, or keeps retrying. It returns nil if there is no port to open.
 func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probesPort {
 	port := cfg.Observability.MetricsPort
 	if port == 0 {
@@ -49,7 +49,7 @@ func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probe
 	p := &probesPort{stop: stop, server: httpapi.NewProbes(cfg.Cluster.NodeName, func(w io.Writer) { writeMetrics(w, set) }, logger)}
 	listener, err := listenTCP(ctx, addr)
 	if err != nil {
-		logger.Warn("metrics and probes have no port yet; it is tried again", "setting", "observability.metrics_port", "err", err)
+		logger.Warn("metrics and probes have no port yet; retrying", "setting", "observability.metrics_port", "err", err)
 	}
 	p.work.Go(func() {
 		for err != nil {
@@ -60,7 +60,7 @@ func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probe
 				return
 			}
 		}
-		defer context.AfterFunc(ctx, func() { _ = listener.Close() })() // which ends Serve
+		defer context.AfterFunc(ctx, func() { _ = listener.Close() })() // which stops Serve
 		logger.Info("metrics and probes have a port", "addr", listener.Addr().String())
 		if err := p.server.Serve(listener); err != nil && ctx.Err() == nil {
 			logger.Error("the port for metrics and probes was lost", "err", err)
@@ -69,14 +69,14 @@ func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probe
 	return p
 }
 
-// attach makes the probes tell what the API does.
+// attach makes the probes report the state of the API.
 func (p *probesPort) attach(api *httpapi.Server) {
 	if p != nil {
 		p.server.Attach(api)
 	}
 }
 
-// close ends the port. It may be called more than once.
+// close closes the port. It may be called more than once.
 func (p *probesPort) close() {
 	if p == nil {
 		return
@@ -85,5 +85,5 @@ func (p *probesPort) close() {
 	p.work.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), probesPatience)
 	defer cancel()
-	_ = p.server.Shutdown(ctx) // whoever still reads is cut off with the process
+	_ = p.server.Shutdown(ctx) // remaining clients are cut off when the process exits
 }

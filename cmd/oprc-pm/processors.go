@@ -2,9 +2,8 @@ package main
 
 import "runtime"
 
-// useProcessors lets the process use at most so many processors at once, until what it returns
-// is called; 0: as many as it may. It never asks for more than that: a control group takes away
-// later what was used too fast.
+// useProcessors limits the process to most processors until stop is called; 0 means no extra limit.
+// It never raises the limit, because a cgroup throttles a process that uses its quota too fast.
 func useProcessors(most int) (stop func()) {
 	before := runtime.GOMAXPROCS(0)
 	if most <= 0 || most >= before {

@@ -16,29 +16,29 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// program is one run of the command line: where it reads and writes, and the
-// flags that all client verbs share. Tests run the whole of it.
+// program is one run of the command line: its input and output, and the flags that all client
+// commands share. Tests run it end to end.
 type program struct {
 	in      io.Reader
 	out     io.Writer
 	err     io.Writer
 	environ []string
-	// args are those of the program, for reports.
+	// args are the program's arguments, for reports.
 	args []string
-	// now is the clock of ages in tables.
+	// now is the clock used for ages in tables.
 	now func() time.Time
 
 	servers []string
 	timeout time.Duration
 	files   clientFiles
-	// tokenFile holds what is shown to them; ownDir is the data directory of a node here.
+	// tokenFile holds the token for the servers; ownDir is the data directory of a local node.
 	tokenFile, ownDir string
-	// project is what requests are about, if they are about one.
+	// project is the project that requests apply to, if any.
 	project string
-	// shown, if not "", is shown in place of all else.
+	// shown, if not "", is a token that overrides all others.
 	shown string
 
-	// kept are the contexts of who runs this, and keptErr why they are not known.
+	// kept are the user's saved contexts; keptErr is the error from loading them.
 	kept    contexts
 	keptErr error
 
@@ -46,9 +46,8 @@ type program struct {
 	warned warnings
 }
 
-// run is main without the process: args are without the program's name, environ
-// is as os.Environ gives it. ctx ends when the program is told to stop. It
-// returns the exit code.
+// run is main without the process. args exclude the program's name, and environ has the format of
+// os.Environ. ctx is canceled when the program must stop. run returns the exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer, environ []string) int {
 	p := &program{in: in, err: errOut, environ: environ, args: args, now: time.Now}
 	p.kept, p.keptErr = readContexts(p.contextsFile())
@@ -74,8 +73,8 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	return p.finish(ctx, err)
 }
 
-// withVerb puts what OPRC_COMMAND says before arguments that name no verb. The container
-// image sets it, so that a container which is started without a command is a node.
+// withVerb prepends OPRC_COMMAND to arguments that name no command. The container image sets it, so
+// that a container without a command runs a node.
 func (p *program) withVerb(args []string) []string {
 	verb := strings.Fields(p.getenv("OPRC_COMMAND"))
 	if len(args) > 0 && (!strings.HasPrefix(args[0], "-") || slices.Contains(rootFlags, args[0])) {
@@ -84,19 +83,19 @@ func (p *program) withVerb(args []string) []string {
 	return append(verb, args...)
 }
 
-// rootFlags are those of the program without a verb.
+// rootFlags are the flags that work without a command.
 var rootFlags = []string{"-h", "--help", "-v", "--version"}
 
 // getenv returns a variable, or "".
 func (p *program) getenv(name string) string { return config.Variable(p.environ, name) }
 
-const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform: it holds
-packages and deployments, decides where each deployment runs, and drives the
-clusters until what runs is what was asked for.
+const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
+and deployments, decides where each deployment runs, and keeps the clusters in that
+desired state.
 
 Exit codes: 0 success · 1 failure, or a difference (diff, plan) · 2 wrong usage or
-invalid input · 3 not found · 4 conflict with the present state · 5 unavailable
-or out of time · 65 damaged data directory · 70 a fault stopped the node · 130 interrupted.`
+invalid input · 3 not found · 4 conflict with the current state · 5 unavailable
+or timed out · 65 damaged data directory · 70 a fault stopped the node · 130 interrupted.`
 
 func (p *program) rootCommand() *cobra.Command {
 	root := group(&cobra.Command{
@@ -111,7 +110,7 @@ func (p *program) rootCommand() *cobra.Command {
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetVersionTemplate("oprc-pm {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		// A misspelt command has none of the flags that follow it.
+		// After a misspelled command all flags are unknown, so report the command instead.
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
 			if err := cmd.ValidateArgs(words); err != nil {
 				return err
@@ -136,15 +135,15 @@ func (p *program) rootCommand() *cobra.Command {
 	return root
 }
 
-// foreignCommands are those that people know from other tools, and what does their job here.
+// foreignCommands maps commands that users know from other tools to their equivalent here.
 var foreignCommands = map[string]string{
 	"rollback": "use oprc-pm rollout undo NAME",
 	"undo":     "use oprc-pm rollout undo NAME",
 	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
 }
 
-// group makes a command that only holds others: alone it shows its help, and an
-// unknown name below it is wrong usage.
+// group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
+// subcommand is a usage error.
 func group(cmd *cobra.Command) *cobra.Command {
 	cmd.SuggestionsMinimumDistance = 2
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -163,12 +162,12 @@ func group(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// usageArgs makes the errors of a cobra argument check wrong usage, and says how
-// the command is used.
+// usageArgs turns the errors of a cobra argument check into usage errors that show the command's
+// usage line.
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if arg := takenForName(cmd, args); arg != "" {
-			return usagef("%s is taken for a name; for a time to wait write --wait=%s", arg, arg)
+			return usagef("%s is read as a name; for a time to wait write --wait=%s", arg, arg)
 		}
 		if check(cmd, args) == nil {
 			return nil
@@ -184,7 +183,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// asFiles ends a message about arguments that were probably meant as files.
+// asFiles returns a hint to append if the arguments were probably meant as files.
 func asFiles(args []string) string {
 	quoted := make([]string, len(args))
 	for i, arg := range args {
@@ -201,8 +200,8 @@ func orFile(err error, name string) error {
 	return fmt.Errorf("%w%s", err, asFiles([]string{name}))
 }
 
-// takenForName returns the argument that was meant as the value of --wait: a flag
-// whose value may be left out does not take the next word.
+// takenForName returns the argument that was meant as the value of --wait. A flag with an optional
+// value does not consume the next word.
 func takenForName(cmd *cobra.Command, args []string) string {
 	wait := cmd.Flags().Lookup("wait")
 	if wait == nil || !wait.Changed || wait.Value.String() != wait.NoOptDefVal {
@@ -216,7 +215,7 @@ func takenForName(cmd *cobra.Command, args []string) string {
 	return ""
 }
 
-// flagText words the error of a flag without the names of library functions.
+// flagText rewords a flag error without the names of library functions.
 func flagText(err error) string {
 	text := err.Error()
 	at := strings.Index(text, ": strconv.Parse")
@@ -236,12 +235,13 @@ func flagText(err error) string {
 
 const defaultServer = "http://127.0.0.1:8080"
 
-// clientFlags gives cmd the flags of verbs that call a server.
+// clientFlags adds the flags of commands that call a server.
 func (p *program) clientFlags(cmd *cobra.Command) *cobra.Command {
 	return p.tlsFlags(p.serverFlags(cmd))
 }
 
-// serverFlags are clientFlags without those for TLS, which then come from the environment.
+// serverFlags is clientFlags without the TLS flags. The TLS settings then come from the
+// environment.
 func (p *program) serverFlags(cmd *cobra.Command) *cobra.Command {
 	servers := []string{defaultServer}
 	if value := p.getenv("OPRC_SERVER"); value != "" {
@@ -254,13 +254,13 @@ func (p *program) serverFlags(cmd *cobra.Command) *cobra.Command {
 	shown := cmd.Flags().Lookup("server")
 	shown.DefValue = config.MaskURLs(shown.DefValue)
 	p.files = clientFiles{ca: p.getenv("OPRC_CA_FILE"), cert: p.getenv("OPRC_CERT_FILE"), key: p.getenv("OPRC_KEY_FILE")}
-	cmd.Flags().StringVar(&p.tokenFile, "token-file", "", "`FILE` with the token to show to it (OPRC_TOKEN, OPRC_TOKEN_FILE, or that of oprc-pm login)")
-	cmd.Flags().StringVar(&p.project, "project", p.getenv("OPRC_PROJECT"), "`NAME` of the project that this is about (OPRC_PROJECT)")
-	cmd.Flags().DurationVar(&p.timeout, "timeout", 30*time.Second, "how long to try one request, repetitions included")
+	cmd.Flags().StringVar(&p.tokenFile, "token-file", "", "`FILE` with the token to send (OPRC_TOKEN, OPRC_TOKEN_FILE, or the token from oprc-pm login)")
+	cmd.Flags().StringVar(&p.project, "project", p.getenv("OPRC_PROJECT"), "`NAME` of the project to work in (OPRC_PROJECT)")
+	cmd.Flags().DurationVar(&p.timeout, "timeout", 30*time.Second, "timeout of one request, including retries")
 	return cmd
 }
 
-// client makes the client of the flags.
+// client creates a client from the flags.
 func (p *program) client() (*client.Client, error) {
 	if p.timeout <= 0 {
 		return nil, usagef("--timeout must be longer than 0")
@@ -298,6 +298,6 @@ func (p *program) terminal(w io.Writer) bool {
 }
 
 func (p *program) printf(format string, args ...any) {
-	// standardOutput keeps what goes wrong.
+	// standardOutput records write errors.
 	_, _ = fmt.Fprintf(p.out, format, args...)
 }

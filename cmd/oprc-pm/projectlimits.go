@@ -14,17 +14,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// limitFlags say what a project may hold; "" leaves a bound as it is.
+// limitFlags are the limits of a project; "" leaves a limit unchanged.
 type limitFlags struct{ packages, deployments, bytes string }
 
 func (p *program) projectSetCommand() *cobra.Command {
 	var f limitFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Bound what a project may hold",
-		Long: `Bound what a project may hold. What would make it grow beyond is refused; what is there
-goes on running, also when it is more already. Bounds that are not named stay as they are,
-and none takes one away. The project default can be bounded, too.`,
+		Short: "Set the limits of a project",
+		Long: `Set the limits of a project. A change that would grow the project beyond a limit is
+refused. Existing deployments keep running, even if the project is already over the limit.
+Limits that you don't give stay unchanged, and the value none removes a limit. You can
+also limit the project named default.`,
 		Example: `  oprc-pm project set shop --max-packages 20 --max-deployments 50 --max-bytes 64Mi
   oprc-pm project set shop --max-bytes none`,
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -36,15 +37,15 @@ and none takes one away. The project default can be bounded, too.`,
 		p.printf("project/%s updated\n", args[0])
 		return nil
 	}
-	cmd.Flags().StringVar(&f.packages, "max-packages", "", "`NUMBER` of packages that it may have, or none")
-	cmd.Flags().StringVar(&f.deployments, "max-deployments", "", "`NUMBER` of deployments that it may have, or none")
-	cmd.Flags().StringVar(&f.bytes, "max-bytes", "", "`SIZE` that its documents may have together, as 64Mi, or none")
+	cmd.Flags().StringVar(&f.packages, "max-packages", "", "maximum `NUMBER` of packages, or none")
+	cmd.Flags().StringVar(&f.deployments, "max-deployments", "", "maximum `NUMBER` of deployments, or none")
+	cmd.Flags().StringVar(&f.bytes, "max-bytes", "", "maximum total `SIZE` of the documents, such as 64Mi, or none")
 	return p.ownerFlags(cmd)
 }
 
 func (p *program) setLimits(ctx context.Context, name string, f limitFlags) error {
 	if f == (limitFlags{}) {
-		return usagef("say what to bound: --max-packages, --max-deployments or --max-bytes")
+		return usagef("say what to limit: --max-packages, --max-deployments or --max-bytes")
 	}
 	if err := f.set(&model.ProjectLimits{}); err != nil {
 		return err
@@ -70,7 +71,7 @@ func (p *program) setLimits(ctx context.Context, name string, f limitFlags) erro
 	return p.ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
 }
 
-// set changes the bounds that are named.
+// set changes the limits that were given.
 func (f limitFlags) set(limits *model.ProjectLimits) error {
 	count := func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 64) }
 	for _, bound := range []struct {

@@ -14,10 +14,10 @@ func (p *program) projectMoveCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "move PACKAGE... --to PROJECT",
-		Short: "Put packages into another project",
-		Long: `Put packages into another project, with their deployments and all that hangs on these.
-What runs stays as it is. Packages that depend on each other move together, since a
-package depends on its own project and on shared only.`,
+		Short: "Move packages to another project",
+		Long: `Move packages to another project, with their deployments and everything that belongs to
+those. Running units don't change. Packages that depend on each other must move together,
+because a package can depend only on packages in its own project or in shared.`,
 		Example: `  oprc-pm project move shop --to shop
   oprc-pm project move base site --to web --dry-run`,
 		Args: usageArgs(cobra.MinimumNArgs(1)),
@@ -54,6 +54,6 @@ package depends on its own project and on shared only.`,
 	}
 	p.ownerFlags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `PROJECT` to move them to")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "say what would move, and change nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would move, and change nothing")
 	return cmd
 }

@@ -15,9 +15,10 @@ import (
 func (p *program) projectCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "project",
-		Short: "Give each team a part of the platform",
-		Long: `Give each team a part of the platform. Who has a role in a project sees and changes
-what is in it, and nothing else; packages with all that hangs on them are in one.`,
+		Short: "Manage projects, which give each team a part of the platform",
+		Long: `A project gives a team its own part of the platform. Each package is in one project,
+with everything that belongs to it. A role in a project lets you see and change the
+resources in that project, and nothing else.`,
 		Example: `  oprc-pm project create shop
   oprc-pm token create shop-ci --role developer --project shop > shop.token`,
 	})
@@ -28,10 +29,12 @@ what is in it, and nothing else; packages with all that hangs on them are in one
 func (p *program) projectCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Make a project",
-		Long: `Make a project. What is made by somebody who has a role there only is in it, and what
-others make with --project NAME. What is in a project named shared may be read by all
-who may read in any, and packages of all projects may depend on it.`,
+		Short: "Create a project",
+		Long: `Create a project. If this is the only project in which you have a role, everything that
+you create goes into it. Otherwise choose it with --project NAME.
+
+A project named shared is special: anyone who can read any project can read it, and
+packages of all projects can depend on its packages.`,
 		Example: `  oprc-pm project create shop`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 	}
@@ -48,10 +51,9 @@ who may read in any, and packages of all projects may depend on it.`,
 func (p *program) projectListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List projects, and how full they are",
-		Long: `List the projects in which you may read, and how full they are: what is in them, and
-behind a slash how much may be.`,
+		Use:     "list",
+		Short:   "List projects, and how full they are",
+		Long:    `List the projects that you can read, with their usage. A limit is shown after a slash.`,
 		Example: `  oprc-pm project list`,
 		Args:    usageArgs(cobra.NoArgs),
 	}
@@ -78,7 +80,7 @@ behind a slash how much may be.`,
 	return cmd
 }
 
-// projectRow is a project in the list.
+// projectRow returns the table row of a project.
 func (p *program) projectRow(project model.Project) []string {
 	used, limits := model.ProjectUsage{}, model.ProjectLimits{}
 	if project.Usage != nil {
@@ -99,7 +101,7 @@ func (p *program) projectRow(project model.Project) []string {
 
 func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// full says how much of something is there, and how much may be, if that is bounded.
+// full formats a usage, followed by its limit if there is one.
 func full(used, limit uint64, text func(uint64) string) string {
 	if limit == 0 {
 		return text(used)
@@ -110,9 +112,9 @@ func full(used, limit uint64, text func(uint64) string) string {
 func (p *program) projectDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete a project with nothing in it",
-		Long: `Delete a project, and the tokens that were made for it. First delete its packages and
-deployments, and revoke the roles that others have there.`,
+		Short: "Delete an empty project",
+		Long: `Delete a project and the tokens that were created for it. First delete its packages and
+deployments, and revoke all other roles in it.`,
 		Example: `  oprc-pm project delete shop`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 	}

@@ -25,21 +25,21 @@ func (p *program) clusterRecoverCommand() *cobra.Command {
 	var o recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Let a stopped node go on when most voters are lost for good",
-		Long: `Replace the configuration of a stopped node, so that it can lead without the nodes
-that are lost. Only for a majority that never comes back: with one voter more, start
-that one instead.
+		Short: "Recover a stopped node after most voters are permanently lost",
+		Long: `Replace the Raft configuration of a stopped node, so that it can lead without the lost
+nodes. Use this only if the majority will never come back. If you can restore a majority
+by starting another voter, do that instead.
 
-Every entry in this node's log counts as written then, and what only lost nodes held
-is lost. So the logs of the other voters whose disks still exist must be given with
---compare, as data directories or as the output of this command with -o json, made
-there; a difference, or a voter that was not compared, is refused unless
---accept-data-loss is given. Recover on the node whose log ends last.
+After recovery, every entry in this node's log counts as committed, and entries that only
+the lost nodes had are gone. So run the command on the node with the most recent log.
+Use --compare to pass the logs of all other voters whose disks still exist: either their
+data directories, or the output of this command with -o json on their machines. If the
+logs differ or a voter was not compared, you need --accept-data-loss.
 
-Without --yes nothing is changed. With it, the raft directory is first copied to
-raft.before-recover-TIME beside it. Afterwards start this node with its settings
-unchanged, and let all others join with empty data directories: one that comes back
-with its old log could lead the old configuration against the new one.`,
+Without --yes nothing is changed. With --yes, the raft directory is first copied to
+raft.before-recover-TIME next to it. Afterwards, start this node with its settings
+unchanged, and let all other nodes join with empty data directories. A node that returns
+with its old log could become a second leader, under the old configuration.`,
 		Example: `  oprc-pm cluster recover --data-dir /var/lib/oprc-pm
   oprc-pm cluster recover --data-dir /var/lib/oprc-pm --compare n2.json --yes
   oprc-pm cluster recover --data-dir /var/lib/oprc-pm --peers peers.json --compare n2.json --yes`,
@@ -49,8 +49,8 @@ with its old log could lead the old configuration against the new one.`,
 	flags := cmd.Flags()
 	flags.StringVar(&o.dataDir, "data-dir", "", "`DIR` of the stopped node (required)")
 	flags.StringVar(&o.peers, "peers", "", "`FILE` with the new configuration, [{\"id\", \"address\", \"non_voter\"}]; default: this node alone")
-	flags.StringSliceVar(&o.others, "compare", nil, "`DIR|FILE,...` with the logs of other voters, or where those end")
-	flags.BoolVar(&o.acceptLoss, "accept-data-loss", false, "go on although logs differ or are unknown")
+	flags.StringSliceVar(&o.others, "compare", nil, "`DIR|FILE,...` with the logs of other voters, or with their log positions")
+	flags.BoolVar(&o.acceptLoss, "accept-data-loss", false, "proceed even if logs differ or are unknown")
 	flags.BoolVar(&o.yes, "yes", false, "make the change")
 	p.outputFlag(cmd, &o.output)
 	return cmd
@@ -65,12 +65,12 @@ func (p *program) recoverCluster(o recoverOptions) error {
 	}
 	options := datadir.RecoverOptions{DataDir: o.dataDir, AcceptDataLoss: o.acceptLoss, Do: o.yes}
 	if o.peers != "" {
-		// A misspelt non_voter would make a voter.
+		// Strict, because a misspelled non_voter would create a voter.
 		if err := readJSONFile(o.peers, &options.Peers, true); err != nil {
 			return usagef("--peers: %w", err)
 		}
 		if len(options.Peers) == 0 {
-			return usagef("--peers: %s names nobody", o.peers)
+			return usagef("--peers: %s lists no nodes", o.peers)
 		}
 	}
 	for _, other := range o.others {
@@ -97,8 +97,7 @@ func (p *program) recoverCluster(o recoverOptions) error {
 	return nil
 }
 
-// positionFrom reads where a log ends: from a data directory, or from a file that
-// says so.
+// positionFrom reads the end position of a log, from a data directory or a JSON file.
 func positionFrom(path string) (datadir.Position, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -117,8 +116,8 @@ func positionFrom(path string) (datadir.Position, error) {
 	return position, nil
 }
 
-// readJSONFile reads a file that holds one JSON value, in any encoding of Unicode. strict refuses
-// members that v does not have.
+// readJSONFile reads a file with one JSON value, in any Unicode encoding. strict refuses members
+// that v does not have.
 func readJSONFile(path string, v any, strict bool) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -150,9 +149,9 @@ func (p *program) printRecovery(r datadir.RecoverReport, refused bool) {
 	case refused:
 		p.printf("refused; --accept-data-loss overrides the objections\n")
 	case r.Done:
-		p.printf("done; the raft directory as it was is in %s\n", r.Backup)
+		p.printf("done; a copy of the old raft directory is in %s\n", r.Backup)
 	default:
-		p.printf("nothing was changed; --yes does it\n")
+		p.printf("nothing was changed; use --yes to make the change\n")
 	}
 }
 

@@ -33,22 +33,23 @@ func (p *program) rehearseCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "rehearse [-f FILE|DIR|-] [--drain CLUSTER] [--lose CLUSTER]",
 		Short: "Try a change, or the loss of clusters, on a simulated copy of the platform",
-		Long: `Copy the present state into a simulated fleet of the same clusters, change it there,
-and tell what came of it: units that start, end and move, objects lost with them,
-deployments left short, and how long all of it takes. Nothing is written to the
+		Long: `Copy the current state into a simulation of the same clusters, make the change there, and
+report the result: which units start, stop and move, which objects are lost, which
+deployments run in too few clusters, and how long it all takes. Nothing is written to the
 platform, and no cluster is called.
 
-First the files are applied, then clusters are drained, then others are lost, each when
-nothing moves any more. All rules, delays and brakes are those of a control plane with the
-settings of --config, or else the defaults. Clusters that are down stay down; units that are
-new come up after --unit-start.
+The steps run in this order: apply the files, drain clusters, lose clusters. Each step
+starts when the previous one has settled. Rules, delays and brakes follow the settings in
+--config, or the defaults. Clusters that are down stay down. New units take --unit-start
+to come up.
 
-The state is that of the server: all of it where the caller may have a backup, else what may
-be read. --from-backup and --from-export need no server. An export says only what people
-want, so everything is brought up first.
+The state comes from the server: all of it if you may read backups, otherwise the part that
+you can read. --from-backup and --from-export need no server. An export has only the
+desired state, so the simulation first starts everything in it.
 
-The exit code is 0 when all is well in the end, and 1 when objects are lost, a deployment is
-left short or without a place, or a rollout got stuck, that was not so before.`,
+The command exits with 0 if the outcome is harmless. It exits with 1 if there is new harm:
+objects are lost, a deployment runs in too few clusters or can't be placed, or a rollout
+is stuck.`,
 		Example: `  oprc-pm rehearse -f change.yml
   oprc-pm rehearse -f change.yml --lose edge-7
   oprc-pm rehearse --lose edge-7 --lose edge-8 -o json
@@ -58,15 +59,15 @@ left short or without a place, or a rollout got stuck, that was not so before.`,
 	})
 	sourceFlags(cmd, &o.source)
 	flags := cmd.Flags()
-	flags.BoolVar(&o.force, "force", false, "store packages although classes vanish that are deployed")
+	flags.BoolVar(&o.force, "force", false, "store packages even if they drop deployed classes")
 	takeOverFlag(cmd, &o.take)
 	flags.StringSliceVar(&o.drain, "drain", nil, "`CLUSTER` to drain; may be repeated")
 	flags.StringSliceVar(&o.lose, "lose", nil, "`CLUSTER` that stops answering; may be repeated")
-	flags.StringVar(&o.fromBackup, "from-backup", "", "begin with the backup in `FILE`")
-	flags.StringVar(&o.fromExport, "from-export", "", "begin with what the export in `FILE` describes")
+	flags.StringVar(&o.fromBackup, "from-backup", "", "start from the backup in `FILE`")
+	flags.StringVar(&o.fromExport, "from-export", "", "start from the export in `FILE`")
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
 	flags.DurationVar(&o.unitStart, "unit-start", defaults.ToRunning, "how long a unit takes to come up")
-	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "how far to look ahead at most, for each step")
+	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step")
 	p.outputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
 		flagCompletion(cmd, name, p.completeNames(client.Clusters))
@@ -160,11 +161,11 @@ func documentsOf(set manifests) rehearse.Documents {
 	return rehearse.Documents{Clusters: set.Clusters, Packages: set.Packages, Deployments: set.Deployments, Force: set.force}
 }
 
-// progressEvery is the time between two words on how far a rehearsal is.
+// progressEvery is the interval between progress messages of a rehearsal.
 const progressEvery = 2 * time.Second
 
-// runRehearsal runs it, and tells meanwhile how far it is. Whoever does that cannot be a part of
-// it: time passes differently there.
+// runRehearsal runs the rehearsal and reports its progress. The reporter must run outside the
+// rehearsal, because time is simulated inside it.
 func (p *program) runRehearsal(ctx context.Context, state *rehearse.State, cfg rehearse.Config, plan rehearse.Plan) (rehearse.Report, error) {
 	var stage atomic.Pointer[string]
 	cfg.Tell = func(step string, passed time.Duration) {

@@ -19,17 +19,17 @@ import (
 )
 
 const (
-	// leastRehearsal and mostRehearsal bound the memory of a rehearsal beside a node.
+	// leastRehearsal and mostRehearsal limit the memory of a rehearsal that a node runs.
 	leastRehearsal = 128 << 20
 	mostRehearsal  = 4 << 30
 )
 
-// rehearse runs oprc-pm rehearse beside the node, on a copy of its state and with its settings.
-// That process has no address and no token of any server.
+// rehearse runs oprc-pm rehearse as a child process, with a copy of the node's state and with its
+// settings. The child gets no server address and no token.
 func (s *service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, error) {
 	memory := memoryFor(memlimit.FromCgroup, memlimit.FromSystem)
 	if memory < leastRehearsal {
-		return nil, model.Errorf(model.CodeUnavailable, "this node has too little memory for a rehearsal beside it: run oprc-pm rehearse elsewhere, or give the node more")
+		return nil, model.Errorf(model.CodeUnavailable, "this node has too little memory for a rehearsal: run oprc-pm rehearse elsewhere, or give the node more memory")
 	}
 	settings, err := s.live.Load().YAML()
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, er
 	}})
 	switch {
 	case errors.Is(err, aside.ErrMemory):
-		return nil, model.Errorf(model.CodeUnavailable, "the rehearsal was ended: %v (%d MiB); run oprc-pm rehearse elsewhere, or give the node more", err, memory>>20)
+		return nil, model.Errorf(model.CodeUnavailable, "the rehearsal was stopped: %v (%d MiB); run oprc-pm rehearse elsewhere, or give the node more memory", err, memory>>20)
 	case err != nil:
 		return nil, err
 	case result.Code > exitFailure || !json.Valid(result.Stdout):
@@ -66,8 +66,8 @@ func (s *service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, er
 	return result.Stdout, nil
 }
 
-// memoryFor is how much memory a process beside this one may have: half of what this one leaves
-// of its control group or, without one, of the machine.
+// memoryFor returns the memory limit for a child process: half of what this process leaves free in
+// its cgroup or, without a cgroup, on the machine.
 func memoryFor(sources ...func() (uint64, error)) uint64 {
 	own := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
 	metrics.Read(own)
@@ -79,7 +79,7 @@ func memoryFor(sources ...func() (uint64, error)) uint64 {
 	return mostRehearsal
 }
 
-// codeOfExit words an exit code for clients of the API.
+// codeOfExit maps an exit code to an API error code.
 func codeOfExit(code int) model.Code {
 	switch code {
 	case exitUsage:
@@ -92,12 +92,12 @@ func codeOfExit(code int) model.Code {
 	return model.CodeInternal
 }
 
-// lastWords are the last lines of what a process said, without its name.
+// lastWords returns the last lines of a process's stderr, without the program name.
 func lastWords(stderr []byte) string {
 	const enough = 2 << 10
 	text := strings.TrimSpace(string(stderr[max(0, len(stderr)-enough):]))
 	if text == "" {
-		return "it said nothing"
+		return "it printed nothing"
 	}
 	return fmt.Sprint(strings.TrimPrefix(strings.TrimSpace(string(bytes.ToValidUTF8([]byte(text), nil))), "error: "))
 }

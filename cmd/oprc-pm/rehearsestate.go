@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// rehearsalState reads what a rehearsal begins with. Servers are only read from.
+// rehearsalState reads the initial state of a rehearsal. It never writes to a server.
 func (p *program) rehearsalState(ctx context.Context, o rehearseOptions) (state *rehearse.State, err error) {
 	if o.fromExport != "" {
 		return p.exportedState(ctx, o.fromExport)
@@ -30,13 +30,13 @@ func (p *program) rehearsalState(ctx context.Context, o rehearseOptions) (state 
 	case o.fromBackup != "":
 		return nil, &exitError{exitUsage, fmt.Errorf("%s: %w", o.fromBackup, err)}
 	case model.CodeOf(err) == model.CodeForbidden:
-		p.errorf("this token may not have a backup: the rehearsal begins with what it may read\n")
+		p.errorf("this token can't read backups; rehearsing with what it can read\n")
 		return p.readableState(ctx)
 	}
 	return nil, fmt.Errorf("read the state: %w", err)
 }
 
-// exportedState is what an export describes.
+// exportedState builds the state from an export.
 func (p *program) exportedState(ctx context.Context, file string) (state *rehearse.State, err error) {
 	documents, err := p.loadDocuments(ctx, source{files: []string{file}})
 	if err != nil {
@@ -55,10 +55,10 @@ func (p *program) exportedState(ctx context.Context, file string) (state *rehear
 	return rehearse.FromDocuments(ctx, documentsOf(set))
 }
 
-// readingAtOnce is how many clusters are asked about at the same time.
+// readingAtOnce is how many clusters are read concurrently.
 const readingAtOnce = 8
 
-// readableState puts together what the caller may read.
+// readableState builds the state from what the caller may read.
 func (p *program) readableState(ctx context.Context) (*rehearse.State, error) {
 	c, err := p.client()
 	if err != nil {

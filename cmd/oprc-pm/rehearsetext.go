@@ -11,13 +11,13 @@ import (
 // maxRehearsed is how many rows of a table are shown, except with -o wide.
 const maxRehearsed = 40
 
-// printRehearsal tells people what came of a rehearsal.
+// printRehearsal prints the result of a rehearsal as text.
 func (p *program) printRehearsal(r rehearse.Report, all bool) {
 	for _, s := range r.Steps {
 		took := time.Duration(s.Seconds * float64(time.Second))
 		switch {
 		case !s.Rested:
-			p.printf("%s: things still move at the end of what was looked ahead (--look-ahead)\n", s.Step)
+			p.printf("%s: units are still changing at the end of the simulated time (--look-ahead)\n", s.Step)
 		case len(s.Units) == 0:
 			p.printf("%s: no unit changes\n", s.Step)
 		default:
@@ -34,7 +34,7 @@ func (p *program) printRehearsal(r rehearse.Report, all bool) {
 		p.printSome(units, all)
 		switch s.Brake {
 		case rehearse.BrakeOn:
-			p.printf("  most clusters look lost, so the brake holds: nobody is moved off them\n")
+			p.printf("  most clusters look lost, so the brake holds: no deployment is moved off them\n")
 		case rehearse.BrakeReleased:
 			p.printf("  the failover brake was on for a while\n")
 		case rehearse.BrakeOff:
@@ -52,7 +52,7 @@ func (p *program) printRehearsal(r rehearse.Report, all bool) {
 	p.printOutcome(r, all)
 }
 
-// printOutcome tells how things are in the end.
+// printOutcome prints the final state.
 func (p *program) printOutcome(r rehearse.Report, all bool) {
 	short := table{header: []string{"DEPLOYMENT", "RUNS IN", "SINCE BEFORE", "WHY"}}
 	for _, d := range r.Short {
@@ -69,7 +69,7 @@ func (p *program) printOutcome(r rehearse.Report, all bool) {
 		stuck.rows = append(stuck.rows, []string{cell(d.Deployment), cell(d.Reason), yesNo(d.Before), cell(d.Message)})
 	}
 	if len(stuck.rows) > 0 {
-		p.printf("what waits for somebody:\n")
+		p.printf("waiting for you to act:\n")
 		p.printSome(stuck, all)
 		p.printf("\n")
 	}
@@ -80,7 +80,7 @@ func (p *program) printOutcome(r rehearse.Report, all bool) {
 	}
 }
 
-// runs counts deployments that run.
+// runs formats "n deployments run".
 func runs(n int) string {
 	if n == 1 {
 		return "1 deployment runs"
@@ -88,7 +88,7 @@ func runs(n int) string {
 	return model.Counted(n, "deployment") + " run"
 }
 
-// printSome prints a table under a heading, cut unless all of it is wanted.
+// printSome prints a table under a heading, truncated unless all is set.
 func (p *program) printSome(t table, all bool) {
 	hidden := 0
 	if !all && len(t.rows) > maxRehearsed {

@@ -8,32 +8,32 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// reloader reads the settings again while the node runs. internal/config marks those that
-// apply then; service.reconfigure brings them to the parts of the node.
+// reloader reloads the settings while the node runs. internal/config marks the reloadable settings,
+// and service.reconfigure passes them to the node's components.
 type reloader struct {
 	read func() (config.Config, error)
 	log  *nodeLog
 
 	mu sync.Mutex // guards the fields below
-	// now are the settings in force.
+	// now holds the settings in effect.
 	now config.Config
 	// reconfigure is nil until the node has started.
 	reconfigure func(config.Config)
 }
 
-// reload takes over what can change, or nothing where anything is wrong. Files of
-// certificates, keys and tokens need no signal: they are read when they have changed.
+// reload applies the reloadable settings, or none if any setting is invalid. Certificate, key and
+// token files need no signal: they are reread when they change.
 func (r *reloader) reload() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fresh, err := r.usable()
 	if err != nil {
-		r.log.Error("the settings were read again and are not usable; those of before stay in force", "err", err)
+		r.log.Error("the settings were read again and are not usable; the previous ones stay in effect", "err", err)
 		return
 	}
 	for _, warning := range fresh.Warnings {
 		if !slices.Contains(r.now.Warnings, warning) {
-			r.log.Warn("the environment has what is not used", "warning", warning)
+			r.log.Warn("part of the environment is not used", "warning", warning)
 		}
 	}
 	now, changed, waiting := r.now.Reread(fresh)
@@ -42,11 +42,11 @@ func (r *reloader) reload() {
 	if r.reconfigure != nil {
 		r.reconfigure(now)
 	}
-	level, _ := levelOf(now.Observability.LogLevel) // usable has looked
+	level, _ := levelOf(now.Observability.LogLevel) // usable has validated it
 	tell := func() { r.log.Info("the settings were read again", "changed", changed, "need_a_restart", waiting) }
 	quieter := level > r.log.level.Level()
 	if quieter {
-		tell() // while it is still heard
+		tell() // before the new level could filter the line out
 	}
 	r.log.level.settle(level)
 	if !quieter {
@@ -54,8 +54,8 @@ func (r *reloader) reload() {
 	}
 }
 
-// usable reads the settings, and refuses what a start would refuse, and what does not fit those
-// that stay until then.
+// usable reads the settings. It refuses settings that a start would refuse, and reloadable settings
+// that conflict with those that change only at a restart.
 func (r *reloader) usable() (config.Config, error) {
 	fresh, err := r.read()
 	if err != nil {
@@ -69,13 +69,13 @@ func (r *reloader) usable() (config.Config, error) {
 	}
 	now, _, _ := r.now.Reread(fresh)
 	if err := now.Validate(); err != nil {
-		return fresh, fmt.Errorf("what changes at once does not fit what waits for a restart: %w", err)
+		return fresh, fmt.Errorf("the reloadable settings conflict with settings that change only at a restart: %w", err)
 	}
 	return fresh, nil
 }
 
-// attach makes what is read from then on reach the parts of the node, and what was read while
-// it started.
+// attach connects the reloader to the node's components, and applies any reload that happened
+// during startup.
 func (r *reloader) attach(reconfigure func(config.Config)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +83,7 @@ func (r *reloader) attach(reconfigure func(config.Config)) {
 	reconfigure(r.now)
 }
 
-// reconfigure brings the settings that can change to the parts of a running node.
+// reconfigure passes the reloadable settings to the components of a running node.
 func (s *service) reconfigure(cfg config.Config) {
 	s.live.Store(&cfg)
 	s.api.Reconfigure(httpConfig(cfg))

@@ -26,7 +26,7 @@ func (p *program) tellRolledBack(ctx context.Context, c *client.Client, pkg stri
 	return nil
 }
 
-// hasDeployment tells whether the files hold a deployment.
+// hasDeployment reports whether the files contain a deployment.
 func (s *manifests) hasDeployment(key string) bool {
 	return slices.ContainsFunc(s.Deployments, func(d model.Deployment) bool { return d.Key == key })
 }

@@ -14,7 +14,7 @@ import (
 func (p *program) rolloutCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "rollout",
-		Short: "Follow, hold and take back changes of deployments",
+		Short: "Follow, pause and roll back changes to deployments",
 		Example: `  oprc-pm rollout status Record --wait
   oprc-pm rollout undo Record`,
 	})
@@ -27,20 +27,20 @@ func (p *program) rolloutActionCommand(action string) *cobra.Command {
 	var lose bool
 	cmd := &cobra.Command{
 		Use:   "pause DEPLOYMENT...",
-		Short: "Hold rollouts where they are",
-		Long: `Hold rollouts: what is being changed settles, no further cluster is touched, also
-by later changes of the deployment. resume ends it.`,
+		Short: "Pause rollouts",
+		Long: `Pause rollouts. Changes in progress finish, but no further cluster is changed, even if
+the deployment changes again. Use resume to continue.`,
 		Example: `  oprc-pm rollout pause Record`,
 	}
 	if action == client.Resume {
 		cmd = &cobra.Command{
 			Use:   "resume DEPLOYMENT...",
-			Short: "Go on with rollouts that are paused, or that failed",
-			Long: `Go on with rollouts that are paused, or try again those that failed.
+			Short: "Resume paused rollouts, or retry failed ones",
+			Long: `Resume paused rollouts, or retry failed ones.
 
-A change that would end data grids together with the objects they hold waits, and
-describe deployment says which. --lose-objects allows it: for what is planned at
-that moment, not for later changes.`,
+If a change would delete data grids and the objects in them, it waits, and describe
+deployment shows which ones. --lose-objects allows the loss, but only for the change that
+is planned now, not for later changes.`,
 			Example: `  oprc-pm rollout resume Record
   oprc-pm rollout resume Record --lose-objects`,
 		}
@@ -50,9 +50,9 @@ that moment, not for later changes.`,
 		cmd = &cobra.Command{
 			Use:   "restart DEPLOYMENT...",
 			Short: "Restart data grids that are on volumes",
-			Long: `Replace the pod of a data grid that is on a volume: for the image that its CRM has
-now, after a full disk has grown, or when a shard did not open. Its objects don't
-answer for some seconds. A deployment with objects in memory is refused.`,
+			Long: `Replace the pod of a data grid that is on a volume. Use this to pick up the CRM's current
+image, after you enlarged a full disk, or when a shard failed to open. The objects are
+unavailable for a few seconds. A deployment with objects in memory is refused.`,
 			Example: `  oprc-pm rollout restart Record`,
 		}
 	}
@@ -78,7 +78,7 @@ answer for some seconds. A deployment with objects in memory is refused.`,
 			if action != client.Resume {
 				continue
 			}
-			// resume alone does not end the wait of a change that would lose objects.
+			// resume alone does not release a change that would lose objects.
 			if err := p.tellStakes(cmd.Context(), c, []appliedDeployment{{key: key, changed: true}}, false); err != nil {
 				return err
 			}
@@ -90,11 +90,11 @@ answer for some seconds. A deployment with objects in memory is refused.`,
 
 // loseObjectsFlag declares --lose-objects.
 func loseObjectsFlag(cmd *cobra.Command, lose *bool) {
-	cmd.Flags().BoolVar(lose, "lose-objects", false, "let the change end data grids together with the objects they hold")
+	cmd.Flags().BoolVar(lose, "lose-objects", false, "allow the change to delete data grids and the objects in them")
 }
 
-// loseObjects allows what is planned for a deployment now to lose objects. It says so
-// only where that was asked: most changes lose none.
+// loseObjects allows the currently planned change of a deployment to lose objects. It prints a
+// confirmation only if the change needed the permission: most changes lose no objects.
 func (p *program) loseObjects(ctx context.Context, c *client.Client, key string) error {
 	result, err := c.ActOnDeployment(ctx, key, client.LoseObjects, client.WriteOptions{})
 	if err != nil {
@@ -111,8 +111,8 @@ func (p *program) rolloutHistoryCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "history DEPLOYMENT",
 		Short: "List the revisions of a deployment",
-		Long: `List the revisions that are kept: the newest ones, and always the last that ran
-everywhere. undo returns to one of them.`,
+		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
+undo rolls back to one of them.`,
 		Example: `  oprc-pm rollout history Record
   oprc-pm rollout history Record -o yaml`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
@@ -146,14 +146,14 @@ func (p *program) rolloutUndoCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "undo DEPLOYMENT",
-		Short: "Return to an earlier revision",
-		Long: `Return a deployment to an earlier revision: the one that is named, or the newest
-that ran everywhere and differs from the present one. Repeated, it goes back further
-each time. A revision that names clusters which are gone is taken only by its number.
+		Short: "Roll back to an earlier revision",
+		Long: `Roll a deployment back to an earlier revision. The default is the newest revision that ran
+everywhere and differs from the current one, so each further undo goes back one more.
+undo skips revisions that name deleted clusters; pick one of those with --to-revision.
 
-It becomes a new generation and is rolled out like any other change; a pause ends. The
-deployment keeps the functions of that revision, whatever its package says, until its own file
-is applied again.`,
+The rollback creates a new generation and is rolled out like any other change. It also
+lifts a pause. The deployment keeps the functions of that revision, even if its package
+differs, until you apply the deployment's own file again.`,
 		Example: `  oprc-pm rollout undo Record
   oprc-pm rollout undo Record --to-revision=3 --wait`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
@@ -163,7 +163,7 @@ is applied again.`,
 		},
 	})
 	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
-	waitFlag(cmd, &wait, "wait until it runs, at most so long")
+	waitFlag(cmd, &wait, "wait up to this long until the deployment is running")
 	return cmd
 }
 

@@ -19,11 +19,11 @@ func (p *program) rolloutStatusCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "status DEPLOYMENT",
-		Short: "Show how far a rollout has come",
-		Long: `Show in which phase a rollout is and how many clusters run the new revision.
+		Short: "Show the progress of a rollout",
+		Long: `Show the phase of a rollout and how many clusters run the new revision.
 
-With --wait the command follows it to its end: exit code 0 when it is complete, 1
-when it failed, was rolled back or is paused, 5 when the time is up.`,
+With --wait the command follows the rollout to its end. It exits with 0 when the rollout
+is complete, with 1 if it failed, was rolled back or is paused, and with 5 on timeout.`,
 		Example: `  oprc-pm rollout status Record
   oprc-pm rollout status Record --wait=10m`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
@@ -32,7 +32,7 @@ when it failed, was rolled back or is paused, 5 when the time is up.`,
 			return p.rolloutStatus(cmd.Context(), args[0], wait)
 		},
 	})
-	waitFlag(cmd, &wait, "follow it to its end, at most so long")
+	waitFlag(cmd, &wait, "wait up to this long for the rollout to finish")
 	return cmd
 }
 
@@ -58,25 +58,25 @@ func (p *program) rolloutStatus(ctx context.Context, key string, wait time.Durat
 	return p.followRollout(ctx, c, key, wait)
 }
 
-// rolloutNext is what can be done about a rollout that does not get on by itself.
+// rolloutNext returns the user's next step for a rollout that can't proceed by itself.
 func rolloutNext(d model.Deployment) string {
 	r := d.RolloutStatus
 	switch {
 	case r == nil || d.DeletionRequestedAt != nil || d.ObservedGeneration < d.Generation:
 		return ""
 	case waitsForObjects(d):
-		return "describe deployment " + d.Key + " shows the ways on"
+		return "describe deployment " + d.Key + " shows your options"
 	case r.Phase == model.RolloutFailed:
-		return "rollout resume tries it again, rollout undo goes back"
+		return "rollout resume tries it again, rollout undo rolls it back"
 	case r.Phase == model.RolloutPaused:
-		return "rollout resume goes on"
+		return "rollout resume continues it"
 	case d.Rollout != nil && d.Rollout.Paused:
 		return "paused: changes wait for rollout resume"
 	}
 	return ""
 }
 
-// rolloutLine is the state of a rollout, with what can be done about it.
+// rolloutLine formats the state of a rollout, with the user's next step.
 func rolloutLine(d model.Deployment, cause string) string {
 	line := rolloutText(d, cause)
 	if next := rolloutNext(d); next != "" {
@@ -85,8 +85,8 @@ func rolloutLine(d model.Deployment, cause string) string {
 	return line
 }
 
-// printDoubts tells what the state of a rollout does not: that it is not all that
-// was asked for, and that nobody knows how the units are now.
+// printDoubts prints what the rollout state does not show: that the deployment runs with less than
+// was requested, or that the state of its units is unknown.
 func (p *program) printDoubts(d model.Deployment) {
 	for _, c := range d.Conditions {
 		if (c.Type == model.ConditionPlanned || c.Type == model.ConditionReachable) && c.Status == model.ConditionFalse {
@@ -148,18 +148,18 @@ func (p *program) followRollout(ctx context.Context, c *client.Client, key strin
 	case last.RolloutStatus.Phase != model.RolloutComplete:
 		return &exitError{exitFailure, errSilent}
 	case last.Generation > first:
-		// A return to an earlier revision is a rollout of its own, which succeeds.
+		// A rollback is a separate rollout, and that one succeeds.
 		revision, err := currentRevision(ctx, c, last)
 		if err == nil && revision.IsReturn() {
-			err = fmt.Errorf("what deployment/%s was to run was taken back: %s; describe deployment tells why", key, revision.Cause)
+			err = fmt.Errorf("the change of deployment/%s was rolled back: %s; describe deployment tells why", key, revision.Cause)
 		}
 		return err
 	}
 	return nil
 }
 
-// currentRevision is the revision that a deployment runs, or comes to run; zero
-// when there is none.
+// currentRevision returns the revision that a deployment runs or is rolling out, or zero if there
+// is none.
 func currentRevision(ctx context.Context, c *client.Client, d model.Deployment) (model.Revision, error) {
 	if d.RolloutStatus == nil || d.RolloutStatus.Revision == 0 {
 		return model.Revision{}, nil
@@ -180,14 +180,14 @@ func rolloutOver(d model.Deployment) bool {
 	return d.RolloutStatus.Phase != model.RolloutProgressing
 }
 
-// unplannedChange reports whether the newest generation was looked at and there
-// is no plan for it: the rollout that is recorded is an earlier one's.
+// unplannedChange reports whether the newest generation was reconciled but could not be planned.
+// The recorded rollout then belongs to an earlier generation.
 func unplannedChange(d model.Deployment) bool {
 	return d.ObservedGeneration >= d.Generation && d.RolloutStatus != nil && d.RolloutStatus.Generation < d.Generation
 }
 
-// rolloutText words the state of a rollout; cause is why its revision exists. It
-// holds no times, so that it changes only when the rollout does.
+// rolloutText formats the state of a rollout; cause is why its revision exists. The text has no
+// times, so that it changes only when the rollout does.
 func rolloutText(d model.Deployment, cause string) string {
 	r := d.RolloutStatus
 	switch {

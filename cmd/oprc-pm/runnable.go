@@ -7,9 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// checkRunnable refuses what no cluster can run before anything is sent, unless it is stored
-// already, by a release that took it, or forced. The server would refuse it too, when a part
-// of the set is stored.
+// checkRunnable refuses values that no cluster can run, unless they are already stored (by an older
+// release, or by force). The server would refuse them too, but only after part of the set was
+// stored.
 func (p *program) checkRunnable(ctx context.Context, c manifest.Stored, set manifests) error {
 	if set.force {
 		return nil

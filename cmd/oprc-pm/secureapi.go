@@ -12,13 +12,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// secureAPI is where the API is served over TLS, beside the plain address; nil: nowhere.
+// secureAPI is the TLS listener of the API, in addition to the plain one. It is nil without TLS.
 type secureAPI struct {
 	net.Listener
 	watched *pki.Watched
 }
 
-// openSecureAPI takes the port of server.https_addr, if there is one.
+// openSecureAPI opens the port of server.https_addr, if that is set.
 func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*secureAPI, error) {
 	if c.Server.HTTPSAddr == "" {
 		return nil, nil
@@ -38,7 +38,7 @@ func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*
 	return &secureAPI{tls.NewListener(listener, files.Server()), &pki.Watched{Files: files, Use: pki.API, Logger: logger}}, nil
 }
 
-// addr is where it listens, or "".
+// addr returns the listening address, or "".
 func (a *secureAPI) addr() string {
 	if a == nil {
 		return ""
@@ -46,7 +46,7 @@ func (a *secureAPI) addr() string {
 	return a.Addr().String()
 }
 
-// close gives the port back when the node does not start.
+// close releases the port if the node fails to start.
 func (a *secureAPI) close() error {
 	if a == nil {
 		return nil
@@ -54,7 +54,7 @@ func (a *secureAPI) close() error {
 	return a.Close()
 }
 
-// warnings are what an operator should know of it.
+// warnings returns warnings about the TLS listener, for operators.
 func (a *secureAPI) warnings() []string {
 	if a == nil {
 		return nil

@@ -2,11 +2,11 @@ package main
 
 import "github.com/oprc/oprc-pm/model"
 
-// senderTitle is the column that tells who changed something. Tables that are not wide have it
-// where that is known of a row at least: it is not where nobody has to say who he is.
+// senderTitle is the title of the column that shows who made a change. Without -o wide, the column
+// appears only if some row has a sender. Without authentication no row does.
 const senderTitle = "BY"
 
-// senderName is what people call who changed something.
+// senderName returns the display name of the user who made a change.
 func senderName(c model.ChangedBy) string {
 	if c.ByName != "" {
 		return shorten(c.ByName, 40)
@@ -14,7 +14,7 @@ func senderName(c model.ChangedBy) string {
 	return c.By
 }
 
-// senderText names who changed something so that he can be told from others of that name.
+// senderText identifies the user who made a change, even among users with the same name.
 func senderText(c model.ChangedBy) string {
 	if c.ByName != "" {
 		return shorten(c.ByName, 80) + " (" + c.By + ")"

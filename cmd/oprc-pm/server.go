@@ -26,7 +26,7 @@ type serverOptions struct {
 	printConfig bool
 }
 
-// serverVerb is the one verb that has settings to read again.
+// serverVerb is the only command that reloads settings.
 const serverVerb = "server"
 
 func (p *program) serverCommand() *cobra.Command {
@@ -34,16 +34,20 @@ func (p *program) serverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   serverVerb,
 		Short: "Run a node of the control plane",
-		Long: `Run a node. Settings come from flags, environment variables, a file, a profile and
-defaults, the strongest first; deploy/config/reference.yaml explains them all.
+		Long: `Run a node. Settings come from flags, environment variables, a file, a profile and the
+defaults, in that order of precedence. deploy/config/reference.yaml explains them all.
 
-SIGTERM or SIGINT stops the node in good order: it hands leadership over, answers
-what it has accepted, and closes its files. With server.drain_delay it goes on taking
-requests for that long first, so that load balancers notice; a second signal ends the
-delay. Any further one ends the process at once. SIGHUP
-makes it read its settings again: those that deploy/config/reference.yaml marks apply at
-once, and the log names others that have changed. Exit code 70 says that a fault stopped the node, 65 that its data directory is damaged
-or not its own; the message names the file and the command that mends it.`,
+SIGTERM or SIGINT stops the node gracefully: it transfers leadership, finishes the
+requests in progress, and closes its files. With server.drain_delay it first keeps
+accepting requests for that long, so that load balancers can react. A second signal cuts
+that delay short. Any further signal kills the process at once.
+
+SIGHUP reloads the settings. Those marked in deploy/config/reference.yaml take effect at
+once, and the log names other changed settings, which need a restart.
+
+The node exits with 70 if a fault stopped it. It exits with 65 if its data directory is
+damaged or belongs to another node; the message then names the file and the command that
+repairs it.`,
 		Example: `  oprc-pm server --data-dir /var/lib/oprc-pm
   oprc-pm server --config /etc/oprc-pm.yaml --print-config
   oprc-pm server --profile production --join n1,n2,n3
@@ -54,14 +58,14 @@ or not its own; the message names the file and the command that mends it.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return p.server(cmd, o, settings) }
 	flags := cmd.Flags()
 	flags.StringVar(&o.configFile, "config", "", "`FILE` with settings, in YAML, TOML or JSON")
-	flags.StringVar(&o.profile, "profile", p.getenv("OPRC_PROFILE"), "`NAME` of settings to begin with, development or production (OPRC_PROFILE)")
+	flags.StringVar(&o.profile, "profile", p.getenv("OPRC_PROFILE"), "`NAME` of the profile that supplies the base settings, development or production (OPRC_PROFILE)")
 	fixedCompletion(cmd, "profile", profiles.Profiles()...)
-	flags.BoolVar(&o.printConfig, "print-config", false, "print the effective settings, secrets masked, and end")
+	flags.BoolVar(&o.printConfig, "print-config", false, "print the effective settings, with secrets masked, and exit")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
 }
 
-// settingFlags gives cmd the flags that settings have.
+// settingFlags adds the flags of the settings to cmd.
 func settingFlags(cmd *cobra.Command) []*config.Flag {
 	settings := config.Flags()
 	for _, f := range settings {
@@ -100,7 +104,7 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 		logger.Warn("setting has no effect in this build", "key", key)
 	}
 	for _, warning := range cfg.Warnings {
-		logger.Warn("the environment has what is not used", "warning", warning)
+		logger.Warn("part of the environment is not used", "warning", warning)
 	}
 	defer useProcessors(cfg.Server.Workers)()
 	defer p.tuneGarbage()()
@@ -116,12 +120,12 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 	return p.serve(ctx, s, o.readyFile, func(context.Context) error { tellManager(s.logger, daemon.SdNotifyReady); return nil })
 }
 
-// serverConfig gives the settings of a node to other commands.
+// serverConfig loads a node's settings for other commands.
 func (p *program) serverConfig(file string) (config.Config, error) {
 	return p.settings(p.getenv("OPRC_PROFILE"), file)
 }
 
-// settings reads profile, file, environment and flags, and checks the whole.
+// settings reads profile, file, environment and flags, and validates the result.
 func (p *program) settings(profile, file string, flags ...*config.Flag) (config.Config, error) {
 	var files []config.File
 	if profile != "" {
@@ -155,8 +159,8 @@ func (p *program) settings(profile, file string, flags ...*config.Flag) (config.
 	return cfg, nil
 }
 
-// chooseStorage takes a named etcd for the store where nothing says which one to use. A node
-// that has kept its documents itself goes on with them.
+// chooseStorage selects etcd if the settings name an etcd but no storage type. A node that already
+// stores documents itself keeps using them.
 func chooseStorage(cfg *config.Config) {
 	endpoints := cfg.Sources["storage.etcd.endpoints"]
 	if cfg.Sources["storage.type"] != "" || endpoints == "" {
@@ -164,15 +168,15 @@ func chooseStorage(cfg *config.Config) {
 	}
 	if datadir.Used(cfg.Cluster.DataDir) {
 		cfg.Warnings = append(cfg.Warnings, fmt.Sprintf(
-			"%s names an etcd, and %s holds the documents of this node: it goes on with these. Set storage.type (STORAGE_TYPE) to etcd or raft to say which",
+			"%s names an etcd, and %s holds the documents of this node: the node keeps using these. Set storage.type (STORAGE_TYPE) to etcd or raft to choose",
 			endpoints, cfg.Cluster.DataDir))
 		return
 	}
 	cfg.Storage.Type = config.StorageEtcd
 }
 
-// serve announces the node, waits for the end, and stops it. ready, if not nil,
-// runs once the node is announced; its error ends the node.
+// serve announces the node, waits until it must stop, and stops it. ready, if not nil, runs after
+// the announcement; an error from it stops the node.
 func (p *program) serve(ctx context.Context, s *service, readyFile string, ready func(ctx context.Context) error) error {
 	err := s.announce(readyFile)
 	if err == nil && ready != nil {
@@ -191,7 +195,7 @@ func (p *program) serve(ctx context.Context, s *service, readyFile string, ready
 		}
 	}
 	if ctx.Err() != nil {
-		err = nil // told to stop: what that interrupted is no failure
+		err = nil // asked to stop: interrupted work is not a failure
 	}
 	if stopErr := s.stop(s.live.Load().Server.ShutdownTimeout); stopErr != nil && err == nil {
 		err = stopErr
@@ -199,7 +203,7 @@ func (p *program) serve(ctx context.Context, s *service, readyFile string, ready
 	return err
 }
 
-// writeReadyFile writes a line of JSON, whole or not at all.
+// writeReadyFile writes one line of JSON atomically.
 func writeReadyFile(path string, data []byte) error {
 	if err := namedfile.Write(path, 0o644, func(w io.Writer) error {
 		_, err := w.Write(append(data, '\n'))
@@ -219,8 +223,7 @@ type readiness struct {
 	PID         int    `json:"pid"`
 }
 
-// announce logs the addresses and writes them to the ready file, whole or not at
-// all.
+// announce logs the addresses and writes them to the ready file atomically.
 func (s *service) announce(readyFile string) error {
 	s.logger.Info("node is up", slog.String("http_addr", s.apiAddr.String()), slog.String("advertised_http_addr", s.advertised),
 		slog.String("https_addr", s.secure.addr()), slog.String("cluster_addr", s.backend.clusterAddr), slog.String("gossip_addr", s.backend.gossipAddr),

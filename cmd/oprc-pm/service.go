@@ -30,15 +30,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// service is a running node: the store, the leader's work, the API. It starts in
-// startService and ends in stop; between them fault tells that it cannot go on.
+// service is a running node: the store, the leader's work and the API. startService starts it and
+// stop stops it. In between, fault reports that it can't continue.
 type service struct {
-	// cfg is what the node began with, and live what holds now (see reconfigure).
+	// cfg holds the settings at startup, and live the current ones (see reconfigure).
 	cfg    config.Config
 	live   atomic.Pointer[config.Config]
 	logger *slog.Logger
 	log    *nodeLog
-	// up: all parts below are there, also for questions of other nodes.
+	// up is true once all components below exist and can serve questions from other nodes.
 	up           atomic.Bool
 	begun        time.Time
 	writeMetrics func(io.Writer)
@@ -50,40 +50,40 @@ type service struct {
 	secure       *secureAPI
 	// probes is the port for metrics and probes; nil: there is none.
 	probes *probesPort
-	// audit records who did what; nil: nobody does.
+	// audit records who did what; it is nil if auditing is off.
 	audit *audit.Log
-	// tracer makes the spans of what is traced; nil: nothing is.
+	// tracer creates spans; it is nil if tracing is off.
 	tracer *tracing.Tracer
-	// apiAddr is where the API listens, advertised where others reach it.
+	// apiAddr is where the API listens; advertised is where other nodes and clients reach it.
 	apiAddr    net.Addr
 	advertised string
 
-	// work ends the leader's work and what keeps the view of the clusters.
+	// work cancels the leader's work and the updates of the cluster view.
 	work     context.CancelFunc
 	working  sync.WaitGroup
 	serving  sync.WaitGroup
 	faults   chan error
 	stopping chan struct{}
 
-	// waiting is what the stop waits for, a string.
+	// waiting holds a string that names what the shutdown is waiting for.
 	waiting  atomic.Value
 	stopOnce sync.Once
 	// stopErr is set by stopOnce.
 	stopErr error
 }
 
-// startService brings a node up, in an order that has reasons:
+// startService starts a node. The order matters:
 //
-//  0. The port for probes, if there is one, answers before anything else: that this
-//     takes long is no reason to kill the process.
-//  1. The API's port is taken first, because that fails most often (a second
-//     start on one machine) and must fail before the data directory is touched;
-//     peers are also told the address, port 0 included. While the process before has
-//     both port and directory, this one waits for it.
-//  2. The store is opened, which recovers what this node knows.
-//  3. The view of the clusters and the leader's work follow: they need the store
-//     and the CRMs, and nobody needs them to answer.
-//  4. The API answers last, when everything that it answers from is there.
+//  0. The probe port, if there is one, answers first, so that a slow start does not
+//     get the process killed.
+//  1. The API's port is opened next, because this step fails most often (a second
+//     start on one machine) and must fail before the data directory is touched.
+//     Peers also need the actual address, even for port 0. If the previous process
+//     still holds both port and directory, this one waits for it.
+//  2. The store is opened, which recovers the node's state.
+//  3. The cluster view and the leader's work follow. They need the store and the
+//     CRMs, but the API does not wait for them.
+//  4. The API serves last, when everything that it depends on exists.
 func startService(ctx context.Context, cfg config.Config, log *nodeLog) (_ *service, err error) {
 	logger := log.Logger
 	crmCfg, err := crmConfig(cfg)
@@ -126,7 +126,7 @@ func startService(ctx context.Context, cfg config.Config, log *nodeLog) (_ *serv
 	return s, nil
 }
 
-// startParts starts what works on the open store.
+// startParts starts the components that use the open store.
 func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metrics.Set) error {
 	logger := s.logger.With("component", "crm")
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
@@ -217,14 +217,14 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	return nil
 }
 
-// noteBackup records a backup that this node made, by schedule or because it was asked to.
+// noteBackup records a backup that this node created, on schedule or on request.
 func (s *service) noteBackup(b model.StoredBackup) {
 	if s.audit != nil {
 		s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: b.Name, Index: b.Index})
 	}
 }
 
-// warnings are what an operator should know of this node, beyond what its store knows.
+// warnings returns this node's warnings for operators, in addition to those of its store.
 func (s *service) warnings() []string {
 	all := s.secure.warnings()
 	if s.up.Load() {
@@ -238,8 +238,8 @@ func writeMetrics(w io.Writer, set *metrics.Set) {
 	metrics.WriteProcessMetrics(w)
 }
 
-// startOrchestration starts what every node does (follow the clusters, so that
-// the API answers from memory and can ask CRMs) and what the leader does.
+// startOrchestration starts the leader's work, and the work of every node: tracking the clusters,
+// so that the API can answer from memory and call CRMs.
 func (s *service) startOrchestration(work context.Context, inv *inventory.Inventory, orchestrator *control.Control) {
 	s.working.Go(func() {
 		if err := inv.Run(work); err != nil && work.Err() == nil {
@@ -255,7 +255,7 @@ func (s *service) startOrchestration(work context.Context, inv *inventory.Invent
 	s.working.Go(func() { s.backups.RunInitial(work) })
 }
 
-// lead is the leader's work. It begins once the cluster holds what it is to begin with.
+// lead returns the leader's work. The work begins once the control plane holds its initial state.
 func (s *service) lead(orchestrator *control.Control) func(ctx context.Context, term uint64) {
 	return func(ctx context.Context, term uint64) {
 		if !s.backups.Hold(ctx) {
@@ -270,7 +270,7 @@ func (s *service) lead(orchestrator *control.Control) func(ctx context.Context, 
 	}
 }
 
-// fail reports a fault; the first ones count.
+// fail reports a fault. Only the first few are kept.
 func (s *service) fail(err error) {
 	select {
 	case s.faults <- err:
@@ -278,18 +278,18 @@ func (s *service) fail(err error) {
 	}
 }
 
-// stop ends the node, all within timeout, in an order that has reasons:
+// stop stops the node within timeout. The order matters:
 //
-//  1. Not ready: load balancers send new requests elsewhere.
-//  2. Leadership is handed over while everything still works, so that the other
-//     nodes do not have to find out by waiting for an election.
-//  3. The API drains: requests that were accepted get their answer. Their writes
-//     reach the new leader by forwarding, so the node must still be up.
-//  4. The leader's work and the view of the clusters stop; calls to CRMs end.
-//  5. The store closes, because all of the above use it.
-//  6. What is left of traces is sent, if the collector takes it within a second.
+//  1. The node reports not ready, so load balancers send new requests elsewhere.
+//  2. It transfers leadership while everything still works, so that the other
+//     nodes need not wait for an election timeout.
+//  3. The API drains: accepted requests get their responses. Their writes are
+//     forwarded to the new leader, so the node must still be up.
+//  4. The leader's work and the cluster view stop, and calls to CRMs are canceled.
+//  5. The store closes only now, because all of the above use it.
+//  6. The remaining traces are sent, if the collector accepts them within a second.
 //
-// It may be called more than once; the first call counts.
+// stop may be called more than once; only the first call has an effect.
 func (s *service) stop(timeout time.Duration) error {
 	s.stopOnce.Do(func() { s.stopErr = s.stopWithin(timeout) })
 	return s.stopErr
@@ -313,17 +313,17 @@ func (s *service) stopWithin(timeout time.Duration) error {
 		case <-impatience.C:
 			s.logger.Warn("still stopping", "waits_for", s.waitsFor())
 		case <-deadline.Done():
-			// The process ends now, and with it whatever hangs. What was
-			// acknowledged is on disk; the log tells what was not closed.
+			// The process exits now, which also stops whatever hangs. Acknowledged writes are on
+			// disk, and the log names what was not closed.
 			return fmt.Errorf("the node did not stop within %v: it waited for %s", timeout, s.waitsFor())
 		}
 	}
 }
 
-// stopPatience is after how long the log tells what a stop waits for.
+// stopPatience is how long a shutdown runs before it logs what it is waiting for.
 const stopPatience = 2 * time.Second
 
-// waits notes what the stop waits for next.
+// waits records what the shutdown waits for next.
 func (s *service) waits(what string) { s.waiting.Store(what) }
 
 func (s *service) waitsFor() string {
@@ -334,8 +334,8 @@ func (s *service) waitsFor() string {
 	return what
 }
 
-// stopParts is steps 2 to 5. Each waits for what it stops; the two that wait for others
-// have a quarter of the time each, so that the rest has time whatever they do.
+// stopParts runs steps 2 to 5. Each step waits for what it stops. The two steps that depend on
+// other parties get a quarter of the time each, so that time is always left for the rest.
 func (s *service) stopParts(deadline context.Context, timeout time.Duration) error {
 	s.waits("another node to lead")
 	handOver, done := context.WithTimeout(deadline, timeout/4)

@@ -6,9 +6,9 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// tellManager tells systemd how the node is, if it was started by that (Type=notify).
+// tellManager reports the node's state to systemd, if systemd started it with Type=notify.
 func tellManager(logger *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		logger.Warn("the service manager was not told", "state", state, "err", err)
+		logger.Warn("the service manager was not notified", "state", state, "err", err)
 	}
 }

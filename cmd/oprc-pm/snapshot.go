@@ -32,7 +32,7 @@ const (
 func (p *program) snapshotCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "snapshot",
-		Short: "Back the whole state up, and restore it",
+		Short: "Back up and restore the whole state",
 		Example: `  oprc-pm cluster snapshot save monday.backup
   oprc-pm cluster snapshot restore monday.backup --force`,
 	})
@@ -46,11 +46,12 @@ func (p *program) snapshotSaveCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "save [FILE]",
 		Short: "Write a backup of the whole state to a file",
-		Long: `Write a backup of the whole state to FILE, or to the standard output for -. Without
-FILE the name tells cluster, time and index. The cluster goes on meanwhile; the
-backup is of one moment. Any node will do, and any driver of storage can restore it.
+		Long: `Write a backup of the whole state to FILE, or to standard output for -. The default file
+name contains the cluster, time and index. The backup is of one point in time, and the
+control plane keeps serving while it is written. You can take it from any node, and
+restore it with any storage driver.
 
-FILE appears only once the backup is complete, synced and checked.`,
+FILE appears only once the backup is complete, synced and verified.`,
 		Example: `  oprc-pm cluster snapshot save
   oprc-pm cluster snapshot save /backup/pm.backup
   oprc-pm cluster snapshot save - > pm.backup`,
@@ -59,7 +60,7 @@ FILE appears only once the backup is complete, synced and checked.`,
 			return p.snapshotSave(cmd.Context(), strings.Join(args, ""), stale)
 		},
 	})
-	cmd.Flags().BoolVar(&stale, "stale", false, "take what the node that answers has, although it may be behind; works without a leader")
+	cmd.Flags().BoolVar(&stale, "stale", false, "back up the state of the node that responds, even if it is behind; works without a leader")
 	return cmd
 }
 
@@ -77,7 +78,7 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 	if err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
-	defer func() { _ = response.Body.Close() }() // nothing is lost with it
+	defer func() { _ = response.Body.Close() }() // a close error loses nothing
 	source := &progress{Reader: response.Body, out: p.err, now: p.now}
 	if file != "" && p.isOutput(file) {
 		_, err := copyBackup(p.out, source)
@@ -100,7 +101,7 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 	return nil
 }
 
-// copyBackup copies a backup and checks every byte of it on the way.
+// copyBackup copies a backup and verifies every byte on the way.
 func copyBackup(w io.Writer, source io.Reader) (backup.Header, error) {
 	var writing error
 	h, err := backup.Inspect(io.TeeReader(source, writerFunc(func(b []byte) (int, error) {
@@ -118,7 +119,7 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
-// progress tells of bytes as they pass, a few times a second.
+// progress reports the bytes that pass through it, a few times a second.
 type progress struct {
 	io.Reader
 	out  io.Writer
@@ -152,19 +153,19 @@ func (p *program) snapshotRestoreCommand() *cobra.Command {
 	var force, yes bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Replace the whole state by that of a backup",
-		Long: `Replace the state of the whole cluster by that of the backup in FILE, at once or not
-at all: packages, deployments, unit records, clusters, runtime states, revisions and
-events. The cluster keeps its id. What its clusters run that the restored state does
-not know is treated by the orphan policy.
+		Short: "Replace the whole state with a backup",
+		Long: `Atomically replace the state of the control plane with the backup in FILE: packages,
+deployments, unit records, clusters, runtime states, revisions and events. The control
+plane keeps its id. Running units that are not in the restored state are handled by the
+orphan policy.
 
-A cluster that holds documents is restored only with --force; their present state is
-lost, so save it first. --yes leaves out the question.
+If the control plane already holds documents, you need --force. Their current state is
+lost, so save it first. --yes skips the confirmation.
 
-After a disaster, start the new nodes with empty data directories, and restore on the
-machine of one of them with --data-dir, before access init: tokens and roles come back,
-too. A control plane that has tokens or roles keeps its own, so that no revoked token
-becomes valid again.`,
+After a disaster, start the new nodes with empty data directories. Then restore with
+--data-dir on the machine of one node, before you run access init: this restores tokens
+and roles too. A control plane that already has tokens or roles keeps its own, so that no
+revoked token becomes valid again.`,
 		Example: `  oprc-pm cluster snapshot restore pm.backup --data-dir /var/lib/oprc-pm
   oprc-pm cluster snapshot restore pm.backup --force --yes`,
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -173,8 +174,8 @@ becomes valid again.`,
 		},
 	}
 	p.ownerFlags(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "restore although the cluster holds documents, which are lost")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVar(&force, "force", false, "restore even if the control plane holds documents, which are then lost")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
 
@@ -189,7 +190,7 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 	}
 	defer c.Close()
 	if force && !yes {
-		p.errorf("This replaces all that the cluster at %s holds by the state of cluster %s at %s (index %d, %s).\nType yes to go on: ",
+		p.errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
 			strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents))
 		var answer string
 		if _, err := fmt.Fscanln(p.in, &answer); err != nil || answer != "yes" {
@@ -223,7 +224,7 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 
 func (p *program) errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.err, format, args...) }
 
-// inspectFile checks a whole backup.
+// inspectFile verifies a backup file from start to end.
 func inspectFile(path string) (h backup.Header, size int64, err error) {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
@@ -240,7 +241,7 @@ func inspectFile(path string) (h backup.Header, size int64, err error) {
 	return h, info.Size(), nil
 }
 
-// documentsText counts documents in words.
+// documentsText formats the document counts as text.
 func documentsText(documents map[string]uint64) string {
 	var parts []string
 	for _, kind := range []string{"package", "deployment", "unit", "cluster", "runtime_state"} {
@@ -258,9 +259,9 @@ func (p *program) snapshotInspectCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
-		Short: "Check a backup and tell what is in it",
-		Long: `Check every byte of the backup in FILE and tell what is in it. No server is needed.
-Exit code 2 says that it is damaged or no backup.`,
+		Short: "Verify a backup and show what is in it",
+		Long: `Verify every byte of the backup in FILE and show what is in it. No server is needed.
+The command exits with 2 if the file is damaged or is not a backup.`,
 		Example: `  oprc-pm cluster snapshot inspect pm.backup
   oprc-pm cluster snapshot inspect pm.backup -o json`,
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -291,7 +292,7 @@ func (p *program) snapshotInspect(file, output string) error {
 	row("Content", h.ContentDigest)
 	row("Size", fmt.Sprintf("%d bytes, %d keys of %d bytes", size, h.Keys, h.Bytes))
 	row("Documents", documentsText(h.Documents))
-	p.printf("\n%s is whole\n", file)
+	p.printf("\n%s is intact\n", file)
 	return nil
 }
 
@@ -300,7 +301,8 @@ func (p *program) snapshotListCommand() *cobra.Command {
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "list",
 		Short: "List the scheduled backups, the newest first",
-		Long:  `List what is where the node at --server puts scheduled backups (backup.directory, backup.s3).`,
+		Long: `List the scheduled backups in the backup location of the node at --server
+(backup.directory, backup.s3).`,
 		Example: `  oprc-pm cluster snapshot list
   oprc-pm cluster snapshot list -o json`,
 		Args: usageArgs(cobra.NoArgs),
@@ -316,9 +318,9 @@ func (p *program) snapshotRunCommand() *cobra.Command {
 	var output string
 	cmd := p.clientFlags(&cobra.Command{
 		Use:   "run",
-		Short: "Make a backup now, where the scheduled ones go",
-		Long: `Make a backup now, through the node at --server, where the scheduled ones go, read it
-back and remove old ones, as the schedule would.`,
+		Short: "Run the scheduled backup now",
+		Long: `Make the node at --server run its scheduled backup now: write a backup to the backup
+location, read it back, and remove old backups.`,
 		Example: `  oprc-pm cluster snapshot run`,
 		Args:    usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -9,22 +9,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// source is what apply, diff, plan and rehearse take: files, and what flags say of them.
+// source is the input of apply, diff, plan and rehearse: the files, and the flags that affect them.
 type source struct {
 	files  []string
 	strict bool
-	// images are those of --image, as they were given.
+	// images are the raw values of --image.
 	images []string
 }
 
 // sourceFlags declares -f, --strict and --image.
 func sourceFlags(cmd *cobra.Command, s *source) {
 	fileFlag(cmd, &s.files)
-	cmd.Flags().BoolVar(&s.strict, "strict", false, "refuse fields and functions that are not known, and functions without an image or a module")
+	cmd.Flags().BoolVar(&s.strict, "strict", false, "refuse unknown fields, unknown functions, and functions without an image or a module")
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
-// loadSource reads a source as a whole, and tells what is probably a mistake in it.
+// loadSource reads a whole source, and reports likely mistakes in it.
 func (p *program) loadSource(ctx context.Context, s source, stored bool) (manifests, error) {
 	set, err := p.loadManifests(ctx, s.files, loadOptions{strict: s.strict, stored: stored, images: s.images})
 	if err == nil {
@@ -33,7 +33,8 @@ func (p *program) loadSource(ctx context.Context, s source, stored bool) (manife
 	return set, err
 }
 
-// tellMistakes warns of what can be stored and is hardly meant so, or with strict refuses it.
+// tellMistakes warns about content that is valid but probably unintended. With strict it refuses
+// that content.
 func (p *program) tellMistakes(problems []model.Problem, strict bool) error {
 	if strict {
 		return model.Invalid(problems)
@@ -44,8 +45,8 @@ func (p *program) tellMistakes(problems []model.Problem, strict bool) error {
 	return nil
 }
 
-// tellNamed is tellMistakes for functions that deployments name and that their packages, which are
-// stored and not in the files, don't have.
+// tellNamed is tellMistakes for functions that a deployment names but its package lacks, when the
+// package is stored and not in the files.
 func (p *program) tellNamed(ctx context.Context, c manifest.Stored, functions manifest.Functions, strict bool) error {
 	err := p.tellMistakes(functions.StoredProblems(ctx, c), strict)
 	p.endWarnings()

@@ -7,13 +7,12 @@ import (
 	"sync"
 )
 
-// standardOutput is where a run writes its results. It keeps the first write that
-// failed, so that no command has to look: the run is told to stop, and ends with that
-// error. A closed pipe ends the process by itself (SIGPIPE), as it ends other tools,
-// except where whoever started it has that signal ignored.
+// standardOutput is where a run writes its results. It records the first failed write and cancels
+// the run, which then exits with that error, so no command needs to check its writes. A closed pipe
+// kills the process (SIGPIPE), as with other tools, unless the parent process ignores that signal.
 type standardOutput struct {
 	w io.Writer
-	// stop ends the run.
+	// stop cancels the run.
 	stop func()
 
 	mu    sync.Mutex
@@ -38,8 +37,8 @@ func (o *standardOutput) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// finish returns what became of the output. Some file systems tell only when a file is
-// closed that there was no room for it.
+// finish returns the output's error, if any. Some file systems report a full disk only when the
+// file is closed.
 func (o *standardOutput) finish() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -51,8 +50,8 @@ func (o *standardOutput) finish() error {
 	return o.err
 }
 
-// isOutput tells whether a name that a person gave means the standard output: -, or a name
-// of the same file, such as /dev/stdout.
+// isOutput reports whether a file name from the user means standard output: -, or another name of
+// the same file, such as /dev/stdout.
 func (p *program) isOutput(name string) bool {
 	if name == "-" {
 		return true

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// pruneOptions are the flags with which apply deletes what files do not describe.
+// pruneOptions are the flags that make apply delete resources that are not in the files.
 type pruneOptions struct {
 	on   bool
 	tags []string
@@ -23,20 +23,20 @@ type pruneOptions struct {
 }
 
 func pruneFlags(cmd *cobra.Command, o *pruneOptions) {
-	cmd.Flags().BoolVar(&o.on, "prune", false, "delete deployments that the files do not describe, of the packages that they do")
-	cmd.Flags().StringArrayVar(&o.tags, "prune-tag", nil, "with --prune, delete packages with this `TAG` that the files do not describe, too")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "prune without showing first what would be deleted")
+	cmd.Flags().BoolVar(&o.on, "prune", false, "delete deployments that belong to the packages in the files but are not in the files")
+	cmd.Flags().StringArrayVar(&o.tags, "prune-tag", nil, "with --prune, also delete packages that have this `TAG` and are not in the files")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "confirm --prune; without it, the resources are only listed")
 }
 
-// surplus is what a set does not describe of what it stands for.
+// surplus holds the stored resources that are in a set's scope but not in the set.
 type surplus struct {
-	// deployments have the packages that they belong to.
+	// deployments maps each deployment to its package.
 	deployments map[string]string
 	packages    []model.Package
 }
 
-// surplusOf finds the surplus of a set. Unless it may be deleted, which --yes says, it is only
-// shown, and what is returned is empty; with dryRun it is both shown and returned.
+// surplusOf finds the surplus of a set. Without --yes it only prints the surplus and returns an
+// empty one. With dryRun it both prints and returns it.
 func (p *program) surplusOf(ctx context.Context, c *client.Client, set manifests, o pruneOptions, dryRun bool) (surplus, error) {
 	if !o.on {
 		if o.yes || len(o.tags) > 0 {
@@ -89,7 +89,7 @@ func (p *program) surplusOf(ctx context.Context, c *client.Client, set manifests
 	return surplus{}, nil
 }
 
-// each calls fn with kind/name of all that goes, in the order in which it does.
+// each calls fn with the kind/name of each resource, in deletion order.
 func (s surplus) each(fn func(name string)) {
 	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
 		fn("deployment/" + key)
@@ -99,8 +99,8 @@ func (s surplus) each(fn func(name string)) {
 	}
 }
 
-// deleteSurplus deletes what is left of a surplus. A deployment that has come to belong to
-// another package meanwhile stays.
+// deleteSurplus deletes what is left of a surplus. It keeps a deployment that has moved to another
+// package in the meantime.
 func (p *program) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
 	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
 		_, err := deleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})

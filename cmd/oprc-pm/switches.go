@@ -10,12 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// switches is what is known of a set that is applied, so that what people switch stays also when they do
-// so after it was looked at: others of the set may take long.
+// switches tracks a set while it is applied, so that a pause, cordon or drain is kept even if a
+// user sets it after the document was read. Applying the rest of the set may take a long time.
 type switches struct {
-	// said are the documents as the files have them.
+	// said holds the documents as they are in the files.
 	said manifest.Set
-	// versions are those that were looked at, by KIND/NAME.
+	// versions holds the resource versions that were read, by KIND/NAME.
 	versions map[string]uint64
 	// told are the lines that were printed.
 	told map[string]bool
@@ -26,7 +26,7 @@ func newSwitches(set manifest.Set) *switches {
 	return &switches{said: set, versions: map[string]uint64{}, told: map[string]bool{}}
 }
 
-// noting notes the versions of what is read.
+// noting records the version of each document that it reads.
 type noting struct {
 	manifest.Stored
 	versions map[string]uint64
@@ -46,8 +46,8 @@ func (n noting) GetDeployment(ctx context.Context, key string) (model.Deployment
 	return d, err
 }
 
-// keepSwitches carries over to a set what people have switched on the server, says so, and
-// refuses deployments that belong to others.
+// keepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
+// also refuses deployments that belong to other packages.
 func (p *program) keepSwitches(ctx context.Context, c manifest.Stored, set *manifests) error {
 	if set.switches != nil {
 		c = noting{c, set.switches.versions}
@@ -73,15 +73,15 @@ func (p *program) putCluster(ctx context.Context, c *client.Client, cluster mode
 	})
 }
 
-// putSwitched has put store one document of a set as it was looked at; if somebody has changed it
-// since, as it is switched by then.
+// putSwitched calls put to store one document of a set, on condition that it is unchanged since it
+// was read. If it has changed, putSwitched retries with its current switches.
 func (p *program) putSwitched(ctx context.Context, c *client.Client, one manifest.Set, set manifests, id string,
 	put func(now manifest.Set, version uint64) (client.WriteResult, error),
 ) (client.WriteResult, error) {
 	if set.switches == nil {
 		return put(one, 0)
 	}
-	const attempts = 10 // what is observed of a deployment changes its version, too
+	const attempts = 10 // status updates also change a deployment's version
 	for attempt := 1; ; attempt++ {
 		result, err := put(one, set.switches.versions[id])
 		if model.CodeOf(err) != model.CodeFailedPrecondition || attempt == attempts {

@@ -16,10 +16,10 @@ import (
 func (p *program) takeoverCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "takeover",
-		Short: "Take over from an earlier package manager that uses etcd",
-		Long: `Take over from an earlier package manager that uses etcd. Nodes do that by themselves
-when they are started with its settings: what it runs goes on, and it can come back
-until the takeover is finished. These commands say what will happen, and finish.`,
+		Short: "Take over from the platform's legacy package manager on etcd",
+		Long: `Take over from the platform's legacy package manager on etcd. Nodes do this automatically
+when you start them with its settings. Its units keep running, and you can switch back
+until you finish the takeover. These commands preview the takeover and finish it.`,
 		Example: `  oprc-pm takeover plan
   oprc-pm takeover plan --back
   oprc-pm takeover finish`,
@@ -33,33 +33,34 @@ func (p *program) takeoverPlanCommand() *cobra.Command {
 	var back bool
 	cmd := &cobra.Command{
 		Use:   "plan",
-		Short: "Say what becomes of each unit when nodes are started, and change nothing",
-		Long: `Read etcd and ask the clusters, as nodes with the same settings would, and say what
-becomes of each unit when they are started. Nothing is written.
+		Short: "Show what will happen to each unit when the nodes start, and change nothing",
+		Long: `Read etcd and query the clusters, as nodes with the same settings would, and show what
+will happen to each unit when the nodes start. Nothing is written.
 
-  kept             it goes on as it is
-  missing          its cluster does not have it: a new one is made
-  new              no unit is known there: one is made
-  silent           its cluster does not answer: it stays as it is
-  not configured   the settings name no such cluster: it stays as it is
-  held             the deployment does not want it there: it stays until that is deleted
-  left             a cluster has it, and nobody knows whose it is: it is never touched
-  deleted          the earlier package manager deleted its deployment: it ends
+  kept             it keeps running unchanged
+  missing          its cluster does not have it: a new unit is created
+  new              no unit is known in that cluster: one is created
+  silent           its cluster is unreachable: it stays unchanged
+  not configured   its cluster is not in the settings: it stays unchanged
+  held             its deployment does not want it there: it stays until you delete
+                   the deployment or run takeover end
+  left             a cluster has it, but its deployment is unknown: it is never touched
+  deleted          the legacy package manager deleted its deployment: it is deleted
 
-With --back: whether the earlier package manager can come back, and which units are just
-being replaced. Wait for these, or it will not know of one of the two.
+--back shows whether you can switch back to the legacy package manager, and which units are
+being replaced right now. Wait for those, or it will know only the old or the new unit.
 
-Settings are found as by oprc-pm server: in the file and in the environment
-(STORAGE_TYPE, ETCD_ENDPOINTS, OPRC_CRM_... and so on). Exit code 0: all stays as it is;
-4: there is something to decide.`,
+Settings are read as in oprc-pm server: from the file and the environment (STORAGE_TYPE,
+ETCD_ENDPOINTS, OPRC_CRM_... and so on). The command exits with 0 if everything stays as
+it is, and with 4 if you need to decide something.`,
 		Example: `  oprc-pm takeover plan
   oprc-pm takeover plan --config /etc/oprc-pm.yaml -o json
   oprc-pm takeover plan --back`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.takeoverPlan(cmd, file, output, back) },
 	}
-	cmd.Flags().StringVar(&file, "config", "", "YAML `FILE` with the nodes' settings")
-	cmd.Flags().BoolVar(&back, "back", false, "say whether the earlier package manager can come back")
+	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
+	cmd.Flags().BoolVar(&back, "back", false, "show whether you can switch back to the legacy package manager")
 	p.outputFlag(cmd, &output)
 	return cmd
 }
@@ -68,12 +69,12 @@ func (p *program) takeoverFinishCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "finish",
-		Short: "Say that the earlier package manager does not come back",
-		Long: `Say that the earlier package manager does not come back. Nodes then stop keeping up the
-ids by which it finds its units, and remove them from etcd. Do not start it afterwards:
-it would delete deployments and leave their units running.
+		Short: "Finish the takeover and give up switching back",
+		Long: `Declare that you won't switch back to the legacy package manager. The nodes then stop
+maintaining the ids that it uses to find its units, and remove them from etcd. Never start
+it afterwards: it would delete deployments and leave their units running.
 
-Settings are found as by oprc-pm server.`,
+Settings are read as in oprc-pm server.`,
 		Example: `  oprc-pm takeover finish
   oprc-pm takeover finish --config /etc/oprc-pm.yaml`,
 		Args: usageArgs(cobra.NoArgs),
@@ -89,11 +90,11 @@ Settings are found as by oprc-pm server.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "YAML `FILE` with the nodes' settings")
+	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
 	return cmd
 }
 
-// takeoverConfig reads the settings of the nodes, which must be over etcd.
+// takeoverConfig reads the nodes' settings, which must use etcd storage.
 func (p *program) takeoverConfig(file string) (config.Config, etcd.Config, error) {
 	cfg, err := p.serverConfig(file)
 	if err != nil {
@@ -101,7 +102,7 @@ func (p *program) takeoverConfig(file string) (config.Config, etcd.Config, error
 	}
 	if cfg.Storage.Type != config.StorageEtcd {
 		return cfg, etcd.Config{}, &exitError{exitConflict, fmt.Errorf(
-			"the settings say storage.type %s: only what is in etcd can be taken over (STORAGE_TYPE=etcd); what an earlier package manager holds in memory ends with it", cfg.Storage.Type)}
+			"the settings say storage.type %s: only what is in etcd can be taken over (STORAGE_TYPE=etcd); what the legacy package manager holds in memory is lost when it stops", cfg.Storage.Type)}
 	}
 	ec, err := etcdConfig(cfg, "", slog.New(slog.DiscardHandler))
 	return cfg, ec, err

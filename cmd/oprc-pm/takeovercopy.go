@@ -22,15 +22,16 @@ func (p *program) takeoverCopyCommand() *cobra.Command {
 	var file, from, to, artifacts string
 	cmd := &cobra.Command{
 		Use:   "copy",
-		Short: "Save what an earlier package manager would lose when it ends",
-		Long: `Save what an earlier package manager would lose when it ends.
+		Short: "Save the data that the legacy package manager would lose when it stops",
+		Long: `Save the data that the legacy package manager would lose when it stops.
 
-What it holds in memory (packages, deployments and the ids of their units) is read from
-its API and written to the etcd of the settings, as it would have written it there. What is
-there already stays.
+The command reads its in-memory state (packages, deployments and the ids of their units)
+from its API. It writes that state to the etcd in the settings, in the legacy format.
+Keys that already exist are not changed.
 
-With --artifacts the modules that it built of scripts are copied instead: --from its API to
-a folder, and later --to the API of a node, from where units fetch them when they restart.`,
+With --artifacts the command instead copies the modules that were built from scripts.
+First save them to a folder with --from. Later upload them to a node with --to, so that
+units can fetch them there when they restart.`,
 		Example: `  oprc-pm takeover copy --from http://oprc-pm:8080
   oprc-pm takeover copy --from http://oprc-pm:8080 --artifacts saved
   oprc-pm takeover copy --artifacts saved --to http://oprc-pm:8080`,
@@ -47,10 +48,10 @@ a folder, and later --to the API of a node, from where units fetch them when the
 			return usagef("give --from, or --artifacts with either --from or --to")
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "YAML `FILE` with the nodes' settings")
-	cmd.Flags().StringVar(&from, "from", "", "`URL` of the earlier package manager")
+	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
+	cmd.Flags().StringVar(&from, "from", "", "`URL` of the legacy package manager")
 	cmd.Flags().StringVar(&artifacts, "artifacts", "", "`FOLDER` for modules")
-	cmd.Flags().StringVar(&to, "to", "", "`URL` of a node that gets them (its token: OPRC_TOKEN)")
+	cmd.Flags().StringVar(&to, "to", "", "`URL` of the node to upload the modules to (token: OPRC_TOKEN)")
 	return cmd
 }
 
@@ -103,15 +104,15 @@ func (p *program) copyDocuments(ctx context.Context, file, from string) error {
 	}
 	p.printf("%d packages, %d deployments and the ids of %d units are in etcd\n", counts[client.Packages], counts[client.Deployments], counts["units"])
 	if len(others) > 0 {
-		return &exitError{exitConflict, fmt.Errorf("etcd held something else under %s, and still does: remove those keys, or what they hold counts", strings.Join(others, ", "))}
+		return &exitError{exitConflict, fmt.Errorf("etcd already has different values under %s, which were kept: remove those keys, or the nodes will use these values", strings.Join(others, ", "))}
 	}
 	return nil
 }
 
-// modulePatience is for one module.
+// modulePatience is the timeout for one module.
 const modulePatience = 5 * time.Minute
 
-// askForModule sends a request that is about modules, and returns the answer's body.
+// askForModule sends a request to the module API, and returns the response body.
 func (p *program) askForModule(ctx context.Context, method, url string, body io.Reader) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, modulePatience)
 	defer cancel()
@@ -151,7 +152,7 @@ func (p *program) saveModules(ctx context.Context, from, folder string) error {
 	for _, listed := range list {
 		module, err := p.askForModule(ctx, http.MethodGet, base+"/"+listed.ID, nil)
 		if err == nil && scripts.IDOf(module) != listed.ID {
-			err = errors.New("what it gives has another hash")
+			err = errors.New("the download has a different hash")
 		}
 		if err == nil {
 			_, err = modules.Keep(module)

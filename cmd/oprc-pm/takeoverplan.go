@@ -17,16 +17,16 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// takeoverReport is what takeover plan says.
+// takeoverReport is the output of takeover plan.
 type takeoverReport struct {
 	Endpoints []string          `json:"endpoints"`
 	Prefix    string            `json:"prefix"`
 	Clusters  []takeoverCluster `json:"clusters"`
 	Units     []takeoverUnit    `json:"units"`
-	// Refused are keys that cannot be taken over; Problems is what else is in the way.
+	// Refused lists keys that can't be taken over; Problems lists other obstacles.
 	Refused  []etcd.Rejected `json:"refused"`
 	Problems []string        `json:"problems"`
-	// Decide: not all stays as it is.
+	// Decide is true if something would change, so the user must decide.
 	Decide bool `json:"decide"`
 }
 
@@ -36,8 +36,8 @@ type takeoverCluster struct {
 	Answer string `json:"answer"`
 }
 
-// takeoverUnit is what becomes of a unit. Deployment is empty when nobody knows it, Unit
-// when there is none.
+// takeoverUnit describes what will happen to a unit. Deployment is empty if the owner is unknown;
+// Unit is empty if there is no unit.
 type takeoverUnit struct {
 	Deployment string `json:"deployment"`
 	Cluster    string `json:"cluster"`
@@ -73,14 +73,14 @@ func (r *takeoverReport) problem(format string, args ...any) {
 	r.Problems, r.Decide = append(r.Problems, fmt.Sprintf(format, args...)), true
 }
 
-// add says what becomes of a unit. What stays as it is, or was deleted by somebody, is nothing
-// to decide about.
+// add records what will happen to a unit. A unit that stays unchanged, or that a user deleted,
+// needs no decision.
 func (r *takeoverReport) add(u takeoverUnit) {
 	r.Units = append(r.Units, u)
 	r.Decide = r.Decide || u.What != unitKept && u.What != unitLeft && u.What != unitDeleted
 }
 
-// planForth says what becomes of the units when nodes are started.
+// planForth works out what will happen to the units when the nodes start.
 func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*askedCluster) {
 	for _, name := range slices.Sorted(maps.Keys(clusters)) {
 		c := clusters[name]
@@ -94,7 +94,7 @@ func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*aske
 		for _, u := range d.Units {
 			unit := judgeUnit(u, wanted[u.Cluster] || len(wanted) == 0, clusters[u.Cluster])
 			if d.Deleted {
-				unit.What, unit.Why = unitDeleted, "the earlier package manager deleted the deployment"
+				unit.What, unit.Why = unitDeleted, "the legacy package manager deleted the deployment"
 			}
 			r.add(unit)
 			delete(wanted, u.Cluster)
@@ -105,7 +105,7 @@ func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*aske
 		for _, cluster := range slices.Sorted(maps.Keys(wanted)) {
 			unit := takeoverUnit{Deployment: d.Key, Cluster: cluster, What: unitNew, Why: "no unit of it is known there"}
 			if d.Waits {
-				unit.Why = "the earlier package manager is just making it: look again in a minute"
+				unit.Why = "the legacy package manager is still creating it: look again in a minute"
 			}
 			r.add(unit)
 		}
@@ -119,7 +119,7 @@ func (r *takeoverReport) planForth(survey etcd.Survey, clusters map[string]*aske
 	}
 }
 
-// judgeUnit says what becomes of a recorded or mapped unit. cluster is nil when it is not
+// judgeUnit decides what will happen to a recorded or mapped unit. cluster is nil if it is not
 // configured.
 func judgeUnit(u model.UnitStatus, wanted bool, cluster *askedCluster) takeoverUnit {
 	judged := takeoverUnit{Deployment: u.DeploymentKey, Cluster: u.Cluster, Unit: u.ID, What: unitKept}
@@ -139,10 +139,10 @@ func judgeUnit(u model.UnitStatus, wanted bool, cluster *askedCluster) takeoverU
 	return judged
 }
 
-// planBack says whether the earlier package manager finds everything.
+// planBack checks whether the legacy package manager would find everything.
 func (r *takeoverReport) planBack(survey etcd.Survey) {
 	if !survey.Trial {
-		r.problem("the takeover was finished, or never began: the earlier package manager does not find what runs")
+		r.problem("the takeover was finished, or never began: the legacy package manager would not find the running units")
 	}
 	for _, d := range survey.Deployments {
 		in := map[string]int{}
@@ -162,17 +162,18 @@ func (r *takeoverReport) planBack(survey etcd.Survey) {
 	}
 }
 
-// askedCluster is what a configured cluster said.
+// askedCluster is the response of a configured cluster.
 type askedCluster struct {
 	url, answer string
-	// failure is why it is not known what it has.
+	// failure is why the cluster's units are unknown.
 	failure string
-	// units are what it has, by id, with their class; claimed are those of deployments.
+	// units maps the id of each unit in the cluster to its class; claimed holds the units that
+	// belong to deployments.
 	units   map[string]string
 	claimed map[string]bool
 }
 
-// claim tells whether the cluster has a unit, and remembers whose it is.
+// claim reports whether the cluster has a unit, and records that the unit has an owner.
 func (c *askedCluster) claim(u model.UnitStatus) bool {
 	if c == nil {
 		return false
@@ -186,11 +187,11 @@ func (c *askedCluster) claim(u model.UnitStatus) bool {
 	return there
 }
 
-// askTimeout bounds the questions to one cluster.
+// askTimeout limits the calls to one cluster.
 const askTimeout = 20 * time.Second
 
-// askClusters asks all configured clusters at once what they have. Of those that are guessed
-// nobody said how they are spoken to.
+// askClusters lists the units of all configured clusters concurrently. guessed names the clusters
+// that have no configured protocol.
 func askClusters(ctx context.Context, cfg crm.Config, guessed []string) (map[string]*askedCluster, error) {
 	fleet, err := crm.NewFleet(cfg, metrics.NewSet(), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -198,7 +199,7 @@ func askClusters(ctx context.Context, cfg crm.Config, guessed []string) (map[str
 	}
 	defer fleet.Close()
 	local := cfg.LocalClusters()
-	// One whose settings cannot be used says so when it is called.
+	// A cluster with unusable settings returns that error when it is called.
 	_ = fleet.Sync(local)
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -214,7 +215,7 @@ func askClusters(ctx context.Context, cfg crm.Config, guessed []string) (map[str
 		}
 		all.Go(func() {
 			if _, err := client.Health(ctx); crm.TellsGRPC(err) && slices.Contains(guessed, spec.Name) {
-				spec.Protocol = model.ProtocolGRPC // as nodes find out, too
+				spec.Protocol = model.ProtocolGRPC // nodes detect the protocol in the same way
 			}
 		})
 	}
@@ -239,7 +240,7 @@ func (c *askedCluster) ask(ctx context.Context, client crm.Client, protocol mode
 	c.answer = "answers over " + string(protocol) + ", " + strings.ToLower(health.Status)
 	records, err := client.Records(ctx, crm.Origin{}, crm.RecordFilter{})
 	if err != nil {
-		c.failure = "it does not say what it has: " + crm.Printable(err.Error())
+		c.failure = "it does not list its units: " + crm.Printable(err.Error())
 		c.answer += "; " + c.failure
 		return
 	}

@@ -18,19 +18,20 @@ func (p *program) takeoverClaimCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "claim DEPLOYMENT UNIT",
-		Short: "Say whose a unit is that takeover plan calls left",
-		Long: `Say whose a unit is that takeover plan calls left: a cluster has it, and the earlier package
-manager forgot for which deployment. It is taken over with that deployment, which must have
-no other unit in the cluster; by nodes that run at once, else when they start.
+		Short: "Assign a unit that takeover plan lists as left to a deployment",
+		Long: `Assign a unit that takeover plan lists as left to a deployment. Such a unit exists in a
+cluster, but the legacy package manager lost track of its deployment. The deployment must
+have no other unit in that cluster. Running nodes take the unit over at once; otherwise
+they do so when they start.
 
-Settings are found as by oprc-pm server.`,
+Settings are read as in oprc-pm server.`,
 		Example: `  oprc-pm takeover claim shop.Cart cart-k3x9a0bz`,
 		Args:    usageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.takeoverClaim(cmd.Context(), file, args[0], args[1])
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "YAML `FILE` with the nodes' settings")
+	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
 	return cmd
 }
 
@@ -49,7 +50,7 @@ func (p *program) takeoverClaim(ctx context.Context, file, deployment, unit stri
 	}
 	at := slices.IndexFunc(report.Units, func(u takeoverUnit) bool { return u.Unit == unit })
 	if at < 0 {
-		return &exitError{exitNotFound, fmt.Errorf("no cluster of the settings that answers has a unit %s", unit)}
+		return &exitError{exitNotFound, fmt.Errorf("no reachable cluster in the settings has a unit %s", unit)}
 	}
 	found := report.Units[at]
 	if found.What != unitLeft {
@@ -70,9 +71,9 @@ func (p *program) takeoverClaim(ctx context.Context, file, deployment, unit stri
 func (p *program) takeoverEndCommand() *cobra.Command {
 	return p.clientFlags(&cobra.Command{
 		Use:   "end UNIT",
-		Short: "End a unit that is held",
-		Long: `End a unit that is held: the earlier package manager put another one in its place, and it
-runs until its deployment is deleted. Its cluster removes it.`,
+		Short: "Delete a unit that takeover plan lists as held",
+		Long: `Delete a held unit from its cluster. The legacy package manager replaced such a unit with
+another one. Without this command it runs until its deployment is deleted.`,
 		Example: `  oprc-pm takeover end cart-k3x9a0bz`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return p.takeoverEnd(cmd.Context(), args[0]) },

@@ -8,7 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/rehearse"
 )
 
-// serverTargets are the names that target_envs may hold at a server; nil: the caller may not know.
+// serverTargets returns the names that a server accepts in target_envs, or nil if the caller may
+// not list them.
 func serverTargets(ctx context.Context, c *client.Client) *manifest.Targets {
 	clusters, err := c.ListClusters(ctx)
 	if err != nil {
@@ -21,7 +22,7 @@ func serverTargets(ctx context.Context, c *client.Client) *manifest.Targets {
 	return &names
 }
 
-// stateTargets are those that a rehearsal begins with.
+// stateTargets returns the targets in the initial state of a rehearsal.
 func stateTargets(state *rehearse.State) (*manifest.Targets, error) {
 	clusters, err := state.Clusters()
 	var names manifest.Targets
@@ -31,8 +32,8 @@ func stateTargets(state *rehearse.State) (*manifest.Targets, error) {
 	return &names, err
 }
 
-// warnOfTargets warns of clusters that are neither known nor in the set, where no write is
-// answered that would. Those of the set are known from then on.
+// warnOfTargets warns about clusters that are neither known nor in the set. It is for commands that
+// send no write, whose response would carry the warning. It also adds the set's clusters to known.
 func (p *program) warnOfTargets(set manifests, known *manifest.Targets) {
 	if known == nil {
 		return

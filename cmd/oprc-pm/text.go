@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// isControl tells whether a terminal could take a character for a command, or show what
-// stands beside it somewhere else: control characters, line and paragraph separators, byte
-// order marks, and those that change the direction of writing.
+// isControl reports whether a terminal could interpret a character as a command, or let it move the
+// text around it: control characters, line and paragraph separators, byte order marks, and
+// characters that change the writing direction.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || r == 0x061c || r == 0x200e || r == 0x200f || r >= 0x2028 && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0xfeff
 }
@@ -30,8 +30,8 @@ func cell(text string) string {
 	return text
 }
 
-// message makes text of others safe for messages: without control characters but line
-// breaks, and without the credentials that a URL may have in it.
+// message makes untrusted text safe for messages. It removes control characters other than line
+// breaks, and credentials in URLs.
 func message(text string) string {
 	return config.MaskURLs(strings.Map(func(r rune) rune {
 		if r != '\n' && isControl(r) {
@@ -41,8 +41,8 @@ func message(text string) string {
 	}, text))
 }
 
-// columnsOf is how many columns of a terminal text takes: East Asian characters and emoji
-// take two, combining ones none.
+// columnsOf returns the width of text in terminal columns: East Asian characters and emoji take
+// two, combining characters none.
 func columnsOf(text string) int { return displaywidth.String(text) }
 
 // shorten cuts text to at most n columns.

@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// tlsOptions are what the verbs of tls share.
+// tlsOptions are the flags that the tls subcommands share.
 type tlsOptions struct {
 	dir  string
 	days int
@@ -32,23 +32,23 @@ func (o tlsOptions) life() (time.Duration, error) {
 }
 
 func (o *tlsOptions) dirFlag(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().StringVar(&o.dir, "dir", "pki", "`DIR` with the authorities")
+	cmd.Flags().StringVar(&o.dir, "dir", "pki", "`DIR` with the certificate authorities")
 	return cmd
 }
 
 func (o *tlsOptions) flags(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().IntVar(&o.days, "days", int(pki.CertificateLife/(24*time.Hour)), "how long the certificates are good")
+	cmd.Flags().IntVar(&o.days, "days", int(pki.CertificateLife/(24*time.Hour)), "how many days the certificates are valid")
 	return o.dirFlag(cmd)
 }
 
 func (p *program) tlsCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "tls",
-		Short: "Make, renew and show the certificates and keys of a control plane",
-		Long: `Make, renew and show certificates and keys for encryption between nodes and towards
-clients. All is kept in one folder, on a machine that is no node: whoever has the keys
-of the authorities can be any node and any client. docs/security.md shows the way from
-a cluster without encryption to one with it.`,
+		Short: "Create, renew and inspect the certificates and keys of a control plane",
+		Long: `Create, renew and inspect the certificates and keys that encrypt traffic between nodes and
+to clients. Everything is stored in one folder. Keep it on a machine that is not a node:
+anyone with the keys of the certificate authorities can impersonate any node or client.
+docs/security.md explains how to turn on encryption in a running control plane.`,
 		Example: `  oprc-pm tls init
   oprc-pm tls issue node n1 --host n1.example.com`,
 	})
@@ -61,10 +61,10 @@ func (p *program) tlsInitCommand() *cobra.Command {
 	var name string
 	cmd := o.dirFlag(&cobra.Command{
 		Use:   "init",
-		Short: "Make the authorities and the first gossip key",
-		Long: `Make three authorities, for nodes, for the API and for clients, and the first key of
-gossip. What is there stays, so the command may be repeated. Authorities are good for
-ten years.`,
+		Short: "Create the certificate authorities and the first gossip key",
+		Long: `Create three certificate authorities (for nodes, for the API and for clients) and the first
+gossip key. Existing files are kept, so you can repeat the command. The authorities are
+valid for ten years.`,
 		Example: `  oprc-pm tls init
   oprc-pm tls init --dir /secure/shop --name shop`,
 		Args: usageArgs(cobra.NoArgs),
@@ -77,14 +77,14 @@ ten years.`,
 			return err
 		},
 	})
-	cmd.Flags().StringVar(&name, "name", config.DefaultConfig().Cluster.Name, "`NAME` of the cluster, as the setting cluster.name says it")
+	cmd.Flags().StringVar(&name, "name", config.DefaultConfig().Cluster.Name, "`NAME` of the control plane, as in the setting cluster.name")
 	return cmd
 }
 
 func (p *program) tlsIssueCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "issue",
-		Short: "Make the certificates of a node or a client",
+		Short: "Issue certificates for a node or a client",
 		Example: `  oprc-pm tls issue node n1 --host n1.example.com,10.0.0.1
   oprc-pm tls issue client ci`,
 	})
@@ -97,10 +97,10 @@ func (p *program) tlsIssueNodeCommand() *cobra.Command {
 	var hosts []string
 	cmd := o.flags(&cobra.Command{
 		Use:   "node NAME",
-		Short: "Make a folder with all that a node needs",
-		Long: `Make the folder NAME with all that a node needs: its certificates for the other nodes
+		Short: "Create a folder with a node's certificates and keys",
+		Long: `Create the folder NAME with everything that a node needs: its certificates for other nodes
 and for clients, their keys, the authorities that it trusts, and the gossip keys. Copy
-it to the node. No key is ever written over.`,
+the folder to the node. Existing keys are never overwritten.`,
 		Example: `  oprc-pm tls issue node n1 --host n1.example.com,10.0.0.1`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -111,7 +111,7 @@ it to the node. No key is ever written over.`,
 			return p.issued(o.folder(p), args[0], o.folder(p).Node(args[0], hosts, life))
 		},
 	})
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "`HOST`,... under which clients reach the node, names or addresses (default: NAME)")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil, "`HOST`,... names or addresses at which clients reach the node (default: NAME)")
 	return cmd
 }
 
@@ -119,9 +119,9 @@ func (p *program) tlsIssueClientCommand() *cobra.Command {
 	var o tlsOptions
 	return o.flags(&cobra.Command{
 		Use:   "client NAME",
-		Short: "Make a folder with the certificate of a client",
-		Long: `Make the folder NAME with a certificate by which the API recognises a client, its key,
-and the authority of the API.`,
+		Short: "Create a folder with a client certificate",
+		Long: `Create the folder NAME with a certificate that identifies a client to the API, its key,
+and the certificate authority of the API.`,
 		Example: `  oprc-pm tls issue client ci --days 90
   oprc-pm get packages --server https://n1:8443 --ca-file pki/ci/api-ca.crt --cert-file pki/ci/client.crt --key-file pki/ci/client.key`,
 		Args: usageArgs(cobra.ExactArgs(1)),
@@ -140,10 +140,10 @@ func (p *program) tlsRenewCommand() *cobra.Command {
 	var hosts []string
 	cmd := o.flags(&cobra.Command{
 		Use:   "renew PATH...",
-		Short: "Make new certificates for the keys that there are",
-		Long: `Make new certificates in place of those in files or folders, for the same keys and
-names. Copy them to where they are used: nodes take them without a restart. An authority
-is renewed by the name of its file, and copies of it with the folders that they are in.`,
+		Short: "Renew certificates, keeping their keys",
+		Long: `Renew the certificates in the given files or folders, with the same keys and names. Copy
+them to where they are used; nodes load them without a restart. To renew an authority,
+name its file. Its copies are updated when you renew the folders that contain them.`,
 		Example: `  oprc-pm tls renew pki/n1 pki/n2 pki/n3
   oprc-pm tls renew pki/n1 --host n1.example.com,pm.example.com
   oprc-pm tls renew pki/nodes-ca.crt`,
@@ -165,18 +165,21 @@ is renewed by the name of its file, and copies of it with the folders that they 
 			return nil
 		},
 	})
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "`HOST`,... of the API in place of those that the certificate has")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil, "`HOST`,... to replace the hosts in the API certificate")
 	return cmd
 }
 
 func (p *program) tlsGossipKeyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "gossip-key",
-		Short: "Print a new key for gossip",
-		Long: `Print a new key for the file that cluster.gossip_keys_file names. The first key there
-encrypts, all decrypt. To change keys without an interruption, on all nodes: add the new
-one at the end; move it to the top; remove the old one. Go on when oprc-pm cluster
-keyring shows that all nodes have taken the step.`,
+		Short: "Print a new gossip key",
+		Long: `Print a new key for the file in cluster.gossip_keys_file. The first key in that file
+encrypts, and all keys decrypt. To change the key without downtime, do each of these
+steps on all nodes:
+  1. Add the new key at the end.
+  2. Move it to the top.
+  3. Remove the old key.
+After each step, wait until oprc-pm cluster keyring shows that all nodes agree.`,
 		Example: `  oprc-pm tls gossip-key >> pki/gossip.keys`,
 		Args:    usageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
@@ -202,12 +205,12 @@ func (p *program) printMade(files []string) {
 func (p *program) tlsInspectCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect PATH...",
-		Short: "Show what certificates and keys of gossip are good for, and until when",
-		Long: `Show what the certificates in files or folders are good for, and until when. Keys of
-gossip are shown by their fingerprints, as oprc-pm cluster keyring shows them.
+		Short: "Show the purpose and expiry of certificates, and the fingerprints of gossip keys",
+		Long: `Show the purpose and expiry of the certificates in the given files or folders. Gossip keys
+are shown by their fingerprints, as in oprc-pm cluster keyring.
 
-Exit code 1 says that a certificate is due to be renewed: less than 30 days are left,
-and less than a third of its life.`,
+The command exits with 1 if a certificate is due for renewal: it has less than 30 days
+and less than a third of its lifetime left.`,
 		Example: `  oprc-pm tls inspect pki pki/n1
   oprc-pm tls inspect /etc/oprc-pm/tls/api.crt`,
 		Args: usageArgs(cobra.MinimumNArgs(1)),
@@ -252,7 +255,7 @@ func (p *program) tlsInspect(paths []string) error {
 	return nil
 }
 
-// left words how long a certificate is still good.
+// left formats the remaining validity of a certificate.
 func left(d time.Duration) string {
 	switch days := int(d / (24 * time.Hour)); {
 	case d <= 0:

@@ -22,26 +22,26 @@ func (p *program) tlsSyncCommand() *cobra.Command {
 	var o syncOptions
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
-		Short: "Keep the certificates and keys of a control plane in Kubernetes complete",
-		Long: `Make what is missing of the certificates and keys that a control plane in Kubernetes
-has in common, and renew what is due. No key is ever replaced. They are in the Secrets
-NAME-authorities, which no node needs, NAME-nodes, NAME-api and NAME-gossip; the ConfigMap
-NAME-ca has what clients need to trust the API. The Helm chart runs this before each
-installation and upgrade, and every week.`,
+		Short: "Create and renew a control plane's certificates and keys in Kubernetes",
+		Long: `Create any missing certificates and keys that the nodes of a control plane in Kubernetes
+share, and renew the certificates that are due. Keys are never replaced. Everything is
+stored in the Secrets NAME-authorities (which no node needs), NAME-nodes, NAME-api and
+NAME-gossip. The ConfigMap NAME-ca holds what clients need to trust the API. The Helm
+chart runs this command before each install and upgrade, and once a week.`,
 		Example: `  oprc-pm tls sync pm --host pm.oaas.svc,pm.example.com
   oprc-pm tls sync pm --host pm.example.com --kubeconfig ~/.kube/config --namespace oaas`,
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return p.tlsSync(cmd.Context(), args[0], o) },
 	}
 	flags := cmd.Flags()
-	flags.StringSliceVar(&o.hosts, "host", nil, "`HOST`,... under which clients reach the API (default: NAME)")
-	flags.BoolVar(&o.gossipOnly, "gossip-only", false, "only the gossip key: somebody else makes the certificates")
-	flags.StringVar(&o.kubernetes.Kubeconfig, "kubeconfig", "", "`FILE` with the access to Kubernetes (default: the pod's service account)")
-	flags.StringVar(&o.kubernetes.Namespace, "namespace", "", "`NAMESPACE` of the control plane (default: that of the access)")
+	flags.StringSliceVar(&o.hosts, "host", nil, "`HOST`,... at which clients reach the API (default: NAME)")
+	flags.BoolVar(&o.gossipOnly, "gossip-only", false, "create only the gossip key, because the certificates come from elsewhere")
+	flags.StringVar(&o.kubernetes.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` (default: the pod's service account)")
+	flags.StringVar(&o.kubernetes.Namespace, "namespace", "", "`NAMESPACE` of the control plane (default: the namespace of the kubeconfig or pod)")
 	return cmd
 }
 
-// syncAttempts is how often it is tried while others change the same.
+// syncAttempts is the number of attempts when another process changes the same objects.
 const syncAttempts = 5
 
 func (p *program) tlsSync(ctx context.Context, name string, o syncOptions) error {
@@ -61,8 +61,8 @@ func (p *program) tlsSync(ctx context.Context, name string, o syncOptions) error
 	return err
 }
 
-// syncOnce reads all, completes it, and writes what changed: the authorities first, so that
-// nothing is ever there that nobody vouches for.
+// syncOnce reads all objects, adds what is missing, and writes what changed. It writes the
+// authorities first, so that a stored certificate always has its authority.
 func (p *program) syncOnce(ctx context.Context, namespace *kube.Namespace, name string, o syncOptions) error {
 	gossip := &kube.Files{Name: name + "-gossip"}
 	files := []*kube.Files{gossip}

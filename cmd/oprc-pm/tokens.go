@@ -17,9 +17,9 @@ import (
 func (p *program) tokenCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "token",
-		Short: "Make and end the tokens of programs",
-		Long: `Make and end the tokens that programs show to the API. Verbs of this program find
-theirs in --token-file, OPRC_TOKEN or OPRC_TOKEN_FILE, in this order.`,
+		Short: "Create and revoke API tokens",
+		Long: `Create and revoke the tokens that programs send to the API. oprc-pm reads its own token
+from --token-file, OPRC_TOKEN or OPRC_TOKEN_FILE, in this order.`,
 		Example: `  oprc-pm token create ci --role developer > ci.token
   oprc-pm token list`,
 	})
@@ -32,12 +32,13 @@ func (p *program) tokenCreateCommand() *cobra.Command {
 	lifetime := 90 * 24 * time.Hour
 	cmd := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Make a token, and print it",
-		Long: `Make a token and print it, alone, to the output: it is shown only now, and stored
-nowhere. NAME is for people. Without --role it may do nothing before access grant.
+		Short: "Create a token and print it",
+		Long: `Create a token and print it, and nothing else, to standard output. It is shown only this
+once and is not stored anywhere. NAME is a display name. Without --role the token has no
+rights until you run access grant.
 
-With --grants-file no server is asked: the file is for the setting auth.grants_file, by
-which an installation has an admin from its first start.`,
+With --grants-file no server is called. The command writes a file for the setting
+auth.grants_file, so that an installation has an admin from its first start.`,
 		Example: `  oprc-pm token create ci --role developer > ci.token
   oprc-pm token create shop-ci --role developer --project shop > shop.token
   oprc-pm token create nightly --role viewer --ttl 720h
@@ -54,8 +55,8 @@ which an installation has an admin from its first start.`,
 	}
 	p.ownerFlags(cmd)
 	cmd.Flags().StringVar(&role, "role", "", "viewer, developer, operator or admin")
-	cmd.Flags().StringVar(&file, "grants-file", "", "new `FILE` to write what a server must know, in place of asking one")
-	cmd.Flags().DurationVar(&lifetime, "ttl", lifetime, "how long it is good")
+	cmd.Flags().StringVar(&file, "grants-file", "", "write a new `FILE` for auth.grants_file instead of calling a server")
+	cmd.Flags().DurationVar(&lifetime, "ttl", lifetime, "how long the token is valid")
 	fixedCompletion(cmd, "role", "viewer", "developer", "operator", "admin")
 	return cmd
 }
@@ -64,7 +65,7 @@ func (p *program) tokenListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the tokens: what they are for, not what they are",
+		Short: "List the tokens, without their secrets",
 		Example: `  oprc-pm token list
   oprc-pm token list -o json`,
 		Args: usageArgs(cobra.NoArgs),
@@ -110,10 +111,10 @@ func joinRoles(roles []model.Role, projects map[string]model.Role) string {
 func (p *program) tokenRotateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate ID",
-		Short: "Give a token another secret, and print it",
-		Long: `Give a token another secret and print it. It keeps its rights and begins a new life as
-long as the one before. The secret before is good for another 24 hours, so that
-programs can change over; a further rotation ends it.`,
+		Short: "Give a token a new secret, and print it",
+		Long: `Give a token a new secret and print it. The token keeps its rights, and its lifetime starts
+again with the same length. The old secret stays valid for 24 hours, so that programs can
+switch over. Another rotation revokes it at once.`,
 		Example: `  oprc-pm token rotate k3v9x2m8q1za > ci.token`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 	}
@@ -126,9 +127,10 @@ programs can change over; a further rotation ends it.`,
 func (p *program) tokenRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke ID",
-		Short: "End a token, with all its roles",
-		Long: `End a token, with all its roles. No node answers it any more once this command has
-ended; one that is cut off from the others does so only to who asks for ?consistency=stale.`,
+		Short: "Revoke a token and all its roles",
+		Long: `Revoke a token and all its roles. When the command returns, no node accepts the token.
+The one exception is a node that is cut off from the others: it still accepts the token
+for reads with ?consistency=stale.`,
 		Example: `  oprc-pm token revoke k3v9x2m8q1za`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 	}
@@ -143,5 +145,5 @@ ended; one that is cut off from the others does so only to who asks for ?consist
 	return p.ownerFlags(cmd)
 }
 
-// tokenID takes a token by its principal, too.
+// tokenID accepts a token's id or its principal, and returns the id.
 func tokenID(name string) string { return strings.TrimPrefix(name, "token:") }

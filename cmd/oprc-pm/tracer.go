@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/tracing"
 )
 
-// lastSpans is how long a node that stops waits for its collector.
+// lastSpans is how long a stopping node waits for its trace collector.
 const lastSpans = time.Second
 
 func newTracer(cfg config.Config, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {

@@ -15,10 +15,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The functions below hand each part of the program its share of the
-// configuration. What a part can be told but no file can, keeps its default.
+// The functions below give each component its part of the configuration. Component options that
+// have no setting keep their defaults.
 
-// clusterConfig is for a node whose API is reachable at httpAddr.
+// clusterConfig returns the Raft cluster settings of a node whose API is reachable at httpAddr.
 func clusterConfig(c config.Config, httpAddr string) cluster.Config {
 	cc := cluster.DefaultConfig()
 	cc.Node, cc.RaftLog, cc.Disk = c.Cluster.Node, c.Raft.RaftLog, c.Disk
@@ -43,8 +43,8 @@ func httpConfig(c config.Config) httpapi.Config {
 	return hc
 }
 
-// crmConfig is how this node reaches CRMs. It fails on settings that do not make
-// a cluster.
+// crmConfig returns the settings for reaching CRMs. It fails if the settings describe an invalid
+// cluster.
 func crmConfig(c config.Config) (crm.Config, error) {
 	cc := crm.DefaultConfig()
 	cc.DefaultCluster = c.CRM.DefaultCluster
@@ -68,7 +68,7 @@ func crmConfig(c config.Config) (crm.Config, error) {
 	if err := cc.Validate(); err != nil {
 		return crm.Config{}, usagef("crm: %v", err)
 	}
-	// What is registered with the cluster must pass its rules too.
+	// These clusters are registered with the control plane, so they must pass its validation too.
 	for _, cluster := range cc.LocalClusters() {
 		if problems := cluster.Validate(); len(problems) > 0 {
 			return crm.Config{}, usagef("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
@@ -111,7 +111,7 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 	return one
 }
 
-// controlConfig is how this node orchestrates while it leads; local are the
+// controlConfig returns the orchestration settings that this node uses as leader. local lists the
 // clusters that it registers.
 func controlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc := control.DefaultConfig()
@@ -128,7 +128,7 @@ func controlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc.Policy.Toleration = c.CRM.Failover.Toleration
 	cc.Policy.DefaultCluster = c.CRM.DefaultCluster
 	cc.Health.Interval = c.CRM.HealthCheckInterval
-	// Who asks often wants to know soon: two probes that time out must not take long.
+	// A short probe interval asks for fast detection, so two probe timeouts must not take long.
 	cc.Health.Timeout = max(time.Second, min(cc.Health.Timeout, 2*cc.Health.Interval))
 	cc.Health.FailureThreshold = c.CRM.CircuitBreaker.FailureThreshold
 	cc.Health.OpenTimeout = c.CRM.CircuitBreaker.Timeout
@@ -143,8 +143,8 @@ func controlConfig(c config.Config, local []model.Cluster) control.Config {
 	return cc
 }
 
-// advertisedHTTP is where others reach an API that listens on bound: never at
-// "all interfaces".
+// advertisedHTTP returns the address at which others reach an API that listens on bound. It is
+// never the wildcard address.
 func advertisedHTTP(c config.Config, bound net.Addr) string {
 	host, port, err := net.SplitHostPort(bound.String())
 	if err != nil {
@@ -178,8 +178,8 @@ func advertisedHost(c config.Config) string {
 	return "127.0.0.1"
 }
 
-// artifactBase is where units find modules: as the settings say, else at the host that
-// SERVER_HOST names, as in the field, else at this node.
+// artifactBase returns the URL from which units fetch modules: the configured one, else the host in
+// SERVER_HOST (as the platform does), else this node.
 func artifactBase(c config.Config, advertised string) string {
 	if c.Scripts.ArtifactBaseURL != "" {
 		return c.Scripts.ArtifactBaseURL
@@ -191,7 +191,7 @@ func artifactBase(c config.Config, advertised string) string {
 	return "http://" + net.JoinHostPort(host, port) + "/api/v1/artifacts"
 }
 
-// nodeName completes the configuration with the host's name.
+// nodeName fills in the host name if the node has no configured name.
 func nodeName(c *config.Config) error {
 	if c.Cluster.NodeName != "" {
 		return nil

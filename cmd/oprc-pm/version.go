@@ -21,10 +21,10 @@ func version() string {
 	return "dev"
 }
 
-// versionInfo is the answer of `version -o json`.
+// versionInfo is the output of `version -o json`.
 type versionInfo struct {
 	Version string `json:"version"`
-	// Revision of the source, with + when it had changes.
+	// Revision of the source, with + if it had uncommitted changes.
 	Revision string `json:"revision"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`

@@ -17,14 +17,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxLive is how many deployments are redrawn in place: a table must fit on the
-// screen, since nothing above it can be overwritten.
+// maxLive is the most deployments that are redrawn in place. The table must fit on the screen,
+// because lines that scrolled off can't be overwritten.
 const maxLive = 8
 
-// errWaitOver is the cause when the time of --wait is up.
+// errWaitOver is the cancellation cause when --wait times out.
 var errWaitOver = errors.New("the time to wait is up")
 
-// waitRunning follows deployments until all run, one is down, or the time is up.
+// waitRunning follows deployments until all are running, one is down, or the wait times out.
 func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []appliedDeployment, wait time.Duration) error {
 	if len(applied) == 0 {
 		return nil
@@ -49,17 +49,18 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 	return err
 }
 
-// rollout is the progress of deployments, as it is shown.
+// rollout tracks and shows the progress of deployments.
 type rollout struct {
 	p     *program
 	c     *client.Client
 	order []string
 	since uint64
-	// applied is what was sent; before are the rollouts that were over at the first
-	// look.
+	// applied holds what was sent; before holds the rollouts that were already over at the first
+	// read.
 	applied map[string]appliedDeployment
 	before  map[string]model.RolloutStatus
-	// behind are those that run what their package said before, at the last look.
+	// behind holds the deployments that, at the last read, still ran the previous version of their
+	// package.
 	behind map[string]bool
 
 	deployments map[string]model.Deployment
@@ -92,7 +93,7 @@ func (r *rollout) run(ctx context.Context) error {
 	}
 }
 
-// look reads the present state; the stream goes on from there.
+// look reads the current state; the stream continues from there.
 func (r *rollout) look(ctx context.Context) error {
 	fresh := url.Values{"min_index": {strconv.FormatUint(r.since, 10)}}
 	for i, key := range r.order {
@@ -133,7 +134,7 @@ func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values)
 	return nil
 }
 
-// follow takes changes until the outcome is known.
+// follow processes changes until the outcome is known.
 func (r *rollout) follow(ctx context.Context) error {
 	stream := r.c.Watch(ctx, r.since, storage.KindDeployment, storage.KindUnit)
 	defer stream.Close()
@@ -193,12 +194,12 @@ func (r *rollout) take(change client.Change) error {
 	return nil
 }
 
-// downError says that a deployment is down.
+// downError means that a deployment is down.
 type downError struct{ key, reason string }
 
 func (e *downError) Error() string { return fmt.Sprintf("deployment/%s is down: %s", e.key, e.reason) }
 
-// outcome reports whether there is nothing more to wait for, and why not.
+// outcome reports whether the wait is over, and its error if it failed.
 func (r *rollout) outcome() (done bool, err error) {
 	running := 0
 	for _, key := range r.order {
@@ -210,7 +211,7 @@ func (r *rollout) outcome() (done bool, err error) {
 			return true, err
 		}
 		if why := unplanned(d); why != "" && !r.applied[key].repackaged {
-			// Of a package's change this may be what was before; caughtUp asks.
+			// After a package change this may be an outdated status; caughtUp checks that case.
 			return true, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
 		}
 		switch d.Condition {
@@ -225,8 +226,8 @@ func (r *rollout) outcome() (done bool, err error) {
 	return running == len(r.order), nil
 }
 
-// reason is why a deployment is not running, in its own words. What befell a unit
-// says more than how far the rollout is.
+// reason returns the deployment's own explanation of why it is not running. A unit's error is
+// preferred, because it is more useful than the rollout's progress.
 func (r *rollout) reason(d model.Deployment) string {
 	if d.Status != nil && d.Status.LastError != "" {
 		return d.Status.LastError
@@ -242,7 +243,7 @@ func (r *rollout) reason(d model.Deployment) string {
 	return "no reason is given"
 }
 
-// waiting words what is still missing.
+// waiting describes what is still missing.
 func (r *rollout) waiting() []string {
 	var missing []string
 	for _, key := range r.order {
@@ -253,16 +254,16 @@ func (r *rollout) waiting() []string {
 		case d.Condition != model.DeploymentRunning || d.ObservedGeneration < d.Generation:
 			missing = append(missing, fmt.Sprintf("deployment/%s is %s: %s", key, conditionText(d), r.reason(d)))
 		case r.behind[key]:
-			missing = append(missing, "deployment/"+key+" runs what its package said before (rollout status tells why)")
+			missing = append(missing, "deployment/"+key+" still runs the previous version of its package (rollout status tells why)")
 		}
 	}
 	if len(missing) == 0 {
-		missing = append(missing, "the servers did not say whether it does")
+		missing = append(missing, "the servers did not confirm the state")
 	}
 	return missing
 }
 
-// table is the progress with one row per unit.
+// table returns the progress, with one row per unit.
 func (r *rollout) table() table {
 	t := table{header: []string{"DEPLOYMENT", "CONDITION", "CLUSTER", "UNIT", "PHASE", "MESSAGE"}}
 	for _, key := range r.order {

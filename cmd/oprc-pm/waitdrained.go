@@ -20,14 +20,13 @@ type drainWait struct {
 	p    *program
 	c    *client.Client
 	name string
-	// owners are the deployments that have units left there.
+	// owners are the deployments that still have units in the cluster.
 	owners []string
-	// moving is one of them that could still leave when it was last looked at.
+	// moving is one of the owners that could still move at the last check.
 	moving string
 }
 
-// waitDrained follows the units of a cluster until there are none, or those that are left
-// can't move.
+// waitDrained follows the units of a cluster until none is left, or the remaining ones can't move.
 func (p *program) waitDrained(ctx context.Context, c *client.Client, name string, since uint64, wait time.Duration) error {
 	w := &drainWait{p: p, c: c, name: name}
 	var stuck []string
@@ -58,7 +57,7 @@ func (p *program) waitDrained(ctx context.Context, c *client.Client, name string
 	case err != nil:
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
 	case len(stuck) > 0:
-		return timeoutf("%s can't leave %s%s\nThe drain goes on. Give them another cluster (target_envs, placement, failover), or end it: oprc-pm uncordon %s",
+		return timeoutf("%s can't leave %s%s\nThe drain continues. Give them another cluster (target_envs, placement, failover), or cancel the drain: oprc-pm uncordon %s",
 			model.Counted(len(stuck), "deployment"), name, listed(stuck), name)
 	}
 	p.printf("cluster/%s drained\n", name)
@@ -81,7 +80,8 @@ func ownersOf(units []model.UnitStatus) []string {
 	return slices.Compact(owners)
 }
 
-// stuck says of each deployment that is left why it can't move; nothing while one can.
+// stuck returns why each remaining deployment can't move. It returns nothing while at least one
+// can.
 func (w *drainWait) stuck(ctx context.Context) ([]string, error) {
 	if slices.Contains(w.owners, w.moving) {
 		if why, err := w.staysFor(ctx, w.moving); err != nil || why == "" {
@@ -100,7 +100,7 @@ func (w *drainWait) stuck(ctx context.Context) ([]string, error) {
 	return reasons, nil
 }
 
-// staysFor says why a deployment can't leave the cluster; "": it can, or nobody knows.
+// staysFor returns why a deployment can't leave the cluster, or "" if it can or that is unknown.
 func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
 	planned, err := w.c.GetPlan(ctx, key)
 	if client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable {
@@ -113,14 +113,14 @@ func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
 		return planned.Stays, nil
 	}
 	if slices.ContainsFunc(planned.Changes, func(c plan.Change) bool { return c.Waits && c.Cluster == w.name }) {
-		return planned.Waits + "; describe deployment " + key + " shows the ways on", nil
+		return planned.Waits + "; describe deployment " + key + " shows your options", nil
 	}
 	return "", nil
 }
 
-// reasons says of the deployments that are left how they are.
+// reasons describes the state of the remaining deployments.
 func (w *drainWait) reasons(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askingFor) // the time to wait is up
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askingFor) // the wait has already timed out
 	defer cancel()
 	var reasons []string
 	for _, key := range w.owners {
@@ -133,7 +133,7 @@ func (w *drainWait) reasons(ctx context.Context) string {
 	return listed(reasons)
 }
 
-// maxListed is how many lines a message has.
+// maxListed is the most items that a message lists.
 const maxListed = 5
 
 // listed puts texts on lines of their own, below a message.

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// waitHealthy follows a cluster until it is healthy, and says what it lacks then.
+// waitHealthy follows a cluster until it is healthy, and then reports what it still lacks.
 func (p *program) waitHealthy(ctx context.Context, c *client.Client, name string, wait time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
@@ -21,7 +21,7 @@ func (p *program) waitHealthy(ctx context.Context, c *client.Client, name string
 	said := ""
 	err := follow(ctx, c, 0, []storage.Kind{storage.KindClusterHealth, storage.KindCluster}, func(index uint64) (bool, uint64, error) {
 		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Clusters, name),
-			url.Values{"min_index": {uintText(index)}, "consistency": {"stale"}}) // stale: also when index is 0, the answer says its own
+			url.Values{"min_index": {uintText(index)}, "consistency": {"stale"}}) // stale, so that the response carries its own index even when index is 0
 		if err != nil {
 			return false, 0, err
 		}
@@ -50,11 +50,11 @@ func (p *program) waitHealthy(ctx context.Context, c *client.Client, name string
 	return nil
 }
 
-// whyUnhealthy says why a cluster can't be used.
+// whyUnhealthy explains why a cluster can't be used.
 func whyUnhealthy(c model.Cluster) string {
 	const noWay = "cannot connect"
 	if c.Health == nil || c.Health.Message == "" {
-		return "no node has asked it yet"
+		return "no node has probed it yet"
 	}
 	if rest, is := strings.CutPrefix(c.Health.Message, noWay); is {
 		return noWay + " to " + c.BaseURL + rest

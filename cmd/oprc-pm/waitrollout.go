@@ -13,22 +13,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// givenUp returns an error when the rollout of a deployment will not get any
-// further by itself.
+// givenUp returns an error if the rollout of a deployment can't proceed by itself.
 func (r *rollout) givenUp(d model.Deployment) error {
 	s := d.RolloutStatus
 	if s == nil || s.Generation != d.Generation {
 		return nil
 	}
 	if s.Phase == model.RolloutPaused {
-		next := "oprc-pm rollout resume " + d.Key + " goes on with it"
+		next := "oprc-pm rollout resume " + d.Key + " continues it"
 		if waitsForObjects(d) {
 			next = rolloutNext(d)
 		}
 		return fmt.Errorf("the rollout of deployment/%s is paused: %s; %s", d.Key, s.Message, next)
 	}
 	if before := r.before[d.Key]; r.applied[d.Key].repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
-		return nil // that was before; what the package says now is still to come
+		return nil // that is the earlier rollout; the package's change is still to come
 	}
 	switch s.Phase {
 	case model.RolloutRolledBack:
@@ -39,9 +38,8 @@ func (r *rollout) givenUp(d model.Deployment) error {
 	return nil
 }
 
-// final reports whether what runs, now that all run, is what was asked for. It
-// is not when units are still to come, and it is an error when something else
-// was put in its place.
+// final reports, once all deployments are running, whether they run what was applied. It returns
+// false if more units are to come, and an error if the applied change was replaced.
 func (r *rollout) final(ctx context.Context) (bool, error) {
 	for _, key := range r.order {
 		if err := r.replaced(ctx, r.deployments[key]); err != nil {
@@ -55,23 +53,23 @@ func (r *rollout) final(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// concludedWithin is how long a rollout that runs everywhere may take to be recorded as complete.
-// One that soaks takes longer, and who waits for it says so: oprc-pm rollout status.
+// concludedWithin is how long to wait for a rollout that runs everywhere to be recorded as
+// complete. A rollout that soaks takes longer; users wait for that with oprc-pm rollout status.
 const concludedWithin = 2 * time.Second
 
-// concluded gives rollouts the moment that it takes until they are recorded as complete: only to
-// a revision that is can one return, and the next change may come at once.
+// concluded waits briefly until the rollouts are recorded as complete. Only a complete revision can
+// be a rollback target, and the next change may follow at once.
 func (r *rollout) concluded(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, concludedWithin)
 	defer cancel()
 	for _, key := range r.order {
-		newest := uint64(0) // what runs may be of a rollout that is not told yet
+		newest := uint64(0) // the running units may belong to a rollout that is not reported yet
 		for _, u := range r.units[key] {
 			newest = max(newest, u.Revision)
 		}
 		for d := r.deployments[key]; !rolloutOver(d) || d.RolloutStatus.Revision < newest; {
 			if !wait.For(ctx, 20*time.Millisecond) {
-				return nil // it runs, which is what was waited for
+				return nil // it is running, which is what the user waited for
 			}
 			raw, _, err := r.c.GetRaw(ctx, client.Resource(client.Deployments, key), nil)
 			if ctx.Err() != nil || client.NotFound(err) {
@@ -88,8 +86,8 @@ func (r *rollout) concluded(ctx context.Context) error {
 	return nil
 }
 
-// replaced returns an error when a deployment runs again what it ran before: a
-// rollback makes a generation of its own, which may run before anybody looks.
+// replaced returns an error if a deployment was rolled back. A rollback creates a new generation,
+// which may be running before this command reads the state.
 func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
 	wrote := r.applied[d.Key].generation
 	if wrote == 0 || d.Generation <= wrote {
@@ -107,10 +105,9 @@ func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
 	return nil
 }
 
-// caughtUp reports whether a deployment whose package was changed runs what the
-// package now says: units that the plan would still make are to come. That a unit
-// was recorded and that the deployment does not run any more is one change, but
-// two documents of it.
+// caughtUp reports whether a deployment runs the current version of its changed package. It does
+// not while the plan would still create units. Recording a unit and marking the deployment as not
+// running are one change, but arrive as two documents.
 func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	applied := r.applied[key]
 	if !applied.repackaged {
@@ -123,7 +120,8 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	if planned.Reason != "" {
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s): %s; what it runs is left as it is", key, planned.Reason, planned.Message)
 	}
-	// The stream may be behind the plan: a unit that is changed in place still runs there.
+	// The stream may lag behind the plan: it may still show a unit that is changed in place as
+	// running.
 	if err := r.lookAtUnits(ctx, key, nil); err != nil {
 		return false, err
 	}
@@ -139,13 +137,13 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	return true, nil
 }
 
-// comes tells whether something is yet to run that does not run now.
+// comes reports whether a change will start something that is not running yet.
 func comes(c plan.Change) bool {
 	return c.Action == plan.ChangeCreate || c.Action == plan.ChangeReplace || c.Action == plan.ChangeInPlace
 }
 
-// stillDown returns down unless that is of what the deployment's package said before: then
-// there are units yet to be made.
+// stillDown returns down, unless it refers to the previous version of the deployment's package. In
+// that case units are still to be created.
 func (r *rollout) stillDown(ctx context.Context, down *downError) error {
 	if !r.applied[down.key].repackaged {
 		return down
@@ -160,9 +158,8 @@ func (r *rollout) stillDown(ctx context.Context, down *downError) error {
 	return down
 }
 
-// unplanned returns why there is no plan for a deployment, so that what runs is
-// left as it is; "" when there is one, or may be as soon as clusters were looked
-// at.
+// unplanned returns why a deployment has no plan, which leaves its units unchanged. It returns ""
+// if there is a plan, or may be one once the clusters are probed.
 func unplanned(d model.Deployment) string {
 	if !slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
 		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonNotPlanned
@@ -177,7 +174,7 @@ func unplanned(d model.Deployment) string {
 	return ""
 }
 
-// warn tells of deployments that run, but not as they were asked for, or only as far as is known.
+// warn warns about deployments that are running, but not as specified or without confirmation.
 func (r *rollout) warn() {
 	for _, key := range r.order {
 		for _, c := range r.deployments[key].Conditions {

@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// A warning that holds for many things is told for the first of them at once, and for the
-// others together.
+// If the same warning applies to many resources, it is printed at once for the first, and
+// summarized for the rest.
 const (
-	// fewWarnings are told one by one all the same.
+	// Up to fewWarnings are still printed one by one.
 	fewWarnings = 2
 	// namedWarnings is how many of the others are named.
 	namedWarnings = 3
 )
 
-// warnings are those that were told and may be followed by equal ones.
+// warnings tracks the printed warnings, to collect repeats.
 type warnings struct {
 	order []string
-	// more are the things that a warning holds for besides the first.
+	// more holds, for each warning, the resources after the first that it applies to.
 	more map[string]*sameWarning
-	// ended are those that endWarnings has summed up.
+	// ended lists the warnings that endWarnings has summarized.
 	ended []string
 }
 
@@ -29,10 +29,10 @@ type sameWarning struct {
 	named []string
 }
 
-// warn tells what to know about something: a document of a file, a resource.
+// warn prints a warning about a resource, or about a document in a file.
 func (p *program) warn(about, text string) { p.warnAs("warning", about, text) }
 
-// warnOfMistake is warn for what hardly does what somebody wants. It stands out from notes.
+// warnOfMistake is warn for a likely mistake. It stands out from ordinary warnings.
 func (p *program) warnOfMistake(about, text string) { p.warnAs("WARNING", about, text) }
 
 func (p *program) warnAs(label, about, text string) {
@@ -52,7 +52,8 @@ func (p *program) warnAs(label, about, text string) {
 	}
 }
 
-// warnIneffective tells of fields that nothing heeds, where no write is answered that would.
+// warnIneffective warns about fields that have no effect. It is for commands that send no write,
+// whose response would carry the warning.
 func (p *program) warnIneffective(set manifests) {
 	for i := range set.Packages {
 		for _, text := range set.Packages[i].Ineffective() {
@@ -70,7 +71,7 @@ func (p *program) warnOne(label, about, text string) {
 	_, _ = fmt.Fprintf(p.err, "%s: %s: %s\n", label, message(about), text)
 }
 
-// endWarnings tells what else the warnings so far hold for.
+// endWarnings prints the summary of repeated warnings.
 func (p *program) endWarnings() {
 	for _, text := range p.warned.order {
 		switch same := p.warned.more[text]; {

@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// getWatch prints what is there and then every change, until it is told to stop.
+// getWatch prints the current list and then every change, until it is interrupted.
 func (p *program) getWatch(cmd *cobra.Command, c *client.Client, targets []target, o getOptions) error {
 	groups := groupTargets(targets)
 	if len(groups) != 1 {
@@ -41,8 +41,8 @@ func (p *program) getWatch(cmd *cobra.Command, c *client.Client, targets []targe
 	return w.run(cmd.Context())
 }
 
-// watcher prints one kind's changes. It keeps the last document of each key for
-// the row of its deletion.
+// watcher prints the changes of one kind. It keeps the last document of each key, to print a row
+// when the key is deleted.
 type watcher struct {
 	p      *program
 	c      *client.Client
@@ -65,15 +65,15 @@ func (w *watcher) run(ctx context.Context) error {
 		if model.CodeOf(err) != model.CodeGone {
 			return err
 		}
-		// Too long without a connection: look again, go on from there.
+		// Disconnected for too long: list again, and continue from there.
 	}
 }
 
-// list prints what is there and is new to us, and returns its index, which is at
-// least the one that is given.
+// list prints the documents that are new to the watcher. It returns the list's index, which is at
+// least atLeast.
 func (w *watcher) list(ctx context.Context, atLeast uint64) (uint64, error) {
 	all := w.group
-	all.names = nil // one that does not exist yet may still come
+	all.names = nil // a name that does not exist yet may appear later
 	query := maps.Clone(w.query)
 	if atLeast > 0 {
 		query.Set("min_index", uintText(atLeast))
@@ -154,7 +154,7 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 			w.last[change.Key] = oneLine(change.Document)
 			err = w.print(change)
 		case w.last[change.Key] != nil:
-			// It no longer passes the filter: the last that is seen of it.
+			// It no longer passes the filter, so this is its last row.
 			delete(w.last, change.Key)
 			err = w.print(change)
 		}
@@ -164,7 +164,7 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 	}
 }
 
-// looksSame tells whether a change of a document would not show in the output.
+// looksSame reports whether a change to a document would be invisible in the output.
 func (w *watcher) looksSame(before, after json.RawMessage) bool {
 	if same := essence(before) == essence(after); same || w.output == outputJSON {
 		return same
@@ -173,7 +173,7 @@ func (w *watcher) looksSame(before, after json.RawMessage) bool {
 	return err == nil && slices.Equal(t.rows[0], t.rows[1])
 }
 
-// removed prints the deletion of something that was shown.
+// removed prints the deletion of a document that was shown.
 func (w *watcher) removed(change client.Change) error {
 	last, known := w.last[change.Key]
 	if !known {
@@ -187,7 +187,7 @@ func (w *watcher) removed(change client.Change) error {
 	if err != nil {
 		return err
 	}
-	// In place of its state, or else right behind its name.
+	// Put the mark in the state column, or else right after the name.
 	at := max(1, slices.IndexFunc(t.header, func(title string) bool { return stateWidths[title] > 0 }))
 	t.rows[0] = append(t.rows[0][:at], "deleted")
 	w.printTable(t)
@@ -221,14 +221,14 @@ func (w *watcher) print(changes ...client.Change) error {
 	return nil
 }
 
-// stateWidths are the columns that hold a state, and the room that their longest words take.
+// stateWidths maps each state column to the width of its longest value.
 var stateWidths = map[string]int{"CONDITION": len("DEPLOYING (unconfirmed)"), "PHASE": len("DEPLOYING"), "STATUS": len("Unhealthy,draining")}
 
-// roomyWidth is the least width of names, and of lists of clusters.
+// roomyWidth is the minimum width of columns with names or lists of clusters.
 const roomyWidth = 20
 
-// printTable prints rows below those before. Columns begin with room for what may come, and only
-// ever get wider.
+// printTable prints rows below the earlier ones. Columns start wide enough for likely values, and
+// never shrink.
 func (w *watcher) printTable(t table) {
 	w.widths = t.widths(w.widths)
 	for i, title := range t.header {

@@ -15,9 +15,9 @@ import (
 func (p *program) webhookCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
 		Use:   "webhook",
-		Short: "Look after the addresses that events are posted to",
-		Long: `Look after the addresses that events are posted to. They are in the settings of the
-nodes (webhooks).`,
+		Short: "List and test the webhooks that receive events",
+		Long: `List and test the webhooks that events are posted to. Webhooks are configured in the
+nodes' settings (webhooks).`,
 		Example: `  oprc-pm webhook list
   oprc-pm webhook test pager`,
 	})
@@ -29,10 +29,11 @@ func (p *program) webhookListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "Show how each webhook does",
-		Long: `Show how each webhook does: how many events it took since the present node leads, when
-the last one, how old the oldest is that it has not taken, and why. LOST are events that
-made room for newer ones before it took them.`,
+		Short: "Show the delivery status of each webhook",
+		Long: `Show the delivery status of each webhook: how many events it accepted since the current
+leader took over, when it accepted the last one, the age of the oldest undelivered event,
+and why delivery fails. LOST counts events that were dropped to make room for newer ones
+before they were delivered.`,
 		Example: `  oprc-pm webhook list
   oprc-pm webhook list -o json`,
 		Args: usageArgs(cobra.NoArgs),
@@ -68,11 +69,11 @@ func (p *program) webhooks(ctx context.Context) (webhooks []model.WebhookStatus,
 func (p *program) webhookTestCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test NAME",
-		Short: "Send an event that says nothing to a webhook",
-		Long: `Send an event that says nothing to a webhook, from the node that leads, and tell what
-came of it. It does not wait for the events that are on their way.
+		Short: "Send a test event to a webhook",
+		Long: `Send a test event to a webhook, from the leader, and show the result. The test event does
+not wait behind queued events.
 
-Exit code 1 says that the receiver did not take it.`,
+The command exits with 1 if the receiver did not accept it.`,
 		Example: `  oprc-pm webhook test pager`,
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -91,7 +92,7 @@ Exit code 1 says that the receiver did not take it.`,
 			return fmt.Errorf("webhook test: %w", err)
 		}
 		if !result.Delivered {
-			return &exitError{exitFailure, fmt.Errorf("webhook %s: %s did not take the event: %s", result.Name, result.Target, result.Error)}
+			return &exitError{exitFailure, fmt.Errorf("webhook %s: %s did not accept the event: %s", result.Name, result.Target, result.Error)}
 		}
 		p.printf("webhook/%s took the event in %d ms\n", result.Name, result.DurationMS)
 		return nil
