@@ -25,41 +25,41 @@ import (
 const (
 	backoffMin = 100 * time.Millisecond
 	backoffMax = 2 * time.Second
-	// maxAnswerBytes bounds an answer that is read into memory.
+	// maxAnswerBytes limits a response that is read into memory.
 	maxAnswerBytes = 256 << 20
 )
 
-// projectHeader says in which project something is to be.
+// projectHeader names the project of a request.
 const projectHeader = "X-Oprc-Project"
 
-// Config describes whom to talk to, and how patiently.
+// Config holds the servers to call, the credentials and the timeouts.
 type Config struct {
-	// Servers are base URLs; http:// is added to what has no scheme. unix://PATH is the
-	// socket of a node on this machine.
+	// Servers are base URLs; a URL without a scheme gets http://. unix://PATH is the socket of a
+	// node on this machine.
 	Servers []string
-	// Token is sent to them, unless that could be read on its way.
+	// Token is sent to the servers, but never over a connection that others could read.
 	Token string
-	// TokenSource gives the token for each request; nil: it is Token.
+	// TokenSource returns the token for each request. If it is nil, Token is used.
 	TokenSource func(context.Context) (string, error)
-	// Project is sent with every request: what is new is made there. Empty: nothing is said.
+	// Project, if not empty, is sent with every request. New resources are created in it.
 	Project string
-	// HTTP sends the requests; nil means a client of its own.
+	// HTTP sends the requests. If it is nil, the Client creates its own.
 	HTTP *http.Client
-	// TLS is for servers at https:// when HTTP is nil; nil: the system's authorities.
+	// TLS configures https:// servers when HTTP is nil. If it is nil, the system's CAs are used.
 	TLS *tls.Config
-	// DialTLS opens connections to them in the place of TLS.
+	// DialTLS, if set, opens connections to https:// servers, and TLS is not used.
 	DialTLS func(ctx context.Context, network, addr string) (net.Conn, error)
-	// TrustHint says how to name the authority of a server that is not believed.
+	// TrustHint tells the user how to configure the CA when a server's certificate is not trusted.
 	TrustHint string
 	// UserAgent is sent with every request.
 	UserAgent string
-	// Timeout bounds one call with all its repetitions.
+	// Timeout limits one call, including all retries.
 	Timeout time.Duration
-	// AttemptTimeout bounds one request, so that a server which accepts and says
-	// nothing does not use up Timeout.
+	// AttemptTimeout limits one request, so that a server that accepts the connection but never
+	// responds does not use up Timeout.
 	AttemptTimeout time.Duration
-	// RefusedRounds is how often all servers are tried while each refuses the
-	// connection: there is nobody who could become ready.
+	// RefusedRounds is how often all servers are tried while every one refuses the connection. In
+	// that case no server is running that could become ready.
 	RefusedRounds int
 }
 
@@ -67,7 +67,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Servers:        []string{"http://127.0.0.1:8080"},
-		TrustHint:      "the file of its authority is named by --ca-file or OPRC_CA_FILE",
+		TrustHint:      "name the file of its certificate authority with --ca-file or OPRC_CA_FILE",
 		UserAgent:      "oprc-pm",
 		Timeout:        30 * time.Second,
 		AttemptTimeout: 15 * time.Second,
@@ -75,36 +75,36 @@ func DefaultConfig() Config {
 	}
 }
 
-// Client calls the API. It may be used by many goroutines.
+// Client calls the API. It is safe for concurrent use.
 type Client struct {
 	cfg Config
-	// servers are URLs without credentials, which must show nowhere; reached says how each
-	// is reached.
+	// servers are the URLs without credentials, which must never be shown; reached holds how to
+	// connect to each.
 	servers []string
 	reached map[string]endpoint
 	http    *http.Client
-	// owned is set when http was made here, and Close must close it.
+	// owned is set if this package created http, so Close must close it.
 	owned bool
-	// pageBytes is pageBytes and stall is stallTimeout, except in tests.
+	// pageBytes and stall default to the constants pageBytes and stallTimeout; tests override them.
 	pageBytes int
 	stall     time.Duration
 	// preferred is the index of the server that answered last.
 	preferred atomic.Int64
 }
 
-// New makes a client. It does no I/O.
+// New creates a client. It does no I/O.
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, http: cfg.HTTP, reached: map[string]endpoint{}, pageBytes: pageBytes, stall: stallTimeout}
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConnsPerHost = 64
-		// Servers are near; compressing lists would cost more time than sending them.
+		// Servers are nearby, so compressing lists would take longer than sending them.
 		transport.DisableCompression = true
 		if cfg.TLS != nil {
 			transport.TLSClientConfig = cfg.TLS.Clone()
 		}
 		transport.DialTLSContext = cfg.DialTLS
-		// A redirected write would be sent again as something else.
+		// A redirect could resend a write as a different request.
 		c.http = &http.Client{Transport: transport, CheckRedirect: stay}
 		c.owned = true
 	}
@@ -137,7 +137,7 @@ func (c *Client) Close() {
 // Servers returns the base URLs, without credentials.
 func (c *Client) Servers() []string { return c.servers }
 
-// baseURL reads the URL of a server, and takes the credentials out of it.
+// baseURL parses the URL of a server, and splits off the credentials.
 func baseURL(server string) (string, *url.Userinfo, error) {
 	text := strings.TrimSpace(server)
 	if !strings.Contains(text, "://") {
@@ -155,8 +155,8 @@ func baseURL(server string) (string, *url.Userinfo, error) {
 	return strings.TrimRight(text, "/"), user, nil
 }
 
-// withoutCredentials takes user name and password out of a text that should be a URL: a
-// password that is not escaped may hold anything.
+// withoutCredentials removes the user name and password from text that may not be a valid URL. An
+// unescaped password can contain any character.
 func withoutCredentials(text string) string {
 	scheme, rest, _ := strings.Cut(text, "://")
 	return scheme + "://" + rest[strings.LastIndexByte(rest, '@')+1:]
@@ -170,23 +170,23 @@ type Request struct {
 	Query  url.Values
 	Body   []byte
 	Header http.Header
-	// Wait is how much longer than usual the server may take, because it was
-	// asked to wait.
+	// Wait is extra time for a request that asks the server to wait.
 	Wait time.Duration
 	// IdempotencyKey of a write; empty means a random one, or none with Once and NotTwice.
 	IdempotencyKey string
-	// Once keeps the request from being sent again.
+	// Once disables retries.
 	Once bool
-	// NotTwice keeps it from being sent again once it may have been carried out: its second
-	// answer would be another one.
+	// NotTwice disables retries once the request may have been executed, because a second execution
+	// would give a different response.
 	NotTwice bool
-	// each: no server is left out because one before was silent for all the time that there was.
+	// each makes sure that every server is tried, even if an earlier one was silent for the whole
+	// timeout.
 	each bool
-	// maxAnswer bounds the answer, in bytes; 0 means maxAnswerBytes.
+	// maxAnswer limits the response, in bytes; 0 means maxAnswerBytes.
 	maxAnswer int
 }
 
-// Response is the answer to a successful call.
+// Response is the result of a successful call.
 type Response struct {
 	Status int
 	Header http.Header
@@ -194,7 +194,7 @@ type Response struct {
 	Server string
 }
 
-// Path joins segments, escaped, to a path.
+// Path escapes segments and joins them into a path.
 func Path(segments ...string) string {
 	var path strings.Builder
 	for _, segment := range segments {
@@ -204,16 +204,16 @@ func Path(segments ...string) string {
 	return path.String()
 }
 
-// Do sends a request until there is an answer that sending it again would not
-// change, or the time is up. Errors: *Error, *UnreachableError, or ctx's own.
+// Do sends a request, and retries until it gets a final response or times out. The error is an
+// *Error, an *UnreachableError, or ctx's error.
 func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	if c.cfg.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.cfg.Timeout+r.Wait)
 		defer cancel()
 	}
-	// net/http sends whatever has a key again by itself when a connection breaks that served before.
-	// So what must not be sent twice has none.
+	// When a reused connection breaks, net/http itself resends any request that has an idempotency
+	// key. So a request that must not be sent twice gets no key.
 	if r.IdempotencyKey == "" && r.Method != http.MethodGet && !r.Once && !r.NotTwice {
 		r.IdempotencyKey = rand.Text()
 	}
@@ -226,9 +226,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	return response, err
 }
 
-// failure words what went wrong with one attempt, and notes in sent whether a
-// write may have been made. Once it may, no later attempt that changed nothing
-// can tell that nothing was changed.
+// failure builds the error for one attempt, and records in sent whether a write may have been
+// applied. Once that is possible, a later attempt that changed nothing must not claim that nothing
+// was changed.
 func (c *Client) failure(err error, r Request, sent *bool) error {
 	if errors.As(err, new(*credentialError)) {
 		return err
@@ -236,7 +236,7 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 	var answered *Error
 	if errors.As(err, &answered) {
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
-		// A full disk, too, speaks of this attempt only.
+		// A full disk, too, only shows that this attempt changed nothing.
 		changedNothing := again(answered) || answered.Code == model.CodeDiskFull
 		if *sent && changedNothing && answered.Code != model.CodeUnknownOutcome {
 			answered.Code = model.CodeUnknownOutcome
@@ -321,7 +321,7 @@ func notDialled(err error) bool {
 		errors.As(err, new(*tls.CertificateVerificationError))
 }
 
-// plain drops the method and the URL that net/http puts before the cause.
+// plain strips the method and URL that net/http puts before the cause.
 func (c *Client) plain(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
@@ -336,20 +336,19 @@ func (c *Client) plain(err error) error {
 	return err
 }
 
-// backoff grows with each round through the servers, with jitter, and follows
-// the server's wish where it has one.
+// backoff grows with each round through the servers, with jitter. It takes the server's Retry-After
+// into account.
 func backoff(round int, err error) time.Duration {
 	wait := min(backoffMin<<min(round-1, 10), backoffMax)
 	var answered *Error
 	if errors.As(err, &answered) && answered.RetryAfter > 0 {
-		// A second is the smallest that Retry-After can say; an election is
-		// usually over earlier.
+		// Retry-After can't be less than a second, but an election is usually over sooner.
 		wait = min(max(wait, answered.RetryAfter/4), answered.RetryAfter)
 	}
 	return wait/2 + mathrand.N(wait/2+1)
 }
 
-// pause waits, unless ctx ends first or would end before.
+// pause waits for d, unless ctx is canceled first or its deadline is too close.
 func pause(ctx context.Context, d time.Duration) bool {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < d {
 		return false

@@ -18,17 +18,16 @@ const socketScheme = "unix://"
 
 // An endpoint is where requests go.
 type endpoint struct {
-	// base is what the URLs of its requests begin with.
+	// base is the URL prefix of its requests.
 	base string
-	// user is what its own URL said.
+	// user holds the credentials from its URL.
 	user *url.Userinfo
 	http *http.Client
-	// owned: http was made here.
+	// owned is set if this package created http.
 	owned bool
 }
 
-// newServer reads the URL of a server. name is how it is called in messages: without
-// credentials.
+// newServer parses the URL of a server. name is the URL without credentials, for messages.
 func (c *Client) newServer(text string) (name string, s endpoint, err error) {
 	if path, socket := strings.CutPrefix(strings.TrimSpace(text), socketScheme); socket {
 		if path == "" {
@@ -46,7 +45,7 @@ func (c *Client) newServer(text string) (name string, s endpoint, err error) {
 	}
 	if c.cfg.Token != "" || c.cfg.TokenSource != nil {
 		if user != nil {
-			return "", s, fmt.Errorf("the URL of %s holds a user's name, and there is a token: only one of them can be sent", name)
+			return "", s, fmt.Errorf("the URL of %s contains a user name, and there is a token: only one of them can be sent", name)
 		}
 		if !private(name) {
 			return "", s, fmt.Errorf("%s is not encrypted, and others could read the token on its way: use https://", name)
@@ -55,7 +54,7 @@ func (c *Client) newServer(text string) (name string, s endpoint, err error) {
 	return name, endpoint{base: name, user: user, http: c.http}, nil
 }
 
-// private tells whether nobody else reads what is sent to a URL.
+// private reports whether traffic to a URL is safe from eavesdropping.
 func private(base string) bool {
 	u, err := url.Parse(base)
 	if err != nil {
@@ -65,7 +64,7 @@ func private(base string) bool {
 	return u.Scheme == "https" || u.Hostname() == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
-// stay keeps requests, and what they carry, where they were sent.
+// stay refuses redirects, so that requests and their credentials reach only the intended server.
 func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // authorize adds credentials to a request, unless it has its own. A socket needs none.
@@ -86,7 +85,7 @@ func (c *Client) authorize(r *http.Request, s endpoint) error {
 		}
 	}
 	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return &credentialError{errors.New("the token holds what no token does, such as spaces or ends of lines")}
+		return &credentialError{errors.New("the token contains invalid characters, such as spaces or line breaks")}
 	}
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -94,9 +93,9 @@ func (c *Client) authorize(r *http.Request, s endpoint) error {
 	return nil
 }
 
-// credentialError tells that a request was not sent for want of a token: another server would
-// not get it either.
+// credentialError means that a request was not sent because there is no usable token. Trying
+// another server would not help.
 type credentialError struct{ error }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *credentialError) Unwrap() error { return e.error }

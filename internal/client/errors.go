@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Error is an answer that is not a success.
+// Error is an unsuccessful response.
 type Error struct {
 	Status    int
 	Code      model.Code
@@ -25,9 +25,9 @@ type Error struct {
 	Cluster string
 	// Oldest is the smallest watch position that can be served (CodeGone only).
 	Oldest uint64
-	// RetryAfter is what the server asked for; 0 when it did not.
+	// RetryAfter is the delay that the server requested, or 0.
 	RetryAfter time.Duration
-	// Body is an answer that is no error as the API has them, such as that of a probe.
+	// Body holds a response that is not in the API's error format, such as that of a probe.
 	Body []byte
 }
 
@@ -38,7 +38,7 @@ func (e *Error) Unwrap() error {
 	return &model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems}
 }
 
-// UnreachableError tells that no server gave an answer.
+// UnreachableError means that no server responded.
 type UnreachableError struct {
 	Servers []string
 	Err     error
@@ -66,8 +66,7 @@ func (e *UnreachableError) Unwrap() []error {
 // NotFound reports whether err says that the resource does not exist.
 func NotFound(err error) bool { return model.CodeOf(err) == model.CodeNotFound }
 
-// errorFrom makes an Error of an answer, whatever its body is: a proxy in
-// between answers with anything.
+// errorFrom builds an Error from a response with any body, because a proxy may return any format.
 func errorFrom(server string, response *http.Response, body []byte) *Error {
 	e := &Error{Status: response.StatusCode, Server: server, RequestID: response.Header.Get("X-Request-Id")}
 	var wire struct {
@@ -96,7 +95,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	return e
 }
 
-// codeOfStatus is for answers that name no code.
+// codeOfStatus derives a code for responses that have none.
 func codeOfStatus(status int) model.Code {
 	switch status {
 	case http.StatusUnauthorized:

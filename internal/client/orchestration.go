@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Plan is where a deployment belongs, and what leads there from what is
-// recorded.
+// Plan describes where a deployment should run, and the changes that get it there from the recorded
+// state.
 type Plan struct {
 	ID string `json:"id"`
 	// Would is what the write would do: create, update, roll (the deployment
@@ -33,11 +33,12 @@ type Plan struct {
 	Stranded     []string               `json:"stranded,omitempty"`
 	Stays        string                 `json:"stays,omitempty"`
 	Template     string                 `json:"template,omitempty"`
-	// Waits says which objects would be lost, so that the change waits.
+	// Waits is set if the change is on hold, and says which objects it would lose.
 	Waits string `json:"waits,omitempty"`
-	// Ways are what can be done about that.
+	// Ways are the user's options for a change that is on hold.
 	Ways []string `json:"ways,omitempty"`
-	// Objects says where they will be. Warning is about the volume of a persistent class.
+	// Objects says where the objects will be stored. Warning is about the volume of a persistent
+	// class.
 	Objects string `json:"objects,omitempty"`
 	Warning string `json:"warning,omitempty"`
 }
@@ -45,21 +46,21 @@ type Plan struct {
 // Changed reports whether anything would be done.
 func (p Plan) Changed() bool { return p.Would != "nothing" }
 
-// PackagePlan is what storing a package would lead to.
+// PackagePlan describes the effect of storing a package.
 type PackagePlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
-	// Deployments of the package: Units and Verdicts are left out, and Changes
-	// lack those that keep a unit.
+	// Deployments are the plans of the package's deployments, without Units, Verdicts, and the
+	// Changes that keep a unit.
 	Deployments []Plan `json:"deployments"`
-	// Plans of the deployments that were sent along, in full.
+	// Plans are the full plans of the deployments that were sent with the package.
 	Plans []Plan `json:"plans"`
-	// Omitted is how many deployments were not looked at.
+	// Omitted is how many deployments were not planned.
 	Omitted int `json:"omitted"`
 }
 
-// PlanDeployment asks what storing d would lead to, whichever package has it. Nothing is
-// changed.
+// PlanDeployment returns the effect of storing d, whichever package it belongs to now. It changes
+// nothing.
 func (c *Client) PlanDeployment(ctx context.Context, d model.Deployment) (Plan, error) {
 	body, err := ObjectOf(model.EncodeDeployment(d))
 	if err != nil {
@@ -68,8 +69,7 @@ func (c *Client) PlanDeployment(ctx context.Context, d model.Deployment) (Plan, 
 	return dryRun[Plan](ctx, c, Resource(Deployments, d.Key), url.Values{"take_over": {"true"}}, body)
 }
 
-// PlanPackage asks what storing p with the deployments would lead to. Nothing is
-// changed.
+// PlanPackage returns the effect of storing p with the deployments. It changes nothing.
 func (c *Client) PlanPackage(ctx context.Context, p model.Package, deployments []model.Deployment, force bool) (PackagePlan, error) {
 	body, err := PackageBody(p, deployments)
 	if err != nil {
@@ -82,8 +82,9 @@ func (c *Client) PlanPackage(ctx context.Context, p model.Package, deployments [
 	return dryRun[PackagePlan](ctx, c, Resource(Packages, p.Name), query, body)
 }
 
-// PutPackageWith is PutPackage with deployments of the package. Where it drops classes that
-// these leave, all of them are stored at once. The answer has theirs as well.
+// PutPackageWith is PutPackage with deployments of the package. If the package drops classes that
+// these deployments move away from, everything is stored atomically. The result includes the
+// deployments' results.
 func (c *Client) PutPackageWith(ctx context.Context, p model.Package, deployments []model.Deployment, o WriteOptions) (WriteResult, error) {
 	body, err := PackageBody(p, deployments)
 	if err != nil {
@@ -99,7 +100,8 @@ func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error
 	if err != nil {
 		return nil, fmt.Errorf("encode document: %w", err)
 	}
-	// The member is there already, empty: what is embedded is not stored with it.
+	// The member already exists but is empty, because embedded deployments are not stored with the
+	// package.
 	var document map[string]json.RawMessage
 	if err := json.Unmarshal([]byte("{"+string(members)+"}"), &document); err != nil {
 		return nil, fmt.Errorf("encode document: %w", err)
@@ -120,7 +122,7 @@ func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error
 	return body, nil
 }
 
-// dryRun puts a document without storing it.
+// dryRun sends a PUT that stores nothing.
 func dryRun[T any](ctx context.Context, c *Client, path string, query url.Values, body []byte) (T, error) {
 	var answer T
 	query.Set("dry_run", "true")
@@ -134,7 +136,7 @@ func dryRun[T any](ctx context.Context, c *Client, path string, query url.Values
 	return answer, nil
 }
 
-// GetPlan reads where a stored deployment belongs now, and why.
+// GetPlan reads where a stored deployment should run now, and why.
 func (c *Client) GetPlan(ctx context.Context, key string) (Plan, error) {
 	return Get[Plan](ctx, c, Resource(Deployments, key, "plan"), nil)
 }
@@ -144,13 +146,14 @@ func (c *Client) GetCluster(ctx context.Context, name string) (model.Cluster, er
 	return Get[model.Cluster](ctx, c, Resource(Clusters, name), nil)
 }
 
-// ClusterObject is the body that stores a cluster. What it leaves out is found out or has a default.
+// ClusterObject returns the request body that stores a cluster. Omitted fields are detected or have
+// defaults.
 func ClusterObject(cluster model.Cluster) ([]byte, error) {
 	cluster.SetDefaults()
 	return ObjectOf(model.EncodeCluster(cluster))
 }
 
-// CreateCluster adds a cluster; a taken name is a conflict.
+// CreateCluster adds a cluster; an existing name is a conflict.
 func (c *Client) CreateCluster(ctx context.Context, cluster model.Cluster, o WriteOptions) (WriteResult, error) {
 	body, err := ClusterObject(cluster)
 	if err != nil {
@@ -168,13 +171,12 @@ func (c *Client) PutCluster(ctx context.Context, cluster model.Cluster, o WriteO
 	return c.write(ctx, http.MethodPut, Resource(Clusters, cluster.Name), body, o)
 }
 
-// DeleteCluster removes a cluster; while units are recorded there, only with
-// Force.
+// DeleteCluster removes a cluster. If the cluster has recorded units, this requires Force.
 func (c *Client) DeleteCluster(ctx context.Context, name string, o WriteOptions) (WriteResult, error) {
 	return c.write(ctx, http.MethodDelete, Resource(Clusters, name), nil, o)
 }
 
-// What can be done with a cluster.
+// Actions on a cluster.
 const (
 	Cordon   = "cordon"
 	Uncordon = "uncordon"
@@ -186,8 +188,7 @@ func (c *Client) ActOnCluster(ctx context.Context, name, action string, o WriteO
 	return c.write(ctx, http.MethodPost, Resource(Clusters, name, action), nil, o)
 }
 
-// ListClusterUnits reads the units of all deployments in a cluster, and the
-// index at which that was so.
+// ListClusterUnits returns the units of all deployments in a cluster, and the index of the read.
 func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Values) ([]model.UnitStatus, uint64, error) {
 	list, err := c.ListRaw(ctx, Resource(Clusters, name, "units"), query, 0)
 	if err != nil {
@@ -202,21 +203,20 @@ func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Va
 	return units, list.Index, nil
 }
 
-// What can be done with the rollout of a deployment.
+// Actions on the rollout of a deployment.
 const (
 	Pause  = "pause"
 	Resume = "resume"
-	// LoseObjects lets what is planned now end data grids with their objects.
+	// LoseObjects allows the currently planned change to delete data grids with their objects.
 	LoseObjects = "lose-objects"
 )
 
-// ActOnDeployment does one of these to a deployment.
+// ActOnDeployment applies one of these actions to a deployment.
 func (c *Client) ActOnDeployment(ctx context.Context, key, action string, o WriteOptions) (WriteResult, error) {
 	return c.write(ctx, http.MethodPost, Resource(Deployments, key, action), nil, o)
 }
 
-// Rollback returns a deployment to a revision; 0 lets the server choose the last
-// good one.
+// Rollback rolls a deployment back to a revision; 0 lets the server choose the last good one.
 func (c *Client) Rollback(ctx context.Context, key string, revision uint64, o WriteOptions) (WriteResult, error) {
 	body, err := json.Marshal(model.Rollback{Revision: revision})
 	if err != nil {
@@ -236,10 +236,10 @@ func (c *Client) ListEvents(ctx context.Context, query url.Values) ([]model.Even
 	return ListAll[model.Event](ctx, c, Resource(Events), query)
 }
 
-// FailedCluster is a cluster that a partial answer lacks.
+// FailedCluster is a cluster that is missing from a partial response.
 type FailedCluster struct{ Name, Class string }
 
-// failedClusters reads the header of a partial answer.
+// failedClusters parses the header of a partial response.
 func failedClusters(header http.Header) []FailedCluster {
 	var failed []FailedCluster
 	for part := range strings.SplitSeq(header.Get("X-Oprc-Failed-Clusters"), ",") {
@@ -247,7 +247,7 @@ func failedClusters(header http.Header) []FailedCluster {
 			failed = append(failed, FailedCluster{name, class})
 		}
 	}
-	// The header names no more than some; the others have no names here.
+	// The header names only some clusters; the rest are only counted.
 	if count, err := strconv.Atoi(header.Get("X-Oprc-Failed-Count")); err == nil && count > len(failed) && count < 1<<20 {
 		failed = append(failed, FailedCluster{Name: fmt.Sprintf("%d more", count-len(failed))})
 	}

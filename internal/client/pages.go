@@ -13,21 +13,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A list of any length is read in parts that need about so much memory, however large
-// its documents are.
+// A list of any length is read in parts of bounded size, however large its documents are.
 const (
 	firstPage   = 100
 	longestPage = 1000
-	// pageBytes is what a page should have; one of several times that is not read.
+	// pageBytes is the target size of a page. A page several times larger is not read.
 	pageBytes  = 4 << 20
 	pageExcess = 8
 	// listStall is how long a server may be silent within a list.
 	listStall = 30 * time.Second
 )
 
-// EachPage reads a collection page by page, until limit (0: all), and calls fn for each
-// page; for an empty list once. It reports whether there is more. No page is of an earlier
-// state than the first.
+// EachPage reads up to limit documents (0: all) of a collection and calls fn for each page, or once
+// for an empty list. It reports whether there are more. No page is older than the first.
 func (c *Client) EachPage(ctx context.Context, path string, query url.Values, limit int, fn func(List) error) (more bool, err error) {
 	query = clone(query)
 	size, read := firstPage, 0
@@ -64,7 +62,7 @@ func (c *Client) EachPage(ctx context.Context, path string, query url.Values, li
 	}
 }
 
-// pageOf takes an answer apart: its documents, and the query of the next page.
+// pageOf splits a response into its documents and the query for the next page.
 func pageOf(response *Response) (List, url.Values, error) {
 	page := List{Meta: MetaOf(response.Header)}
 	if err := json.Unmarshal(response.Body, &page.Items); err != nil {
@@ -73,16 +71,16 @@ func pageOf(response *Response) (List, url.Values, error) {
 	return page, nextPage(response.Header), nil
 }
 
-// EachPart is EachPage for collections that know no pages: they come in one answer, which
-// is read as it arrives.
+// EachPart is EachPage for collections without paging. They come in one response, which is decoded
+// as it arrives.
 func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn func(List) error) error {
 	response, err := c.Stream(ctx, Request{Method: http.MethodGet, Path: path, Query: query}, listStall)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = response.Body.Close() }() // only read
+	defer func() { _ = response.Body.Close() }() // the body is only read
 	broken := func(err error) error {
-		return fmt.Errorf("the list was broken off: %w", &UnreachableError{Servers: []string{response.Request.URL.Host}, Err: err})
+		return fmt.Errorf("the list was cut off: %w", &UnreachableError{Servers: []string{response.Request.URL.Host}, Err: err})
 	}
 	decoder := json.NewDecoder(response.Body)
 	if _, err := decoder.Token(); err != nil {
@@ -104,7 +102,7 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 		}
 		part.Items, size, told = nil, 0, true
 	}
-	// The end of the list must be there too.
+	// The list must be properly closed, too.
 	if _, err := decoder.Token(); err != nil {
 		return broken(err)
 	}
@@ -114,8 +112,7 @@ func (c *Client) EachPart(ctx context.Context, path string, query url.Values, fn
 	return fn(part)
 }
 
-// repeat calls once for one server after the other until there is an answer that sending
-// the request again would not change, or ctx ends.
+// repeat calls once for each server in turn, until it gets a final response or ctx is done.
 func (c *Client) repeat(ctx context.Context, r Request, once func(server string) error) error {
 	first := int(c.preferred.Load())
 	sent := false // a write may have arrived somewhere

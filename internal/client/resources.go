@@ -36,29 +36,29 @@ func Resource(segments ...string) string {
 	return Path(append(append([]string(nil), apiPrefix...), segments...)...)
 }
 
-// Meta is what an answer says beside its document.
+// Meta is the metadata of a response.
 type Meta struct {
-	// Index at which the answer was true, or of the write.
+	// Index is the log index of the read or write.
 	Index uint64
 	// ResourceVersion from the ETag; 0 when there is none.
 	ResourceVersion uint64
 	RequestID       string
 	// Warnings such as unknown fields.
 	Warnings []string
-	// Failed are the clusters whose CRM did not answer, in a list that asks them.
+	// Failed lists the clusters whose CRM did not respond, for lists that query CRMs.
 	Failed []FailedCluster
-	// FailedCount is how many they are; the last of Failed may stand for several.
+	// FailedCount is the number of failed clusters; the last entry of Failed may stand for several.
 	FailedCount int
-	// LastContact is how long ago the node that answered heard from the leader;
-	// negative: never. 0 also for answers that the leader vouches for.
+	// LastContact is how long ago the responding node heard from the leader, or negative if it
+	// never did. It is 0 for responses that the leader confirmed.
 	LastContact time.Duration
 }
 
-// MetaOf reads what the headers of an answer say.
+// MetaOf reads the metadata from response headers.
 func MetaOf(header http.Header) Meta {
 	m := Meta{RequestID: header.Get("X-Request-Id")}
 	m.Index, _ = strconv.ParseUint(header.Get("X-Oprc-Index"), 10, 64)
-	// A proxy that compresses makes the tag a weak one.
+	// A compressing proxy turns the ETag into a weak one.
 	m.ResourceVersion, _ = strconv.ParseUint(strings.Trim(strings.TrimPrefix(header.Get("ETag"), "W/"), `"`), 10, 64)
 	for _, value := range header.Values("Warning") {
 		m.Warnings = append(m.Warnings, warningText(value))
@@ -69,14 +69,14 @@ func MetaOf(header http.Header) Meta {
 			m.FailedCount = max(m.FailedCount, count)
 		}
 	}
-	// Bounded, so that a nonsensical answer does not overflow.
+	// Limited to 32 bits, so that an absurd value can't overflow.
 	if ms, err := strconv.ParseInt(header.Get("X-Oprc-Last-Contact-Ms"), 10, 32); err == nil {
 		m.LastContact = time.Duration(ms) * time.Millisecond
 	}
 	return m
 }
 
-// warningText takes the text out of a warning header: 299 - "text".
+// warningText extracts the text from a Warning header: 299 - "text".
 func warningText(value string) string {
 	if _, rest, ok := strings.Cut(value, `"`); ok {
 		if end := strings.LastIndexByte(rest, '"'); end >= 0 {
@@ -217,10 +217,10 @@ func (c *Client) ListMembers(ctx context.Context) ([]storage.Member, error) {
 	return ListAll[storage.Member](ctx, c, Resource(Members), nil)
 }
 
-// WriteResult is the answer to a write.
+// WriteResult is the response to a write.
 type WriteResult struct {
 	ID string `json:"id"`
-	// Status is created, updated, unchanged, deleted, or what was done.
+	// Status is created, updated, unchanged, deleted, or the action that was done.
 	Status  string `json:"status"`
 	Message string `json:"message"`
 	// Revision that a rollback leads to; 0 for other writes.
@@ -232,32 +232,30 @@ type WriteResult struct {
 	Meta        `json:"-"`
 }
 
-// WriteOptions qualify a write.
+// WriteOptions are the options of a write.
 type WriteOptions struct {
-	// IfMatch, when not 0, is the resource version that must be present.
+	// IfMatch, if not 0, is the resource version that the stored document must have.
 	IfMatch uint64
-	// Cascade takes the deployments of a deleted package along.
+	// Cascade deletes a package's deployments with it.
 	Cascade bool
-	// Force makes a write although something would be lost: classes that are
-	// deployed, records of units.
+	// Force allows a write that loses something, such as deployed classes or unit records.
 	Force bool
-	// TakeOver puts a deployment although it belongs to another package.
+	// TakeOver stores a deployment even if it belongs to another package.
 	TakeOver bool
 	// Cluster limits a delete to one cluster.
 	Cluster string
 	// IdempotencyKey; empty means a random one.
 	IdempotencyKey string
-	// Wait asks the server to answer only when the outcome is there, at most
-	// so long.
+	// Wait asks the server to wait up to this long for the outcome before it responds.
 	Wait time.Duration
-	// Project, when not empty, is that of the document, in place of the client's.
+	// Project, if not empty, overrides the client's project for this document.
 	Project string
-	// applyDeployments stores what is embedded in a package.
+	// applyDeployments also stores the deployments embedded in a package.
 	applyDeployments bool
 }
 
-// PutPackage creates or replaces a package. Its deployments are not sent: they
-// are resources of their own.
+// PutPackage creates or replaces a package. Its deployments are not sent: they are separate
+// resources.
 func (c *Client) PutPackage(ctx context.Context, p model.Package, o WriteOptions) (WriteResult, error) {
 	p.Deployments = nil
 	body, err := ObjectOf(model.EncodePackage(p))
@@ -267,7 +265,7 @@ func (c *Client) PutPackage(ctx context.Context, p model.Package, o WriteOptions
 	return c.write(ctx, http.MethodPut, Resource(Packages, p.Name), body, o)
 }
 
-// CreatePackage creates a package; a taken name is a conflict.
+// CreatePackage creates a package; an existing name is a conflict.
 func (c *Client) CreatePackage(ctx context.Context, p model.Package, o WriteOptions) (WriteResult, error) {
 	p.Deployments = nil
 	body, err := ObjectOf(model.EncodePackage(p))

@@ -15,8 +15,8 @@ const maxEventBytes = 64 << 20
 // message is one server-sent event.
 type message struct {
 	event string
-	// id is the one that this message carries; it does not outlast it, as it
-	// would in a browser.
+	// id is the id of this message only. Unlike in a browser, it does not carry over to later
+	// messages.
 	id   string
 	data []byte
 }
@@ -33,8 +33,8 @@ func newMessages(r io.Reader) *messages {
 	return &messages{scanner: scanner}
 }
 
-// next returns the next message, io.EOF at the end of the stream. A message
-// that the end cut off is dropped, as the format wants it.
+// next returns the next message, or io.EOF at the end of the stream. An incomplete last message is
+// dropped, as the format requires.
 func (m *messages) next() (message, error) {
 	var got message
 	var data [][]byte

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// asStored asks for deployments as they are stored. A server that takes the place of the
-// field's package manager fills them in for whoever does not say: applied again, such a
-// document would hold the deployment where it happens to be.
+// asStored requests deployments in their stored form. By default, a server that replaces the
+// platform's legacy package manager fills in their current state. Applying such a document again
+// would pin the deployment to its current clusters.
 func asStored(r Request) url.Values {
 	rest, ours := strings.CutPrefix(r.Path, Resource(Deployments))
 	rest = strings.TrimPrefix(rest, "/")

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Stream opens an answer that is too large for memory, and tries to until there is one, as
-// Do does. It is not bounded in time once it has begun, but by ctx and by stall, the
-// longest silence. The caller closes the body.
+// Stream opens a response that is too large for memory, and retries like Do until it gets one. Once
+// the body has started, only ctx and stall, the longest allowed silence, limit it. The caller
+// closes the body.
 func (c *Client) Stream(ctx context.Context, r Request, stall time.Duration) (*http.Response, error) {
 	trying := ctx
 	if c.cfg.Timeout > 0 {
@@ -20,7 +20,7 @@ func (c *Client) Stream(ctx context.Context, r Request, stall time.Duration) (*h
 		trying, cancel = context.WithTimeout(ctx, c.cfg.Timeout)
 		defer cancel()
 	}
-	r.each = true // stall may be longer than the time to try
+	r.each = true // stall may be longer than the timeout
 	var response *http.Response
 	err := c.repeat(trying, r, func(server string) (err error) {
 		response, err = c.stream(ctx, server, r, stall)
@@ -62,7 +62,7 @@ func (c *Client) stream(ctx context.Context, server string, r Request, stall tim
 	return response, nil
 }
 
-// stallReader ends a body that is silent for too long.
+// stallReader aborts a body that is silent for too long.
 type stallReader struct {
 	io.ReadCloser
 	ctx    context.Context
@@ -91,8 +91,8 @@ func (s *stallReader) Close() error {
 	return s.ReadCloser.Close()
 }
 
-// Upload sends a body of a known size and type once, to the first server that can be
-// dialled; the answer is read whole.
+// Upload sends a body of known size and type once, to the first server that accepts a connection.
+// It reads the whole response.
 func (c *Client) Upload(ctx context.Context, r Request, contentType string, size int64, open func() (io.ReadCloser, error)) (*Response, error) {
 	var last error
 	for _, server := range c.servers {
@@ -113,10 +113,11 @@ func (c *Client) uploaded(err error) error {
 	return c.failure(err, Request{Method: http.MethodPost}, &sent)
 }
 
-// closePatience is how long a transport is waited for that has its answer and still holds the body.
+// closePatience is how long to wait for a transport that has received the response but still holds
+// the request body.
 const closePatience = 10 * time.Second
 
-// sentBody tells when the transport is done with a body.
+// sentBody signals when the transport is done with a body.
 type sentBody struct {
 	io.ReadCloser
 	once   sync.Once
@@ -138,8 +139,9 @@ func (c *Client) upload(ctx context.Context, server string, r Request, contentTy
 	if err != nil {
 		return nil, err
 	}
-	// The transport closes it, and may read on until then although the answer is there. Whoever is
-	// refused may send the same file again: that is to have one reader.
+	// The transport closes the body, and may keep reading it until then, even after the response
+	// has arrived. A caller whose request was refused may send the same file again, and the file
+	// must not have two readers.
 	sent := &sentBody{ReadCloser: body, closed: make(chan struct{})}
 	defer func() {
 		late := time.NewTimer(closePatience)

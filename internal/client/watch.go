@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// stallTimeout is how long a stream may say nothing, not even that it is alive,
-// before it is taken for dead and opened again.
+// stallTimeout is how long a stream may be silent, without even a keep-alive, before it is
+// considered dead and reopened.
 const stallTimeout = time.Minute
 
 // Change is one change of one document. Document is nil for a delete.
@@ -28,43 +28,43 @@ type Change struct {
 	Document json.RawMessage   `json:"document,omitempty"`
 }
 
-// Watch is a stream of changes in order, each exactly once, across any number of
-// connections and servers. It is for one goroutine.
+// Watch is a stream of changes in order, each exactly once, across any number of connections and
+// servers. It is not safe for concurrent use.
 type Watch struct {
 	c     *Client
 	ctx   context.Context
 	stop  context.CancelFunc
 	kinds []storage.Kind
-	// Deployment, set before the first Next, leaves out units and revisions of others.
+	// Deployment, if set before the first Next, omits the units and revisions of other deployments.
 	Deployment string
-	// Patient, set before the first Next, waits for servers for as long as ctx does, once one
-	// has answered.
+	// Patient, if set before the first Next, keeps reconnecting until ctx is done, provided that a
+	// server has responded once.
 	Patient bool
 
-	// done is the index up to which all changes were handed out; seen is how
-	// many of the next one were.
+	// done is the index up to which all changes were delivered; seen counts the delivered changes
+	// of the next index.
 	done uint64
 	seen struct {
 		index uint64
 		count int
 	}
-	// skip is how many changes of seen.index the present connection repeats.
+	// skip is how many changes of seen.index the current connection repeats.
 	skip int
 
 	conn     *stream
 	server   int
 	attempts int
-	// gone is what a server said that does not keep the changes any more, and asked how many were
-	// asked since, with that one.
+	// gone is the error from a server that no longer keeps the changes; asked counts the servers
+	// tried since then, including that one.
 	gone  error
 	asked int
-	// lastContact is when a server last answered; answered: one did.
+	// lastContact is when a server last responded; answered is true if any server has.
 	lastContact time.Time
 	answered    bool
 }
 
-// Watch opens a stream of the changes after since to the given kinds (all, when
-// none is given). It does no I/O; Next does. ctx's end and Close end it.
+// Watch opens a stream of the changes after since to the given kinds (all, if none is given). It
+// does no I/O; Next does. The stream ends when ctx is done or Close is called.
 func (c *Client) Watch(ctx context.Context, since uint64, kinds ...storage.Kind) *Watch {
 	ctx, stop := context.WithCancel(ctx)
 	return &Watch{c: c, ctx: ctx, stop: stop, kinds: kinds, done: since,
@@ -77,10 +77,9 @@ func (w *Watch) Close() {
 	w.disconnect()
 }
 
-// Next blocks until there is a change. It reconnects as often as needed, and
-// gives up when no server answered for the client's Timeout. A CodeGone error
-// means that no server keeps the changes any more: list again, and watch from
-// there.
+// Next blocks until there is a change. It reconnects as often as needed, and gives up if no server
+// responds within the client's Timeout. A CodeGone error means that no server still has the
+// changes: list again, and watch from there.
 func (w *Watch) Next() (Change, error) {
 	for {
 		change, ok, err := w.receive()
@@ -95,13 +94,13 @@ func (w *Watch) Next() (Change, error) {
 		case w.ctx.Err() != nil:
 			return Change{}, context.Cause(w.ctx)
 		case w.gone != nil && (compacted(err) || again(err)):
-			// A server that was started anew keeps less than the others.
+			// A recently restarted server has less history than the others.
 			if w.asked++; w.asked >= len(w.c.servers) {
 				return Change{}, w.gone
 			}
 			w.server = (w.server + 1) % len(w.c.servers)
 			continue
-		case err == nil: // the server ended the stream in order
+		case err == nil: // the server closed the stream cleanly
 		case !again(err):
 			return Change{}, err
 		case w.Patient && w.answered:
@@ -116,18 +115,18 @@ func (w *Watch) Next() (Change, error) {
 	}
 }
 
-// compacted tells of a server that does not keep the changes any more.
+// compacted reports whether err means that the server no longer keeps the changes.
 func compacted(err error) bool {
 	var answered *Error
 	return errors.As(err, &answered) && answered.Code == model.CodeGone && answered.Oldest > 0
 }
 
-// Position is the index up to which all changes were handed out: another watch goes on from
-// there and misses none.
+// Position returns the index up to which all changes were delivered. A new watch from that index
+// misses nothing.
 func (w *Watch) Position() uint64 { return w.done }
 
-// receive returns the next change, connecting first where needed. Without a
-// change and without an error the stream has ended.
+// receive returns the next change, connecting first if needed. If it returns neither a change nor
+// an error, the stream has ended.
 func (w *Watch) receive() (Change, bool, error) {
 	if w.conn == nil {
 		if err := w.connect(); err != nil {
@@ -140,7 +139,7 @@ func (w *Watch) receive() (Change, bool, error) {
 			return Change{}, false, nil
 		}
 		if err != nil {
-			w.lastContact = time.Now() // the others have all the time, however long this one was silent
+			w.lastContact = time.Now() // the other servers get the full timeout, however long this one was silent
 			return Change{}, false, &UnreachableError{Servers: w.c.servers[w.server : w.server+1], Err: w.c.plain(err)}
 		}
 		w.attempts, w.lastContact = 0, time.Now()
@@ -151,8 +150,8 @@ func (w *Watch) receive() (Change, bool, error) {
 	}
 }
 
-// take turns a message into a change, unless it is something else, or was handed
-// out before the connection broke.
+// take turns a message into a change. It skips other messages, and changes that were delivered
+// before the connection broke.
 func (w *Watch) take(m message) (Change, bool, error) {
 	var wire struct {
 		Change
@@ -167,12 +166,12 @@ func (w *Watch) take(m message) (Change, bool, error) {
 	}
 	switch {
 	case wire.Code == string(model.CodeGone) && wire.Oldest == 0:
-		// It is not the changes that are missing: other things are visible than before, of which
-		// a new connection would not tell.
+		// No changes are missing, but the set of visible resources has changed, and a new
+		// connection would not report that.
 		return Change{}, false, &Error{Status: http.StatusGone, Server: w.c.servers[w.server], Code: model.CodeGone, Message: wire.Error}
 	case wire.Error != "":
-		// The stream's last words. Whatever it was, a new connection either goes
-		// on or gets it as its answer.
+		// The stream's final error. A new connection either continues, or gets the same error as
+		// its response.
 		return Change{}, false, nil
 	case wire.Kind == "":
 		// Only the index advanced.
@@ -187,7 +186,7 @@ func (w *Watch) take(m message) (Change, bool, error) {
 		}
 		w.seen.index, w.seen.count, w.skip = wire.Index, 0, 0
 	}
-	// An id says that this was the last of everything up to it.
+	// An id marks the last change up to that index.
 	w.done = max(w.done, indexOf(m.id))
 	if w.skip > 0 {
 		w.skip--
@@ -215,7 +214,7 @@ type stream struct {
 	messages *messages
 	cancel   context.CancelFunc
 	stall    *time.Timer
-	// silence is how long the server may say nothing.
+	// silence is how long the server may send nothing.
 	silence time.Duration
 }
 
@@ -244,7 +243,8 @@ func (w *Watch) connect() error {
 		cancel()
 		return err
 	}
-	// The stall timer also bounds the wait for the answer, which comes as soon as that of a call.
+	// The stall timer also limits the wait for the response, which should arrive as fast as that of
+	// a normal call.
 	answers := w.c.stall
 	if w.c.cfg.AttemptTimeout > 0 {
 		answers = min(answers, w.c.cfg.AttemptTimeout)
@@ -280,6 +280,6 @@ func (w *Watch) disconnect() {
 	}
 	w.conn.stall.Stop()
 	w.conn.cancel()
-	_ = w.conn.body.Close() // the connection is given up whatever it says
+	_ = w.conn.body.Close() // the connection is abandoned, so the error does not matter
 	w.conn = nil
 }
