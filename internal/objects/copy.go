@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Outcome is what became of one object.
+// Outcome is the result of copying one object.
 type Outcome int
 
 const (
@@ -19,20 +19,20 @@ const (
 	Copied Outcome = iota
 	// Equal: the target had it already.
 	Equal
-	// Differs: the target has another value, and keeps it.
+	// Differs: the target has a different value, and keeps it.
 	Differs
-	// Mismatch: it was written and reads back otherwise. A write keeps the entries that it does not
-	// name, and does not bring back a deleted object.
+	// Mismatch: the object was written but reads back differently. A write keeps entries that it
+	// does not name, and does not restore a deleted object.
 	Mismatch
-	// Unreadable: the source lists it and does not return it. It was deleted meanwhile, or its id
-	// is one that the gateway cannot address.
+	// Unreadable: the source lists the object but does not return it. It was deleted in the
+	// meantime, or the gateway can't address its id.
 	Unreadable
 )
 
 // Parallel is how many objects are copied at once.
 const Parallel = 8
 
-// Copy copies all objects of a partition. It calls report for each, never twice at once.
+// Copy copies all objects of a partition. It calls report for each object, never concurrently.
 func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o Outcome)) error {
 	var reporting sync.Mutex
 	for cursor := ""; ; {
@@ -43,7 +43,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(Parallel)
 		slices.Sort(ids)
-		for _, id := range slices.Compact(ids) { // a page may have an id twice
+		for _, id := range slices.Compact(ids) { // a page may list an id twice
 			group.Go(func() error {
 				outcome, err := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
 				if err == nil {
@@ -75,7 +75,8 @@ func (g Gateway) copyOne(ctx context.Context, from, to string, overwrite bool) (
 	case target != nil && !overwrite:
 		return Differs, nil
 	}
-	// Never delete first: a data grid acknowledges writes to a deleted id, and hides them for good.
+	// Never delete first: a data grid acknowledges writes to a deleted id, but hides them
+	// permanently.
 	if _, err = g.call(ctx, http.MethodPut, to, source); err == nil {
 		target, err = g.read(ctx, to)
 	}

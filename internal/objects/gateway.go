@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// The tries of one request outlast the restart of a data grid.
+	// The retries of one request last longer than the restart of a data grid.
 	tries, firstPause = 8, 50 * time.Millisecond
 	requestTimeout    = time.Minute
 	maxAnswer         = 64 << 20
@@ -42,7 +42,7 @@ func (p Partition) path() string {
 
 var errNotFound = errors.New("the gateway answers 404")
 
-// call sends a request, and again after a failure that may pass. All requests here are idempotent.
+// call sends a request, and retries after a temporary failure. All requests here are idempotent.
 func (g Gateway) call(ctx context.Context, method, path string, body []byte) ([]byte, error) {
 	for try := 1; ; try++ {
 		status, answer, err := g.send(ctx, method, path, body)
@@ -82,10 +82,11 @@ func (g Gateway) send(ctx context.Context, method, path string, body []byte) (st
 	return response.StatusCode, answer, err
 }
 
-// page lists ids from a cursor on. next is empty at the end.
+// page lists ids, starting at a cursor. next is empty at the end.
 //
-// The gateway answers with an empty list when no data grid replies, and with 502 only for a single
-// object. So the last page counts only if the partition answers, and lists no more a second time.
+// If no data grid replies, the gateway returns an empty list; it returns 502 only for single
+// objects. So page accepts a last page only if the partition responds and a second listing has no
+// more ids.
 func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {
 	if ids, next, err = g.list(ctx, p, cursor); err != nil || next != "" {
 		return ids, next, err
@@ -122,7 +123,7 @@ func (g Gateway) list(ctx context.Context, p Partition, cursor string) (ids []st
 }
 
 // read returns an object without its address and with sorted members, so that equal objects have
-// equal bytes; nil: there is none.
+// equal bytes. It returns nil if the object does not exist.
 func (g Gateway) read(ctx context.Context, path string) ([]byte, error) {
 	answer, err := g.call(ctx, http.MethodGet, path, nil)
 	if errors.Is(err, errNotFound) {
