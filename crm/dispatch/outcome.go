@@ -101,7 +101,7 @@ func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model
 
 const lingersText = "deleted; its data grid may go on for half a minute, which nobody can see without access to Kubernetes"
 
-// unknownContent stands for content that this control plane did not deploy.
+// unknownContent is recorded when we do not know what a unit runs.
 const unknownContent = "unknown"
 
 func applyFailure(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {

@@ -165,7 +165,7 @@ type Plan struct {
 type Requirements struct {
 	// Clusters is how many the deployment needs.
 	Clusters int `json:"clusters"`
-	// Availability is the requested value; the next field is the value that the selection reaches.
+	// Availability is the requested value; AchievedAvailability is what the selection reaches.
 	Availability         float64 `json:"availability"`
 	AchievedAvailability float64 `json:"achieved_availability"`
 	// Quorum: a majority of the clusters must be up, not just one.
