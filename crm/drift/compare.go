@@ -10,17 +10,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// findings are the differences between a list and what is recorded, each sorted
-// by id.
+// findings are the differences between a CRM's list and the recorded units, each sorted by id.
 type findings struct {
-	// missing are accepted units that the list lacks.
+	// missing are accepted units that are not in the list.
 	missing []inventory.UnitRef
-	// ended are units that the list only remembers: as deleted or terminated.
+	// ended are units that the list shows as deleted or terminated.
 	ended []inventory.UnitRef
-	// changed are units of which the list tells another phase.
+	// changed are units whose phase in the list differs from the recorded one.
 	changed []changedUnit
-	// unknown are records of units of our form that nobody recorded; foreign
-	// those of another form.
+	// unknown are listed units that we have no record of and whose ids have our form. foreign are
+	// such units with other ids.
 	unknown, foreign []model.DeploymentRecord
 }
 
@@ -29,8 +28,8 @@ type changedUnit struct {
 	condition, message string
 }
 
-// compare finds the differences between a list of records and the units that
-// were recorded before it was taken and after. It is pure.
+// compare finds the differences between a CRM's list and the units that were recorded before and
+// after the list was fetched. It is pure.
 func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord) findings {
 	earlier, now := byID(before), byID(after)
 	var f findings
@@ -41,7 +40,7 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 			if _, was := find(earlier, record); !was {
 				f.note(record)
 			}
-			continue // was: it has just been removed
+			continue // if was is true, the unit has just been removed
 		}
 		if other, twice := told[unit.Unit]; !twice || better(unit, record, other) {
 			told[unit.Unit] = record
@@ -64,9 +63,9 @@ func compare(before, after []inventory.UnitRef, records []model.DeploymentRecord
 	return f
 }
 
-// better tells which of two records of one unit counts. A CRM may remember what
-// it ran under the unit's id before: what lives counts more than that, and of two
-// alike the one that the unit's own record names.
+// better reports whether record takes precedence over another record of the same unit. A CRM may
+// still list what it ran earlier under the unit's id. A live record wins over a dead one; on a tie,
+// the one that our unit record names wins.
 func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
 	if ended := crm.Gone(record.Status.Condition); ended != crm.Gone(than.Status.Condition) {
 		return !ended
@@ -74,8 +73,8 @@ func better(unit inventory.UnitRef, record, than model.DeploymentRecord) bool {
 	return record.ID == unit.CRMID && than.ID != unit.CRMID
 }
 
-// judge compares a unit, as it was recorded before the list and after, with its
-// record in the list, if it has one.
+// judge compares a unit, as recorded before and after the list was fetched, with its entry in the
+// list, if any.
 func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRecord, listed bool) {
 	if !listed {
 		if accepted(was) && accepted(unit) {
@@ -83,7 +82,7 @@ func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRec
 		}
 		return
 	}
-	// A unit on its way is followed by the dispatcher, closer than a list can.
+	// The dispatcher tracks a unit in transition more closely than a list can.
 	if was.Phase != unit.Phase || was.CRMID != unit.CRMID || !settled(unit) {
 		return
 	}
@@ -96,7 +95,7 @@ func (f *findings) judge(was, unit inventory.UnitRef, record model.DeploymentRec
 	}
 }
 
-// note counts in a record that nobody recorded.
+// note adds a listed unit that we have no record of.
 func (f *findings) note(record model.DeploymentRecord) {
 	switch {
 	case crm.Gone(record.Status.Condition):
@@ -107,7 +106,7 @@ func (f *findings) note(record model.DeploymentRecord) {
 	}
 }
 
-// byID leads from both ids of each unit to it.
+// byID indexes units by both of their ids.
 func byID(units []inventory.UnitRef) map[string]inventory.UnitRef {
 	ids := make(map[string]inventory.UnitRef, len(units))
 	for _, unit := range units {
@@ -116,7 +115,7 @@ func byID(units []inventory.UnitRef) map[string]inventory.UnitRef {
 		}
 	}
 	for _, unit := range units {
-		ids[unit.Unit] = unit // our own id wins over what a CRM made of another
+		ids[unit.Unit] = unit // our own id wins over a CRM's id for another unit
 	}
 	return ids
 }
@@ -129,7 +128,7 @@ func find(units map[string]inventory.UnitRef, record model.DeploymentRecord) (in
 	return unit, known && record.ID != ""
 }
 
-// accepted tells whether the CRM has said that it has the unit.
+// accepted reports whether the CRM has confirmed that it has the unit.
 func accepted(unit inventory.UnitRef) bool {
 	switch unit.Phase {
 	case model.UnitDeploying, model.UnitRunning, model.UnitDown:
@@ -143,7 +142,7 @@ func settled(unit inventory.UnitRef) bool {
 	return accepted(unit) && unit.Phase != model.UnitDeploying
 }
 
-// unitID is the id under which a record's unit was asked for.
+// unitID returns the id under which a record's unit was requested.
 func unitID(record model.DeploymentRecord) string {
 	return cmp.Or(record.DeploymentUnitID, record.ID)
 }
@@ -153,11 +152,11 @@ func crmID(record model.DeploymentRecord) string {
 	return cmp.Or(record.ID, record.DeploymentUnitID)
 }
 
-// form is that of the ids which planning gives: a readable part and 16
-// characters of lower-case base32.
+// form matches the ids that the planner creates: a readable part and 16 characters of lower-case
+// base32.
 var form = regexp.MustCompile(`^[a-z][a-z0-9-]*-[a-z2-7]{16}$`)
 
-// maxUnitID is the length of a DNS label, which our ids are.
+// maxUnitID is the maximum length of a DNS label. Our ids are DNS labels.
 const maxUnitID = 63
 
 func ours(id string) bool { return len(id) <= maxUnitID && form.MatchString(id) }

@@ -6,37 +6,35 @@ import (
 	"time"
 )
 
-// OrphanPolicy says what is done about units that a CRM holds and nobody
-// recorded.
+// OrphanPolicy says what to do about units that a CRM holds but that have no record.
 type OrphanPolicy string
 
 const (
-	// OrphanReport tells of them.
+	// OrphanReport only reports them.
 	OrphanReport OrphanPolicy = "report"
-	// OrphanAdopt has the deployments of the unit's class looked at, so that one
-	// that wants the very unit takes it over; tells of those that stay unknown.
+	// OrphanAdopt reconciles the deployments of the unit's class, so that a deployment that wants
+	// exactly this unit takes it over. It reports the units that remain unknown.
 	OrphanAdopt OrphanPolicy = "adopt"
-	// OrphanRemove deletes them after OrphanGrace. Not for CRMs that serve
-	// another control plane of this kind: its units look like orphans here.
+	// OrphanRemove deletes them after OrphanGrace. Do not use it with CRMs that also serve another
+	// oprc-pm control plane: its units look like orphans here.
 	OrphanRemove OrphanPolicy = "remove"
 )
 
-// Config tunes the search for drift.
+// Config tunes drift detection.
 type Config struct {
-	// Interval between two looks at one cluster. Jittered by a fifth.
+	// Interval is the time between checks of one cluster. The jitter is 20%.
 	Interval time.Duration
-	// ConfirmDelay is the time before a cluster is looked at again in which
-	// something is missing or unknown, and the most that is waited after a
-	// cluster has recovered. Jittered likewise.
+	// ConfirmDelay is the time before a cluster with missing or unknown units is checked again. It
+	// is also the longest wait after a cluster has recovered. It has the same jitter.
 	ConfirmDelay time.Duration
-	// LookTimeout bounds one look at one cluster.
+	// LookTimeout bounds one check of one cluster.
 	LookTimeout time.Duration
-	// OrphanPolicy and OrphanGrace: how long an orphan must have been seen
-	// before it is removed.
+	// OrphanPolicy says what to do about orphans. OrphanGrace is how long an orphan must have been
+	// seen before it is removed.
 	OrphanPolicy OrphanPolicy
 	OrphanGrace  time.Duration
-	// PageSize is the number of records asked for at once, MaxRecords the most
-	// that are taken from one cluster; a list that is longer proves nothing.
+	// PageSize is the number of records per request. MaxRecords is the limit per cluster; a longer
+	// list is not used.
 	PageSize   int
 	MaxRecords int
 	// StoreTimeout bounds one read or write of the store.

@@ -15,18 +15,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is where what is recorded is read from, and events are kept.
+// Store provides the recorded state and stores events.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 }
 
-// Fleet is the way to the CRMs.
+// Fleet gives access to the CRMs.
 type Fleet interface {
 	Client(name string) (crm.Client, bool)
 }
 
-// Inventory tells what is recorded of clusters and units.
+// Inventory provides the recorded clusters and units.
 type Inventory interface {
 	Clusters() []inventory.ClusterView
 	Cluster(name string) (inventory.ClusterView, bool)
@@ -37,25 +37,25 @@ type Inventory interface {
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
 
-// Sink is told what was found about recorded units. Its calls must not block and
-// may be repeated for the same finding.
+// Sink receives the findings about recorded units. Its methods must not block, and may be called
+// repeatedly for the same finding.
 type Sink interface {
-	// Lost: the CRM does not know a unit any more that it had accepted, or only
-	// remembers it as deleted or terminated.
+	// Lost reports that the CRM no longer knows a unit that it had accepted, or lists it as deleted
+	// or terminated.
 	Lost(cluster string, unit inventory.UnitRef)
-	// Changed: the CRM says something else of a unit than is recorded.
+	// Changed reports that the CRM's state of a unit differs from the recorded one.
 	Changed(cluster string, unit inventory.UnitRef, condition, message string)
-	// Found: a cluster has a unit that nobody recorded, and its note says that it belongs to
-	// a deployment here.
+	// Found reports a unit that has no record, but whose note names a deployment of this control
+	// plane.
 	Found(cluster string, note crm.Note)
-	// PollUnits says whether the units in a cluster have to be asked for one by
-	// one, because its CRM cannot list them.
+	// PollUnits sets whether the units in a cluster must be polled one by one, because its CRM
+	// cannot list them.
 	PollUnits(cluster string, on bool)
-	// Wake has a deployment looked at.
+	// Wake queues a deployment for reconciling.
 	Wake(deployment string)
 }
 
-// Deps are what a Controller works with.
+// Deps holds a Controller's dependencies.
 type Deps struct {
 	Store     Store
 	Fleet     Fleet
@@ -63,18 +63,19 @@ type Deps struct {
 	Sink      Sink
 	Logger    *slog.Logger
 	Metrics   *metrics.Set
-	// Now is the clock of what is recorded; nil means time.Now.
+	// Now is the clock for recorded times; nil means time.Now.
 	Now func() time.Time
-	// Fence makes of a leader's term what a cluster's CRM is shown; nil: the term itself.
+	// Fence maps a leader's term to the term sent to a cluster's CRM. If it is nil, the term is
+	// sent unchanged.
 	Fence func(cluster string, term uint64) uint64
-	// Heard is told how each call went that showed it, when it began, and whether it was to
-	// change something. It must not block. May be nil.
+	// Heard receives the result of each call that carried such a term, when the call began, and
+	// whether it was meant to change something. It must not block. May be nil.
 	Heard func(cluster string, began time.Time, shown uint64, changes bool, err error)
-	// Listed is given all records that a cluster's CRM has. It must not block. May be nil.
+	// Listed receives the full list of records of a cluster's CRM. It must not block. May be nil.
 	Listed func(cluster string, records []model.DeploymentRecord)
 }
 
-// withCallbacks fills in those that may be nil.
+// withCallbacks replaces nil callbacks with defaults.
 func (d Deps) withCallbacks() Deps {
 	if d.Fence == nil {
 		d.Fence = func(_ string, term uint64) uint64 { return term }
@@ -88,14 +89,14 @@ func (d Deps) withCallbacks() Deps {
 	return d
 }
 
-// Controller looks at all clusters while it leads.
+// Controller checks all clusters while its node is the leader.
 type Controller struct {
 	cfg     Config
 	deps    Deps
 	figures *figures
 }
 
-// New makes a Controller. It does no I/O.
+// New creates a Controller. It does no I/O.
 func New(cfg Config, deps Deps) (*Controller, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("check drift settings: %w", err)
@@ -110,17 +111,17 @@ func New(cfg Config, deps Deps) (*Controller, error) {
 	return &Controller{cfg: cfg, deps: deps, figures: newFigures(deps.Metrics)}, nil
 }
 
-// run is the work of one leadership: a lookout for each cluster.
+// run is the state of one leader run: a lookout for each cluster.
 type run struct {
 	*Controller
 	term uint64
-	// wake tells that there are touched clusters.
+	// wake signals that there are touched clusters.
 	wake chan struct{}
 
 	// mu guards what follows.
 	mu sync.Mutex
-	// touched are clusters that came, went or recovered since they were last
-	// taken care of.
+	// touched holds the clusters that were added, were removed or recovered since they were last
+	// handled.
 	touched map[string]bool
 
 	// lookouts belong to Run's goroutine.
@@ -132,8 +133,8 @@ type running struct {
 	stop context.CancelFunc
 }
 
-// Run looks at all clusters as the leader of term until ctx ends. The inventory
-// must have loaded before.
+// Run checks all clusters as the leader of term until ctx ends. The inventory must already be
+// loaded.
 func (c *Controller) Run(ctx context.Context, term uint64) {
 	r := &run{Controller: c, term: term, wake: make(chan struct{}, 1), touched: map[string]bool{}, lookouts: map[string]running{}}
 	ctx, cancel := context.WithCancel(ctx)
@@ -168,7 +169,7 @@ func (r *run) touch(cluster string) {
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
-	default: // told already
+	default: // already signaled
 	}
 }
 
@@ -180,8 +181,8 @@ func (r *run) take() map[string]bool {
 	return touched
 }
 
-// adjust starts a cluster's lookout when the cluster exists and ends it when it
-// does not; soon asks for a look before its time.
+// adjust starts a cluster's lookout if the cluster exists and stops it otherwise. soon requests an
+// early check.
 func (r *run) adjust(ctx context.Context, wg *sync.WaitGroup, name string, soon bool) {
 	_, exists := r.deps.Inventory.Cluster(name)
 	present, looking := r.lookouts[name]

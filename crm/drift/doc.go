@@ -1,23 +1,22 @@
-// Package drift compares what CRMs hold with what is recorded. It lists the
-// records of each cluster from time to time and finds units that are lost, units
-// whose condition changed, and units that nobody recorded: orphans.
+// Package drift compares what CRMs hold with what is recorded. It periodically lists the records of
+// each cluster and finds lost units, units whose condition changed, and units without a record
+// (orphans).
 //
-// It repairs nothing itself but orphans, and those only when the policy says so:
-// findings about recorded units go to the dispatcher, as if it had asked. While
-// all is as recorded, nothing is written.
+// The only thing it repairs itself is orphans, and only if the policy says so. Findings about
+// recorded units go to the dispatcher, as if the dispatcher had polled them. While everything
+// matches the records, nothing is written.
 //
-// It must never touch a unit that is recorded, whatever the phase, nor one that
-// was never recorded here: a CRM may serve others as well.
+// It must never touch a recorded unit, in any phase. Nor may it touch a unit that was never
+// recorded here, because a CRM may have other clients.
 //
-// Why what is unknown is not ours to come: the dispatcher records an intent
-// before it makes the call. A list is taken first, then the inventory catches up
-// with all that was committed by then, and only what is in neither view of it
-// counts. Still a list may be stale or shift between pages, so one look proves
-// nothing: what a unit is called lost or orphan for was seen twice in a row, and
-// of a lost one the CRM was asked by name.
+// An unknown unit cannot be one that we are just creating, because the dispatcher records an intent
+// before it makes the call. The list is fetched first, and then the inventory catches up with
+// everything committed by then. A unit is unknown only if it is in the inventory neither before nor
+// after the list. Still, a list may be stale or shift between pages, so one check proves nothing. A
+// unit counts as lost or as an orphan only after two checks in a row, and a lost unit is also
+// confirmed by asking the CRM for it by name.
 //
-// Run owns one goroutine per cluster and has joined them when it returns, so a
-// CRM that hangs holds up nobody else. A cluster's findings belong to its
-// goroutine. One mutex guards which clusters are to be looked at sooner; it is
-// never held over I/O.
+// Run owns one goroutine per cluster, so a hung CRM delays no other, and waits for them before it
+// returns. A cluster's findings belong to its goroutine. One mutex guards the set of clusters to
+// check early; it is never held during I/O.
 package drift

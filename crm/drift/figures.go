@@ -8,11 +8,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// withoutFigures is how long a CRM that tells no figures is not asked for them.
+// withoutFigures is how long to wait before asking a CRM for metrics again if it provides none.
 const withoutFigures = 10 * time.Minute
 
-// tellListed passes a list on, with the figures of its units where the CRM tells them apart from
-// the records. Whatever comes of that says nothing about units.
+// tellListed passes a list on. If the CRM serves the units' metrics separately from the records, it
+// fetches and adds them. The result of that request does not affect the findings.
 func (l *lookout) tellListed(ctx context.Context, client crm.Client, records []model.DeploymentRecord) {
 	defer func() { l.deps.Listed(l.name, records) }()
 	measurer, ok := client.(crm.Measurer)

@@ -10,13 +10,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// list reads all records of a cluster, page by page. units are those recorded
-// there, which a complete list would hold.
+// list reads all records of a cluster, page by page. units are the units recorded there, which a
+// complete list would contain.
 //
-// A page that is shorter than what was asked for is the last one, except that a
-// CRM may cap pages below that; so when a unit has not been seen yet, the next
-// page is asked for until one brings nothing new. That also ends the list of a
-// CRM that ignores the offset.
+// A page that is shorter than requested is normally the last one, but a CRM may have a lower page
+// limit. So while a unit is still missing, list requests more pages until one brings nothing new.
+// This also ends the list if a CRM ignores the offset.
 func (l *lookout) list(ctx context.Context, client crm.Client, units []inventory.UnitRef) ([]model.DeploymentRecord, error) {
 	var records []model.DeploymentRecord
 	seen := map[string]bool{}
@@ -45,7 +44,7 @@ func (l *lookout) list(ctx context.Context, client crm.Client, units []inventory
 	}
 }
 
-// complete tells whether all accepted units are among the records.
+// complete reports whether all accepted units are among the records.
 func complete(units []inventory.UnitRef, records []model.DeploymentRecord) bool {
 	return len(compare(units, units, records).missing) == 0
 }

@@ -16,28 +16,28 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// lookout watches one cluster. It belongs to one goroutine, but for soon.
+// lookout watches one cluster. Except for soon, its fields belong to one goroutine.
 type lookout struct {
 	*Controller
 	name string
 	term uint64
-	// soon asks for a look before its time.
+	// soon requests an early check.
 	soon chan struct{}
 
-	// absent counts the looks in a row that missed a unit, or found it ended.
+	// absent counts the consecutive checks in which a unit was missing or had ended.
 	absent map[string]int
-	// orphans by the id under which they were asked for.
+	// orphans is keyed by the id under which each unit was requested.
 	orphans map[string]*orphan
 	// shown and shownForeign are this cluster's part of the gauges.
 	shown, shownForeign int64
-	// kept: orphans are so many that they stay. keptBefore: this leader has
-	// told so before.
+	// kept means that there are too many orphans to remove them. keptBefore means that this leader
+	// has reported this before.
 	kept, keptBefore bool
-	// clock measures how long something lasts and does not jump.
+	// clock is a monotonic clock for measuring durations.
 	clock func() time.Time
-	// figuresFrom is when the CRM is asked for figures again.
+	// figuresFrom is when to ask the CRM for metrics again.
 	figuresFrom time.Time
-	// failing: the last look failed, and that was told.
+	// failing means that the last check failed and the failure was logged.
 	failing bool
 }
 
@@ -48,21 +48,21 @@ func newLookout(c *Controller, name string, term uint64) *lookout {
 	}
 }
 
-// fence is what the CRM is shown instead of the term.
+// fence returns the value to send to the CRM instead of the term.
 func (l *lookout) fence() uint64 { return l.deps.Fence(l.name, l.term) }
 
-// hurry asks for a look soon. It may be called from any goroutine.
+// hurry requests an early check. It may be called from any goroutine.
 func (l *lookout) hurry() {
 	select {
 	case l.soon <- struct{}{}:
-	default: // asked for already
+	default: // already requested
 	}
 }
 
-// run looks at the cluster until ctx ends.
+// run checks the cluster periodically until ctx ends.
 func (l *lookout) run(ctx context.Context) {
 	defer l.rest()
-	// The first looks of a leader are spread evenly.
+	// A new leader's first checks are spread evenly.
 	timer := time.NewTimer(time.Duration(rand.Float64() * float64(l.cfg.Interval)))
 	defer timer.Stop()
 	for {
@@ -83,8 +83,7 @@ func (l *lookout) run(ctx context.Context) {
 	}
 }
 
-// look is one look at the cluster. It tells whether something waits to be
-// confirmed by another.
+// look checks the cluster once. It reports whether a finding needs another check to confirm it.
 func (l *lookout) look(ctx context.Context) (unproven bool) {
 	view, exists := l.deps.Inventory.Cluster(l.name)
 	client, reachable := l.deps.Fleet.Client(l.name)
@@ -92,7 +91,7 @@ func (l *lookout) look(ctx context.Context) (unproven bool) {
 	case !exists || !answers(view):
 		return false
 	case !reachable:
-		return true // its client is being made
+		return true // its client is still being created
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.LookTimeout)
 	defer cancel()
@@ -107,8 +106,7 @@ func (l *lookout) look(ctx context.Context) (unproven bool) {
 	l.figures.ok.Inc()
 	l.failing = false
 	l.deps.Sink.PollUnits(l.name, false)
-	// What is recorded now includes the intent of every call that the list can
-	// show the effect of.
+	// After this, the inventory includes the intent of every call whose effect the list can show.
 	if err := l.catchUp(ctx, storage.Stale); err != nil {
 		return false
 	}
@@ -126,7 +124,7 @@ func (l *lookout) look(ctx context.Context) (unproven bool) {
 	return unproven
 }
 
-// answers tells whether there is a point in calling a cluster.
+// answers reports whether a cluster is worth calling.
 func answers(view inventory.ClusterView) bool {
 	switch {
 	case view.Health.Status == model.ClusterUnknown:
@@ -139,7 +137,7 @@ func answers(view inventory.ClusterView) bool {
 	return true
 }
 
-// noteFailure counts a look that gave no list. It proves nothing about any unit.
+// noteFailure counts a check that returned no list. Such a check proves nothing about any unit.
 func (l *lookout) noteFailure(ctx context.Context, err error) {
 	if crm.ClassOf(err) == crm.ClassNotSupported {
 		l.figures.unlisted.Inc()
@@ -153,8 +151,8 @@ func (l *lookout) noteFailure(ctx context.Context, err error) {
 	}
 }
 
-// catchUp waits until the inventory includes all that is committed here now, or,
-// when it must be linearizable, anywhere.
+// catchUp waits until the inventory includes everything committed on this node so far or, for a
+// linearizable read, on any node.
 func (l *lookout) catchUp(ctx context.Context, how storage.Consistency) error {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
@@ -168,12 +166,12 @@ func (l *lookout) catchUp(ctx context.Context, how storage.Consistency) error {
 	return nil
 }
 
-// maxAsked is how many units of one cluster are asked for by name at once.
+// maxAsked is how many units of one cluster are queried by name concurrently.
 const maxAsked = 4
 
-// judgeAbsent finds out about units that the list lacks, and those that it says
-// have ended. It tells whether one of them waits to be seen so again. Both are
-// counted together: a CRM may forget between two looks what it remembered.
+// judgeAbsent handles units that are missing from the list or listed as ended. It reports whether
+// one of them needs another check to confirm it. Both cases are counted together, because a CRM may
+// forget an ended unit between two checks.
 func (l *lookout) judgeAbsent(ctx context.Context, client crm.Client, missing, ended []inventory.UnitRef) (unproven bool) {
 	absent := map[string]int{}
 	var group errgroup.Group
@@ -195,16 +193,16 @@ func (l *lookout) judgeAbsent(ctx context.Context, client crm.Client, missing, e
 	for _, unit := range ended {
 		note(unit, true)
 	}
-	_ = group.Wait() // no asker fails
+	_ = group.Wait() // no goroutine returns an error
 	l.absent = absent
 	return unproven
 }
 
-// ask asks for an absent unit by name: a list that is capped, filtered or stale
-// must not have units deployed again and again. The answer counts as any other
-// look at the unit; without one, the next look asks again. Of a unit that the list
-// has called ended, remembered, it is enough that it does not run: not every CRM
-// tells the two apart by name.
+// ask queries an absent unit by name, so that a truncated, filtered or stale list does not cause
+// endless redeploys. The response counts like any other status check; without a response, the next
+// check asks again. remembered means that the list showed the unit as ended. Such a unit is lost
+// even if it is only reported as down, because not every CRM distinguishes the two in a query by
+// name.
 func (l *lookout) ask(ctx context.Context, client crm.Client, unit inventory.UnitRef, remembered bool) {
 	fence, began := l.fence(), time.Now()
 	status, err := client.Status(ctx, crm.Origin{Term: fence}, unit.CRMID)
@@ -234,7 +232,7 @@ func (l *lookout) showOrphans() {
 	l.shown = proven
 }
 
-// rest takes this cluster's part out of the gauges.
+// rest removes this cluster's part from the gauges.
 func (l *lookout) rest() {
 	l.figures.orphans.Add(-l.shown)
 	l.figures.foreign.Add(-l.shownForeign)

@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/telemetry"
 )
 
-// figures are the metrics. The gauges are 0 on a node that does not lead.
+// figures holds the metrics. The gauges are 0 on a node that is not the leader.
 type figures struct {
 	ok, failed, unlisted   *metrics.Counter
 	lost, changed, removed *metrics.Counter

@@ -12,34 +12,34 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// orphan is a unit that a CRM holds and nobody recorded for its cluster.
+// orphan is a unit that a CRM holds but that is not recorded for its cluster.
 type orphan struct {
-	// since is when it was first seen, looks how often in a row.
+	// since is when it was first seen, and looks is in how many consecutive checks.
 	since time.Time
 	looks int
-	// told: an event exists. woken: deployments that may want it were looked at.
+	// told means that an event exists. woken means that the deployments that may want it were
+	// queued.
 	told, woken bool
-	// elsewhere is the cluster for which the unit is recorded, if it is for
-	// another one: then both names lead to one CRM. Such a unit is no orphan,
-	// it is in use.
+	// elsewhere is the other cluster for which the unit is recorded, if any. Both names then lead
+	// to the same CRM, and the unit is in use, not an orphan.
 	elsewhere string
 }
 
-// provenLooks is how many looks in a row must agree before something is done.
+// provenLooks is how many consecutive checks must agree before anything is done.
 const provenLooks = 2
 
-// A cluster in which more than fewOrphans, and more than a quarter of all units of
-// our form, were recorded by nobody is not cleaned up: it is rather our records
-// that are wrong, as after the restoration of an old backup of either side.
+// A cluster is not cleaned up if it has more than fewOrphans orphans and they are more than a
+// quarter of all units with our form of id. It is then more likely that our records are wrong, for
+// example after an old backup of either side was restored.
 const (
 	fewOrphans   = 5
 	orphansShare = 4
 )
 
-// judgeOrphans goes through the units of a list that nobody recorded for this
-// cluster; recorded is how many others it has. It tells whether one of them waits
-// to be seen again. Of foreign ones, whose ids are not of our form, there is only told:
-// an earlier package manager may have left them, or somebody else runs them.
+// judgeOrphans handles the listed units that are not recorded for this cluster; recorded is the
+// number of other units. It reports whether one of them needs another check. Foreign units, whose
+// ids do not have our form, are only reported: the legacy package manager may have left them, or
+// another client runs them.
 func (l *lookout) judgeOrphans(ctx context.Context, client crm.Client, unknown, foreign []model.DeploymentRecord, recorded int) (unproven bool) {
 	defer l.showOrphans()
 	all := slices.Concat(unknown, foreign)
@@ -74,7 +74,7 @@ func (l *lookout) judgeOrphans(ctx context.Context, client crm.Client, unknown, 
 	return unproven
 }
 
-// noteOrphans counts in what a list holds and returns what is proven.
+// noteOrphans counts the unknown units of a list and returns the confirmed orphans.
 func (l *lookout) noteOrphans(unknown []model.DeploymentRecord) (proven []model.DeploymentRecord) {
 	present := map[string]bool{}
 	for _, record := range unknown {
@@ -104,8 +104,8 @@ func (l *lookout) noteOrphans(unknown []model.DeploymentRecord) (proven []model.
 	return proven
 }
 
-// offer has the deployments looked at that may want an orphan, once; false: that
-// was done.
+// offer queues the deployments that may want an orphan, once. It returns false if there is nothing
+// to do.
 func (l *lookout) offer(ctx context.Context, record model.DeploymentRecord) bool {
 	o := l.orphans[unitID(record)]
 	if o.woken || o.elsewhere != "" {
@@ -116,9 +116,9 @@ func (l *lookout) offer(ctx context.Context, record model.DeploymentRecord) bool
 	return true
 }
 
-// clean removes the orphans whose grace is over and that this control plane is known to have
-// made: another one at the same CRM gives its units ids of the same form. It tells whether
-// there are others to remove.
+// clean removes the orphans whose grace period is over, but only those that this control plane is
+// known to have created: another control plane at the same CRM uses ids of the same form. It
+// reports whether more orphans are waiting to be removed.
 func (l *lookout) clean(ctx context.Context, client crm.Client, proven []model.DeploymentRecord, recorded int) (others bool) {
 	orphans := slices.DeleteFunc(slices.Clone(proven), func(record model.DeploymentRecord) bool {
 		return l.orphans[unitID(record)].elsewhere != ""
@@ -141,14 +141,13 @@ func (l *lookout) clean(ctx context.Context, client crm.Client, proven []model.D
 	return others
 }
 
-// remove deletes an orphan from its cluster, unless it has become a unit in the
-// meantime. That can also happen while the call is under way: ids follow from
-// content, so a deployment may come to want the very unit. Then the dispatcher is
-// told that the unit is lost, and deploys it again.
+// remove deletes an orphan from its cluster, unless it has been recorded in the meantime. That can
+// also happen during the call: ids follow from content, so a deployment may start to want exactly
+// this unit. The dispatcher is then told that the unit is lost, and deploys it again.
 func (l *lookout) remove(ctx context.Context, client crm.Client, record model.DeploymentRecord) {
 	unit := unitID(record)
 	if recorded, err := l.recorded(ctx, storage.Linearizable, record); err != nil || len(recorded) > 0 {
-		return // who does not lead any more must not remove what the next leader made
+		return // a former leader must not remove what the next leader created
 	}
 	fence, began := l.fence(), time.Now()
 	err := client.Delete(ctx, crm.Origin{Term: fence, IdempotencyKey: "orphan/" + unit + "/" + strconv.FormatUint(fence, 10)}, crmID(record))
@@ -165,18 +164,18 @@ func (l *lookout) remove(ctx context.Context, client crm.Client, record model.De
 	}
 	recorded, err := l.recorded(ctx, storage.Stale, record)
 	if err != nil {
-		return // the next look finds out
+		return // the next check will find out
 	}
 	for _, ref := range recorded {
 		if accepted(ref) {
-			log.Warn("orphan became a unit while it was removed", "deployment", ref.Deployment)
+			log.Warn("orphan was recorded as a unit while it was being removed", "deployment", ref.Deployment)
 			l.deps.Sink.Lost(l.name, ref)
 		}
 	}
 }
 
-// recorded returns what the control plane knows of a CRM's unit in this cluster,
-// up to date with all that is committed here, or anywhere.
+// recorded returns the control plane's records of a CRM's unit in this cluster. Depending on how,
+// they include everything committed on this node or on any node.
 func (l *lookout) recorded(ctx context.Context, how storage.Consistency, record model.DeploymentRecord) ([]inventory.UnitRef, error) {
 	if err := l.catchUp(ctx, how); err != nil {
 		return nil, err
@@ -192,11 +191,11 @@ func (l *lookout) recorded(ctx context.Context, how storage.Consistency, record 
 	return refs, nil
 }
 
-// maxWoken bounds how many deployments are looked at for one orphan.
+// maxWoken limits how many deployments are queued for one orphan.
 const maxWoken = 1000
 
-// wakeClass has the deployments of an orphan's package looked at: one that wants
-// the unit records it, asks its CRM for it, and is told that it is there.
+// wakeClass queues the deployments of an orphan's package. A deployment that wants the unit records
+// it, requests it from the CRM, and learns that it already exists.
 func (l *lookout) wakeClass(ctx context.Context, record model.DeploymentRecord) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()

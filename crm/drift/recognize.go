@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// recognize hands over the orphans that say to which deployment they belong, if that is one
-// here: they are recorded as its units, wherever it is placed, so that what they hold goes
-// on or is carried along. It returns the others.
+// recognize hands over to the dispatcher the orphans whose note names a deployment of this control
+// plane. They are recorded as its units wherever the deployment is placed, so that their objects
+// are kept or moved. It returns the other orphans.
 func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []model.DeploymentRecord) (strangers []model.DeploymentRecord) {
 	watcher, able := client.(crm.Watcher)
 	if !able || len(proven) == 0 {
@@ -19,7 +19,7 @@ func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []mod
 	fence := l.fence()
 	notes, err := watcher.Notes(ctx, crm.Origin{Term: fence}, "")
 	if err != nil {
-		l.deps.Logger.Warn("nobody can tell whose unknown units are", "cluster", l.name, "error", err)
+		l.deps.Logger.Warn("cannot find out which deployments own the unknown units", "cluster", l.name, "error", err)
 		return proven
 	}
 	known := make(map[string]crm.Note, len(notes))
@@ -32,13 +32,13 @@ func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []mod
 			strangers = append(strangers, record)
 			continue
 		}
-		l.deps.Logger.Info("a unit that nobody recorded is taken over", "cluster", l.name, "unit", note.Unit, "deployment", note.Deployment)
+		l.deps.Logger.Info("taking over a unit that has no record", "cluster", l.name, "unit", note.Unit, "deployment", note.Deployment)
 		l.deps.Sink.Found(l.name, note)
 	}
 	return strangers
 }
 
-// deployed tells whether there is a deployment of this key.
+// deployed reports whether a deployment with this key exists.
 func (l *lookout) deployed(ctx context.Context, key string) (exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()

@@ -17,22 +17,22 @@ import (
 const (
 	ReasonOrphanFound   = "OrphanFound"
 	ReasonOrphanRemoved = "OrphanRemoved"
-	// ReasonOrphansFound: there are so many that they are told of together.
+	// ReasonOrphansFound: there are so many orphans that one event reports them all.
 	ReasonOrphansFound = "OrphansFound"
-	// ReasonOrphansKept: there are so many that none of them is removed.
+	// ReasonOrphansKept: there are so many orphans that none is removed.
 	ReasonOrphansKept = "OrphansKept"
-	// ReasonForeignUnit: the cluster holds a unit that another program made.
+	// ReasonForeignUnit: the cluster holds a unit that another program created.
 	ReasonForeignUnit = "ForeignUnit"
-	// ReasonSharedCRM: the cluster holds a unit that is recorded for another one.
+	// ReasonSharedCRM: the cluster holds a unit that is recorded for another cluster.
 	ReasonSharedCRM = "SharedCRM"
 )
 
-// maxTold is how many orphans of one look have an event of their own: thousands of
-// them, as after a CRM was restored, must not push everything else out of memory.
+// maxTold is how many orphans of one check get an event of their own. Thousands of orphans, as
+// after a CRM was restored, must not push out all other events.
 const maxTold = 20
 
-// tellFound records that orphans were found, unless that is recorded already, by
-// an earlier leader for instance.
+// tellFound records events for new orphans, unless they are already recorded, for example by an
+// earlier leader.
 func (l *lookout) tellFound(ctx context.Context, proven []model.DeploymentRecord) {
 	var untold []model.DeploymentRecord
 	for _, record := range proven {
@@ -67,7 +67,7 @@ func (l *lookout) tellFound(ctx context.Context, proven []model.DeploymentRecord
 	}
 }
 
-// found is the event of one orphan.
+// found returns the event for one orphan.
 func (l *lookout) found(record model.DeploymentRecord) model.Event {
 	unit := unitID(record)
 	if elsewhere := l.orphans[unit].elsewhere; elsewhere != "" {
@@ -82,7 +82,7 @@ func (l *lookout) found(record model.DeploymentRecord) model.Event {
 		"cluster %s holds unit %s of class %s in package %s, which nobody recorded", l.name, unit, record.ClassKey, record.PackageName)
 }
 
-// together makes one event of many, unless last says the same.
+// together merges many events into one, unless last already says the same.
 func (l *lookout) together(events []model.Event, last model.Event) []model.Event {
 	var examples []string
 	for _, event := range events[:min(len(events), 3)] {
@@ -96,8 +96,8 @@ func (l *lookout) together(events []model.Event, last model.Event) []model.Event
 	return []model.Event{one}
 }
 
-// tellKept raises the alarm that orphans are kept because they are so many: once
-// as long as it is so, over changes of leader too.
+// tellKept raises the alarm that there are too many orphans to remove. It does so once per
+// occurrence, even across leader changes.
 func (l *lookout) tellKept(ctx context.Context, count, all int) {
 	if l.kept {
 		return
@@ -123,8 +123,8 @@ func (l *lookout) event(kind model.EventType, reason, unit, format string, args 
 	}
 }
 
-// toldBefore returns the newest event of drift about each unit in this cluster, and
-// by reason those that are about many together.
+// toldBefore returns the newest drift event for each unit in this cluster. Events about many units
+// are keyed by their reason.
 func (l *lookout) toldBefore(ctx context.Context) (map[string]model.Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.StoreTimeout)
 	defer cancel()
@@ -161,7 +161,7 @@ func isOurs(reason string) bool {
 	return false
 }
 
-// write records events and tells whether that is certain.
+// write records events and reports whether the write definitely succeeded.
 func (l *lookout) write(ctx context.Context, events ...model.Event) bool {
 	if len(events) == 0 {
 		return true
