@@ -7,10 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// advance is what becomes of a cluster when something is observed. It tells
-// whether the result differs from what is recorded in something that counts, and
-// what people are to be told. It is pure: the same arguments, the same results. now
-// is what durations are measured by and does not jump, wall what is recorded.
+// advance returns a cluster's next state after an observation. It also reports whether the result
+// differs significantly from the recorded health, and which events to record. It is pure. now is
+// the monotonic time for measuring durations; wall is the time to record.
 func advance(cfg Config, s state, o observation, now, wall time.Time) (next state, changed bool, events []model.Event) {
 	before := s.health
 	switch {
@@ -37,15 +36,15 @@ func advance(cfg Config, s state, o observation, now, wall time.Time) (next stat
 	return s, significant(s.recorded, s.health), events
 }
 
-// becomeUnusable: that it cannot be called says nothing about the cluster, so
-// nothing is counted, and no circuit is needed.
+// becomeUnusable handles a cluster that this node cannot call. That says nothing about the cluster
+// itself, so no failure is counted and no circuit is needed.
 func (s *state) becomeUnusable(o observation, now time.Time) {
 	s.probes, s.calls, s.good = row{}, row{}, 0
 	s.circuit = ""
 	s.take(verdict{model.ClusterUnknown, o.reason, o.message}, now)
 }
 
-// takeReport: the CRM answered a probe.
+// takeReport handles an answered probe.
 func (s *state) takeReport(cfg Config, o observation, now, wall time.Time) {
 	lost := s.raw.reason == ReasonProbeFailed
 	s.probes = row{}
@@ -72,15 +71,15 @@ func (s *state) takeReport(cfg Config, o observation, now, wall time.Time) {
 	}
 	s.candidate = target
 	s.seen++
-	// Taken at once: the first word of a cluster, bad news that cannot be a
-	// hiccup, and whatever a cluster says that was lost and is back.
+	// These are accepted at once: a cluster's first report, bad news that cannot be a glitch, and
+	// any report from a lost cluster that is back.
 	atOnce := first || target.reason == ReasonNoReadyNodes || lost && s.good >= confirmations
 	if atOnce || s.seen >= confirmations {
 		s.take(target, now)
 	}
 }
 
-// takeMiss: a probe went unanswered.
+// takeMiss handles an unanswered probe.
 func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	s.probes.add(o.weight())
 	if o.twice {
@@ -94,7 +93,7 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 		s.open(cfg, now)
 		s.take(lost, now)
 	case !s.allowed():
-		// It was the dispatcher's calls that opened it.
+		// The dispatcher's calls opened the circuit.
 		s.open(cfg, now)
 	case s.raw.uncertain():
 		s.take(verdict{model.ClusterUnknown, ReasonProbeFailed, o.message}, now)
@@ -106,9 +105,8 @@ func (s *state) takeMiss(cfg Config, o observation, now time.Time) {
 	}
 }
 
-// takeCall: a call of the dispatcher came back, or did not. One that was
-// answered shows that the CRM is there, so failed probes alone do not open the
-// circuit; but only probes close it.
+// takeCall handles the result of a dispatcher call. An answered call shows that the CRM is there,
+// so failed probes alone do not open the circuit. But only probes close it.
 func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	if o.outcome == answered {
 		s.health.LastSeen = wall
@@ -132,23 +130,22 @@ func (s *state) takeCall(cfg Config, o observation, now, wall time.Time) {
 	}
 }
 
-// forgetOldCalls drops failed calls that are so old that they are not in a row
-// with what fails now. While the circuit is open there are no calls, so none can
-// get old.
+// forgetOldCalls drops failed calls that are too old to count as consecutive with new failures.
+// While the circuit is open there are no calls, so failures do not expire.
 func (s *state) forgetOldCalls(cfg Config, now time.Time) {
 	if s.allowed() && now.Sub(s.callFailedAt) > 2*cfg.Interval+cfg.Timeout {
 		s.calls = row{}
 	}
 }
 
-// overThreshold tells whether so much failed in a row that the cluster is taken
-// for lost. One failure is never enough, unless the threshold is 1.
+// overThreshold reports whether there were enough consecutive failures to consider the cluster
+// lost. One failure is never enough, unless the threshold is 1.
 func (s *state) overThreshold(cfg Config) bool {
 	count, score := s.probes.count+s.calls.count, s.probes.score+s.calls.score
 	return score >= cfg.FailureThreshold && count >= min(confirmations, cfg.FailureThreshold)
 }
 
-// open opens the circuit, or keeps it open for another while.
+// open opens the circuit, or keeps it open for longer.
 func (s *state) open(cfg Config, now time.Time) {
 	again := !s.allowed() || !s.closedAt.IsZero() && now.Sub(s.closedAt) < cfg.RetryTimeout
 	if again {
@@ -161,16 +158,16 @@ func (s *state) open(cfg Config, now time.Time) {
 
 // take makes v the verdict.
 func (s *state) take(v verdict, now time.Time) {
-	// What an earlier leader held is no verdict, so the first one of this leader is no turn.
+	// A status that an earlier leader held is not a verdict, so this leader's first verdict does
+	// not count as a change.
 	if v.status != s.raw.status && !s.raw.uncertain() && !v.uncertain() && s.raw.reason != ReasonFlapping {
 		s.noteChange(v.status, now)
 	}
 	s.raw, s.seen = v, 0
 }
 
-// noteChange remembers a change of the verdict's status. One that goes on in the
-// direction of the one before is a part of it: a cluster that is lost is Degraded on
-// its way, and that is no turn.
+// noteChange remembers a change of the verdict's status. Consecutive changes in the same direction
+// count as one: a failing cluster passes through Degraded, and that is not flapping.
 func (s *state) noteChange(status string, now time.Time) {
 	last := &s.changes[flapChanges-1]
 	better := severity[status] < severity[s.raw.status]
@@ -183,7 +180,7 @@ func (s *state) noteChange(status string, now time.Time) {
 	*last = change{now, better, worst}
 }
 
-// settle works out what readers see: the verdict, unless it flaps.
+// settle computes the status that readers see: the verdict, unless it is flapping.
 func (s *state) settle(cfg Config, now, wall time.Time) {
 	last, first := s.changes[flapChanges-1].at, s.changes[0].at
 	flapping := s.held != "" || !first.IsZero() && now.Sub(first) <= flapWindow*cfg.Interval

@@ -8,34 +8,33 @@ import (
 
 // Config tunes probing and the circuit breakers.
 type Config struct {
-	// Interval between two probes of one cluster. Jittered by a tenth.
+	// Interval is the time between probes of one cluster. The jitter is 10%.
 	Interval time.Duration
 	// Timeout of one probe, the client's retries included.
 	Timeout time.Duration
-	// RetryAfter is how long after its beginning a probe is repeated that failed, or
-	// that nobody has answered yet; one that failed not later than after an Interval.
+	// RetryAfter is the time from the start of a failed or still unanswered probe to its retry. A
+	// failed probe is retried after Interval at the latest.
 	RetryAfter time.Duration
-	// SlowAfter makes a cluster Degraded when two probes in a row took longer
-	// and were answered all the same; 0: never.
+	// SlowAfter makes a cluster Degraded if two consecutive probes were answered but took longer
+	// than this; 0 means never.
 	SlowAfter time.Duration
 	// FailureThreshold is the number of failures in a row that makes a cluster
 	// Unhealthy and opens its circuit.
 	FailureThreshold int
-	// OpenTimeout is how long a circuit stays open before the first probe tries
-	// again. It doubles up to RetryTimeout while tries fail; a RetryTimeout below
-	// it is no growth.
+	// OpenTimeout is how long a circuit stays open before the next probe. It doubles up to
+	// RetryTimeout while probes fail. If RetryTimeout is smaller, it does not grow.
 	OpenTimeout  time.Duration
 	RetryTimeout time.Duration
-	// MaxOpenInterval bounds the time between two probes of an open circuit,
-	// whatever the two above say, so that a recovery is noticed.
+	// MaxOpenInterval limits the time between probes of an open circuit, overriding the two
+	// settings above, so that a recovery is noticed.
 	MaxOpenInterval time.Duration
-	// Workers is the number of probes in flight at once. Half of them are kept
-	// for clusters whose last probe was answered.
+	// Workers is the number of probes in flight at once. Half of them are reserved for clusters
+	// that answered their last probe.
 	Workers int
-	// RecordDelay is how long the first change waits for others, so that one
-	// command records them all.
+	// RecordDelay is how long the first change waits for more changes, so that one command records
+	// them all.
 	RecordDelay time.Duration
-	// StoreTimeout bounds one try to record.
+	// StoreTimeout bounds one attempt to record.
 	StoreTimeout time.Duration
 }
 
@@ -56,13 +55,13 @@ func DefaultConfig() Config {
 	}
 }
 
-// retryAfter is the pause before a failed probe is repeated.
+// retryAfter returns the delay before a failed probe is retried.
 func (c Config) retryAfter() time.Duration { return min(c.RetryAfter, c.Interval) }
 
-// Relook is how long it takes at most, from the beginning of a run or from the
-// moment at which a cluster stops answering, until two probes in a row have told:
-// the jittered interval until the first begins, the pause until it is repeated, and
-// the time-out of that; with some time to spare and to record it.
+// Relook returns the longest time until two consecutive probes have finished, counted from the
+// start of a run or from when a cluster stops answering. It is the sum of the jittered interval
+// before the first probe, the delay before the retry, the retry's timeout, a margin, and the time
+// to record the result.
 func (c Config) Relook() time.Duration {
 	retry := c.retryAfter()
 	first := c.Interval + c.Interval/10
@@ -70,10 +69,9 @@ func (c Config) Relook() time.Duration {
 	return first + second + max(c.Timeout, 2*c.RetryAfter) + c.Timeout/10 + c.RecordDelay
 }
 
-// Confirm is how long after one cluster was found lost all others are under
-// suspicion at the latest that were lost at the same moment. The first one has been
-// asked some times by then: as often as the threshold takes, where refused
-// connections weigh two.
+// Confirm returns the longest time from finding one cluster lost until all clusters that were lost
+// at the same moment are suspect. It allows for the probes that the first cluster has already had
+// by then: enough to reach the threshold, with refused connections counting double.
 func (c Config) Confirm() time.Duration {
 	retries := max((c.FailureThreshold+1)/2, min(confirmations, c.FailureThreshold)) - 1
 	return max(c.Relook()-time.Duration(retries)*9*c.retryAfter()/10, c.Timeout)

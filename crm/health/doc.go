@@ -1,14 +1,12 @@
-// Package health watches the clusters: on the leader it probes every CRM on its
-// own schedule, keeps a circuit breaker for each, makes a status of what it sees,
-// and records changes of it. On every node it tells readers how old a recorded
-// status is, and probes afresh when somebody asks for that.
+// Package health watches the clusters. On the leader it probes every CRM on its own schedule, keeps
+// a circuit breaker for each, derives a status, and records changes of that status. On every node
+// it tells readers how old a recorded status is, and runs a fresh probe on request.
 //
-// It must never write while nothing changes, move anything, or let one cluster
-// delay another. What a status means for deployments is for others to decide.
+// It must never write while nothing changes, move anything, or let one cluster delay another. Other
+// packages decide what a status means for deployments.
 //
-// A run owns one goroutine that schedules, one that records, and one for each
-// probe in flight, which are bounded; all have ended when Run returns. The state of
-// a run is guarded by one mutex that is never held over a call. What becomes of a
-// cluster when something is observed is a pure function, see advance. DESIGN.md
-// draws it.
+// A run owns one goroutine that schedules, one that records, and one for each probe in flight, up
+// to a limit. All have ended when Run returns. One mutex guards the state of a run and is never
+// held during a call. A cluster's next state after an observation is a pure function, see advance.
+// DESIGN.md has a diagram.
 package health

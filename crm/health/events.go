@@ -9,7 +9,7 @@ import (
 
 // Reasons of the events about clusters.
 const (
-	// EventConnected: a cluster is well of which nothing was known before.
+	// EventConnected: a previously unknown cluster is healthy.
 	EventConnected = "ClusterConnected"
 	EventRecovered = "ClusterRecovered"
 	EventDegraded  = "ClusterDegraded"
@@ -17,8 +17,8 @@ const (
 	EventUnknown   = "ClusterUnknown"
 )
 
-// transition tells of a change of status; first: nobody was told yet what the
-// cluster says.
+// transition returns the event for a change of status. first means that no status of the cluster
+// has been announced yet.
 func transition(before, now model.ClusterHealth, name string, first bool, at time.Time) model.Event {
 	was := "was " + before.Status
 	switch {

@@ -12,9 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Heard tells how a CRM took a call that showed it a term, when that began, and whether it was to
-// change something: what comes of it is whether the CRM obeys this control plane. It does not
-// block, and has no effect on a node that does not lead.
+// Heard receives the result of a call that carried a term, when the call began, and whether it was
+// meant to change something. From this the monitor learns whether the CRM obeys this control plane.
+// It does not block, and has no effect on a node that is not the leader.
 func (m *Monitor) Heard(cluster string, began time.Time, shown uint64, changes bool, err error) {
 	r := m.running.Load()
 	if r == nil || m.deps.Standing == nil {
@@ -25,12 +25,12 @@ func (m *Monitor) Heard(cluster string, began time.Time, shown uint64, changes b
 		a.purpose = toChange
 	}
 	if !a.judge(err) {
-		return // it may not even have looked at the term
+		return // the CRM may not even have checked the term
 	}
 	m.announce(r.heard(cluster, began, a))
 }
 
-// judge takes in how a call went, and tells whether that says anything about its term.
+// judge stores the result of a call, and reports whether it says anything about the call's term.
 func (a *answeredTerm) judge(err error) (tells bool) {
 	var call *crm.CallError
 	switch crm.ClassOf(err) {
@@ -46,15 +46,15 @@ func (a *answeredTerm) judge(err error) (tells bool) {
 	return true
 }
 
-// markOf makes a small number of a control plane's name.
+// markOf hashes a control plane's name to a small number.
 func markOf(self string) uint64 {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(self)) // never fails
 	return uint64(h.Sum32() & 0xffff)
 }
 
-// heard takes in what a CRM made of a term in a call that began then. A cluster may have another
-// CRM since: what the one before answers late says nothing about it.
+// heard processes a CRM's response to the term of a call that started at began. If the cluster has
+// switched to another CRM since, a late response from the previous one is ignored.
 func (r *run) heard(cluster string, began time.Time, a answeredTerm) news {
 	a.self, a.own = r.m.deps.Standing(r.term)
 	a.mark = markOf(a.self)
@@ -77,10 +77,11 @@ func (r *run) heard(cluster string, began time.Time, a answeredTerm) news {
 	return n
 }
 
-// alias finds what is added to our terms for another cluster that leads to the same CRM: by its
-// address, or because the CRM has seen the very term that only that one is shown. Whoever
-// renames a cluster has two for a while, which must not fence each other off. Whoever was filled
-// from the same backup begins at the same term as we do: one that has seen just that obeyed them.
+// alias returns the term base of another cluster that leads to the same CRM. Such a cluster has the
+// same address, or the CRM has seen exactly the term that is sent only to that cluster. During a
+// rename there are two clusters for one CRM, and they must not fence each other off. A match with
+// our own unraised term is no proof: a control plane restored from the same backup starts at the
+// same term, and the CRM may have obeyed that one.
 func (r *run) alias(e *entry, a answeredTerm) *uint64 {
 	for _, other := range r.entries {
 		fence := other.state.fence()
@@ -94,8 +95,8 @@ func (r *run) alias(e *entry, a answeredTerm) *uint64 {
 	return nil
 }
 
-// meet has calls to a CRM wait that is not known to have obeyed this control plane, until it
-// was asked whether it obeyed another one.
+// meet holds back calls to a CRM that is not known to have obeyed this control plane, until it has
+// been asked whether it obeyed another one.
 func (r *run) meet(e *entry) {
 	e.fence = e.state.fence()
 	if r.m.deps.Standing == nil {
@@ -107,10 +108,11 @@ func (r *run) meet(e *entry) {
 	e.held = e.state.asks
 }
 
-// inquire asks a CRM what it makes of our terms, if that is in question. The first time it is
-// shown far less than it will be: who has seen more obeyed somebody else, who may count as far as
-// we do, or soon will. Where it may have been ourselves it is one less. Only what is recorded is
-// shown, or a leader of the past could shut its successor out.
+// inquire tests whether a CRM accepts our terms, if that is in doubt. The first test uses a much
+// lower term than later calls will. A CRM that has seen a higher one has obeyed another control
+// plane, whose terms may be as high as ours now or soon. If we may have called the CRM before, the
+// test uses our term minus one. Only recorded terms are sent, or a former leader could lock out its
+// successor.
 func (r *run) inquire(ctx context.Context, e *entry) {
 	r.mu.Lock()
 	name, fence, asks, former := e.state.name, e.fence, e.state.asks && !e.raising(), e.state.former
@@ -146,15 +148,15 @@ func (r *run) inquire(ctx context.Context, e *entry) {
 	r.m.announce(r.heard(name, began, a))
 }
 
-// A question that got lost is repeated: without an answer the CRM might go on obeying two
-// control planes. Clients are replaced when the settings of a cluster are read again, which ends
-// the calls of the one before.
+// A lost test request is retried: without a response the CRM might keep obeying two control planes.
+// Requests can get lost when a cluster's settings are reloaded, because this replaces the client
+// and cancels its calls.
 const (
 	questionTries = 4
 	questionPause = 100 * time.Millisecond
 )
 
-// question asks a CRM for next to nothing, so that it looks at the term.
+// question sends a minimal request to a CRM, so that it checks the term.
 func (r *run) question(ctx context.Context, name string, shown uint64) error {
 	client, known := r.m.deps.Fleet.Client(name)
 	if !known {
@@ -166,7 +168,7 @@ func (r *run) question(ctx context.Context, name string, shown uint64) error {
 	return err
 }
 
-// showTerms takes in what is recorded of a CRM and us: from then on it may be shown.
+// showTerms accepts the recorded fence of a CRM. From then on its terms may be sent.
 func (r *run) showTerms(e *entry, recorded model.ClusterHealth) {
 	raising := e.raising()
 	e.fence = model.ClusterFence{}
@@ -178,12 +180,12 @@ func (r *run) showTerms(e *entry, recorded model.ClusterHealth) {
 	}
 }
 
-// raising tells whether it is still to be recorded what the CRM is shown, and that it is we who
-// show it: the next leader would take our calls for those of another control plane.
+// raising reports whether a new term base or fence holder still has to be recorded. Calls wait for
+// that, or the next leader would mistake them for those of another control plane.
 func (e *entry) raising() bool {
 	fence := e.state.fence()
 	return fence.Holder != e.fence.Holder || fence.Base != e.fence.Base
 }
 
-// callable tells whether calls may be made.
+// callable reports whether calls may be made.
 func (e *entry) callable() bool { return e.state.allowed() && !e.held && !e.raising() }

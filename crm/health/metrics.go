@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// monitorMetrics are the figures of a monitor. Those by cluster exist only while
-// this node leads and the cluster does.
+// monitorMetrics holds a monitor's metrics. Per-cluster metrics exist only while this node is the
+// leader and the cluster exists.
 type monitorMetrics struct {
 	set             *metrics.Set
 	probes          map[outcome]*metrics.Counter
@@ -55,7 +55,7 @@ func (m *monitorMetrics) show(cluster string, s *state) {
 	m.set.GetOrCreateGauge(circuitName(cluster), nil).Set(circuitLevel[s.circuit])
 }
 
-// hide takes back what show published.
+// hide removes the metrics that show published.
 func (m *monitorMetrics) hide(cluster string) {
 	m.set.UnregisterMetric(statusName(cluster))
 	m.set.UnregisterMetric(circuitName(cluster))

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is what a Monitor needs of a storage.Store.
+// Store is the part of storage.Store that a Monitor uses.
 type Store interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 }
@@ -25,28 +25,27 @@ type Fleet interface {
 	Client(name string) (crm.Client, bool)
 }
 
-// Deps are what a Monitor works with.
+// Deps holds a Monitor's dependencies.
 type Deps struct {
 	Store     Store
 	Fleet     Fleet
 	Inventory *inventory.Inventory
-	// Configured tells whether this node can speak for a cluster at all; one
-	// for which it says no is not probed and Unknown, NotConfigured. nil: all.
+	// Configured reports whether this node has the settings for a cluster. If not, the cluster is
+	// not probed and is Unknown with reason NotConfigured. nil means that all clusters are
+	// configured.
 	Configured func(cluster model.Cluster) bool
 	// Admitted is called when calls to a cluster are allowed again. It must not
 	// block. May be nil.
 	Admitted func(cluster string)
-	// Detected is called when a probe finds out what the cluster's document should say: that the
-	// CRM speaks gRPC, or that there is access to its Kubernetes. It must not block. May be nil.
+	// Detected is called when a probe detects a setting that belongs in the cluster's document: the
+	// CRM speaks gRPC, or its Kubernetes is accessible. It must not block. May be nil.
 	Detected func(cluster string)
-	// Standing is what CRMs know this control plane by: its name, and the term that they are
-	// shown before what is recorded of each is added. nil: what they make of terms is nobody's
-	// business.
+	// Standing returns how CRMs identify this control plane: its name, and its term before each
+	// CRM's recorded base is added. If it is nil, the monitor does not track terms.
 	Standing func(term uint64) (self string, own uint64)
 	Logger   *slog.Logger // may be nil
 	Metrics  *metrics.Set // may be nil
-	// Now is the clock of what is recorded; nil: time.Now. How long something
-	// lasts is measured by time that does not jump.
+	// Now is the clock for recorded times; nil means time.Now. Durations use a monotonic clock.
 	Now func() time.Time
 }
 
@@ -55,11 +54,11 @@ type Monitor struct {
 	cfg     Config
 	deps    Deps
 	metrics *monitorMetrics
-	// running is the run that is on; nil on a node that does not lead.
+	// running is the active run; nil on a node that is not the leader.
 	running atomic.Pointer[run]
 }
 
-// NewMonitor makes a monitor. It does no I/O.
+// NewMonitor creates a monitor. It does no I/O.
 func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -88,5 +87,5 @@ func NewMonitor(cfg Config, deps Deps) (*Monitor, error) {
 	return &Monitor{cfg: cfg, deps: deps, metrics: newMetrics(deps.Metrics)}, nil
 }
 
-// now is the present in UTC, without a monotonic part.
+// now returns the current time in UTC, without a monotonic part.
 func (m *Monitor) now() time.Time { return m.deps.Now().UTC().Round(0) }

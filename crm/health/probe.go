@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// probe asks a CRM how its cluster is. It returns soon after ctx ends, and in any
-// case after the timeout.
+// probe asks a CRM for its cluster's health. It returns soon after ctx ends, and at the latest
+// after the timeout.
 func (m *Monitor) probe(ctx context.Context, cluster model.Cluster) observation {
 	return m.probeWithin(ctx, cluster, m.cfg.Timeout)
 }
@@ -49,9 +49,9 @@ func (m *Monitor) probeWithin(ctx context.Context, cluster model.Cluster, timeou
 	return o
 }
 
-// insist is probe, but who does not answer soon is asked once more meanwhile: what is held
-// up by one lost packet is not lost, and where nobody is left both have waited in vain when
-// the time of the first is over. One answer is enough.
+// insist is like probe, but sends a second probe in parallel if the first is not answered soon. So
+// one lost packet does not make a cluster look lost, and if the cluster is really down, both probes
+// have failed by the first one's timeout. One response is enough.
 func (m *Monitor) insist(ctx context.Context, cluster model.Cluster) observation {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -79,9 +79,9 @@ func (m *Monitor) insist(ctx context.Context, cluster model.Cluster) observation
 	return second
 }
 
-// explainProbe says what the error of a probe means. A CRM that refuses to tell
-// its health is no better than one that is silent. One that refuses us is there:
-// because our credentials have expired nobody must be moved off it.
+// explainProbe classifies the error of a probe. A CRM that refuses to report its health is treated
+// like a silent one. A CRM that rejects our credentials is alive: expired credentials must not move
+// deployments off it.
 func explainProbe(err error) (o outcome, reason, message string) {
 	var call *crm.CallError
 	message = "the probe failed"
@@ -99,7 +99,7 @@ func explainProbe(err error) (o outcome, reason, message string) {
 	return missed, ReasonProbeFailed, message
 }
 
-// isRefused tells whether nobody listens where the CRM should be.
+// isRefused reports whether nothing listens at the CRM's address.
 func isRefused(err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return true
@@ -108,13 +108,13 @@ func isRefused(err error) bool {
 	if errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
 		return false
 	}
-	// An error of gRPC does not carry its cause.
+	// A gRPC error does not carry its cause.
 	var call *crm.CallError
 	return errors.As(err, &call) && call.NotSent && strings.HasPrefix(call.Reason, "cannot connect")
 }
 
-// explainCall says what the outcome of one of the dispatcher's calls tells of
-// the cluster; false: nothing.
+// explainCall turns the outcome of a dispatcher call into an observation. It returns false if the
+// outcome says nothing about the cluster.
 func explainCall(err error) (observation, bool) {
 	o := observation{call: true}
 	var call *crm.CallError
@@ -124,13 +124,13 @@ func explainCall(err error) (observation, bool) {
 	case !errors.As(err, &call) || call.Class == crm.ClassCanceled:
 		return o, false
 	case call.Class != crm.ClassRetryable || call.Status == statusTooManyRequests:
-		// Whoever refuses is there. What was not even sent tells nothing.
+		// A CRM that refuses a call is alive. A call that was not sent proves nothing.
 		return o, !call.NotSent
 	case call.NotSent && call.Reason == "too many calls in flight":
 		return o, false
 	case call.Status == statusInternal:
-		// The CRM is there and chokes on what it was sent. Other deployments
-		// must not wait for that.
+		// The CRM is alive but fails on this particular request. That must not block other
+		// deployments.
 		return o, false
 	}
 	o.outcome, o.reason, o.message = missed, ReasonCallsFailed, printable(call.Reason, maxMessage)
@@ -140,8 +140,7 @@ func explainCall(err error) (observation, bool) {
 	return o, true
 }
 
-// HTTP statuses of a CRM that is there: it does not let us in, is busy, and is in
-// trouble with this one call.
+// HTTP statuses from a CRM that is alive: it denies access, is busy, or fails on this one call.
 const (
 	statusUnauthorized    = 401
 	statusForbidden       = 403

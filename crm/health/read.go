@@ -7,9 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Allow tells whether a call to a cluster may be made now: its circuit is closed, and it
-// is known which term to show. While it is half open only probes are made. It is true
-// for a cluster that is not watched, and on a node that does not lead.
+// Allow reports whether a cluster may be called now: its circuit is closed, and the term to send is
+// known. While the circuit is half open, only probes are sent. Allow returns true for a cluster
+// that is not watched, and on a node that is not the leader.
 func (m *Monitor) Allow(cluster string) bool {
 	r := m.running.Load()
 	if r == nil {
@@ -21,8 +21,8 @@ func (m *Monitor) Allow(cluster string) bool {
 	return e == nil || e.callable()
 }
 
-// Report tells how a call to a cluster went; nil: it was answered. Refusals are
-// answers too. It is for calls that Allow let pass, and does not block.
+// Report receives the result of a call that Allow permitted; nil means that it was answered.
+// Refusals count as answers too. It does not block.
 func (m *Monitor) Report(cluster string, err error) {
 	r := m.running.Load()
 	if r == nil {
@@ -33,18 +33,18 @@ func (m *Monitor) Report(cluster string, err error) {
 	}
 }
 
-// Renewed tells that the client of a cluster was made anew, if its settings asked for that.
-// It does not block.
+// Renewed signals that a cluster's client was recreated, if its settings required that. It does not
+// block.
 func (m *Monitor) Renewed(cluster string) {
 	if r := m.running.Load(); r != nil {
 		r.renewed(cluster)
 	}
 }
 
-// Refresh probes a cluster now, on any node, and returns what that one probe
-// found: no damping, no memory. On the leader it counts like any other probe,
-// unless it fails right after one. Errors: not_found, or unavailable when ctx
-// ended before the answer; that the CRM does not answer is a result.
+// Refresh probes a cluster now, on any node, and returns the result of that one probe, without
+// damping or history. On the leader it counts like any other probe, unless it fails right after
+// another probe. Errors: not_found, or unavailable if ctx ended before the response. A CRM that
+// does not answer is a result, not an error.
 func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHealth, error) {
 	view, known := m.deps.Inventory.Cluster(cluster)
 	if !known {
@@ -85,8 +85,8 @@ func (m *Monitor) Refresh(ctx context.Context, cluster string) (model.ClusterHea
 	return s.health, nil
 }
 
-// refreshed takes in a probe that somebody asked for, and returns the live health
-// of the cluster, if it is watched.
+// refreshed processes a probe that a user requested, and returns the cluster's live health if it is
+// watched.
 func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth, n news, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,7 +94,7 @@ func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth
 	if e == nil {
 		return model.ClusterHealth{}, news{}, false
 	}
-	// Impatience must not make one hiccup look like several failures in a row.
+	// Rapid refreshes must not make one glitch look like several consecutive failures.
 	if o.outcome == answered || time.Since(e.begun) > r.m.cfg.Interval/2 {
 		n = r.take(e, o)
 		if e.queue != nil {
@@ -105,11 +105,10 @@ func (r *run) refreshed(cluster string, o observation) (live model.ClusterHealth
 	return e.state.health, n, true
 }
 
-// View is a recorded health as readers are to see it: with the time of the last
-// contact. The leader knows it once it has asked; until then, a moment after it
-// began, it says that what it tells is stale. Other nodes know that a cluster recorded as
-// answering had answered when the leader, from which they heard lastContact ago,
-// last probed it. A negative lastContact means never.
+// View returns a recorded health for readers, with the time of the last contact added. The leader
+// knows that time after its first probe; in the short time before, it marks the health as stale.
+// Other nodes infer it: a cluster that is recorded as answering did answer the leader's last probe,
+// and they heard from the leader lastContact ago. A negative lastContact means never.
 func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth {
 	seen := recorded.LastSeen
 	if r := m.running.Load(); r != nil {
@@ -126,8 +125,8 @@ func (m *Monitor) View(cluster string, recorded model.ClusterHealth, lastContact
 	return recorded
 }
 
-// lastSeen returns when a cluster last answered, and whether it was asked in this
-// run; watched is false for one that the run does not know.
+// lastSeen returns when a cluster last answered, and whether it was probed in this run. watched is
+// false if the run does not know the cluster.
 func (r *run) lastSeen(cluster string) (at time.Time, asked, watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,8 +137,8 @@ func (r *run) lastSeen(cluster string) (at time.Time, asked, watched bool) {
 	return e.state.health.LastSeen, !e.untouched, true
 }
 
-// answering tells whether a recorded health means that probes are answered; one
-// that flaps may or may not.
+// answering reports whether a recorded health means that probes are answered. For a flapping
+// cluster this is unknown.
 func answering(recorded model.ClusterHealth) bool {
 	switch recorded.Reason {
 	case ReasonProbeFailed, ReasonFlapping:

@@ -13,13 +13,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Bounds of one command.
+// Limits for one command.
 const (
 	maxClusters = 256
 	maxEvents   = 512
 )
 
-// Delays between two tries to record.
+// Delays between attempts to record.
 const (
 	retryMin = 100 * time.Millisecond
 	retryMax = 5 * time.Second
@@ -48,7 +48,7 @@ func (r *run) runRecorder(ctx context.Context) {
 	}
 }
 
-// batch is the next command; nil when there is nothing to record.
+// batch returns the next command, or nil if there is nothing to record.
 func (r *run) batch() *storage.RecordClusterHealth {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -66,7 +66,7 @@ func (r *run) batch() *storage.RecordClusterHealth {
 		}
 		delete(r.dirty, name)
 		state := &r.entries[name].state
-		// It may have come back to what is recorded; Since has not, then.
+		// The status may be back at the recorded one, but Since has still changed.
 		if significant(state.recorded, state.health) || told[name] {
 			command.Clusters = append(command.Clusters, storage.NamedHealth{Name: name, Health: state.health})
 		}
@@ -78,9 +78,9 @@ func (r *run) batch() *storage.RecordClusterHealth {
 	return &command
 }
 
-// commit proposes a command until it is known to be applied, each time under the
-// same id, so that it is applied once. It returns false when there is no use in
-// recording any more: the run or its term is over.
+// commit proposes a command until it is known to be applied. It always uses the same id, so the
+// command is applied once. It returns false if the run or its term is over, so that recording
+// should stop.
 func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) bool {
 	req := storage.Request{Command: command, ID: rand.Text(), LeaderTerm: r.term}
 	for delay := retryMin; ; delay = min(2*delay, retryMax) {
@@ -99,7 +99,7 @@ func (r *run) commit(ctx context.Context, command storage.RecordClusterHealth) b
 			r.m.deps.Logger.Info("cluster health is recorded by a newer leader", "term", r.term, "err", err)
 			return false
 		case errors.As(err, &refusal) && refusal.Code == model.CodeInvalid:
-			// It will not be taken however often it is sent.
+			// A retry would be refused too.
 			r.m.deps.Logger.Error("record of cluster health was refused", "clusters", len(command.Clusters), "err", err)
 			return true
 		}

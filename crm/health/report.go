@@ -11,14 +11,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Bounds of what is taken over from a CRM: it ends up in the replicated log.
+// Limits for data from a CRM, because it ends up in the replicated log.
 const (
 	maxName    = 253
 	maxVersion = 100
 	maxMessage = 500
 )
 
-// sanitise drops from a CRM's report what cannot be, and cuts what is too long.
+// sanitise drops impossible values from a CRM's report, and truncates long ones.
 func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 	clean := model.ClusterHealth{
 		ClusterName: printable(report.ClusterName, maxName), Status: status(report.Status),
@@ -28,7 +28,7 @@ func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 	if clean.ClusterName == "" {
 		clean.ClusterName = name
 	}
-	if report.Reason == crm.ReasonNoKubernetes { // the client says it; other reasons are found here
+	if report.Reason == crm.ReasonNoKubernetes { // this reason comes from the client; all others are determined here
 		clean.Reason = report.Reason
 	}
 	if report.CRMVersion != nil {
@@ -41,7 +41,7 @@ func sanitise(report model.ClusterHealth, name string) model.ClusterHealth {
 	return clean
 }
 
-// status maps a CRM's word to one of ours; what is not known is Unknown.
+// status maps a CRM's status to one of ours. Unrecognized values become Unknown.
 func status(word string) string {
 	for _, known := range []string{model.ClusterHealthy, model.ClusterDegraded, model.ClusterUnhealthy} {
 		if strings.EqualFold(word, known) {
@@ -59,7 +59,7 @@ func share(value *float64) *float64 {
 	return value
 }
 
-// printable cuts a text and drops what does not print.
+// printable truncates a text and drops unprintable characters.
 func printable(text string, most int) string {
 	if len(text) > most {
 		text = text[:most]
@@ -72,7 +72,7 @@ func printable(text string, most int) string {
 	}, strings.ToValidUTF8(text, ""))
 }
 
-// assess is the verdict that one answered probe speaks for.
+// assess returns the verdict that one answered probe suggests.
 func assess(cfg Config, report model.ClusterHealth, took time.Duration) verdict {
 	explain := func(otherwise string) string {
 		if report.Message != "" {
@@ -98,26 +98,25 @@ func assess(cfg Config, report model.ClusterHealth, took time.Duration) verdict 
 	return verdict{status: model.ClusterHealthy}
 }
 
-// takeFigures takes over what a report says besides the status. Figures stay when
-// contact is lost: they tell how large the cluster was, and how many clusters a
-// deployment needs must not depend on which of them is down.
+// takeFigures copies everything but the status from a report. The numbers are kept when contact is
+// lost: they show how large the cluster was, and the number of clusters that a deployment needs
+// must not depend on which of them is down.
 func (s *state) takeFigures(report model.ClusterHealth) {
 	s.health.ClusterName, s.health.CRMVersion = report.ClusterName, report.CRMVersion
 	s.health.NodeCount, s.health.ReadyNodes, s.health.InPlace = report.NodeCount, report.ReadyNodes, report.InPlace
 	s.health.Availability, s.health.Load = report.Availability, report.Load
 }
 
-// By how much a figure must differ from what is recorded to be recorded anew. It
-// is a distance, not a rounding: a figure that swings around the edge of two
-// rounded ones would be written at every probe.
+// How much a number must differ from the recorded one to be recorded again. This is a distance, not
+// rounding: a number that hovers around a rounding boundary would be written at every probe.
 const (
 	availabilityStep = 0.001
 	loadStep         = 0.1
 )
 
-// significant tells whether now differs from what is recorded in something that
-// is worth a write. Times, the messages of CRMs and the number of units that
-// they count are not: they are written along with what is.
+// significant reports whether now differs enough from the recorded health to be written. Times, CRM
+// messages and the CRM's unit count do not trigger a write; they are only written along with other
+// changes.
 func significant(recorded, now model.ClusterHealth) bool {
 	return saysWhatToDo(now.Reason) && recorded.Message != now.Message || recorded.Status != now.Status || recorded.Reason != now.Reason || recorded.Circuit != now.Circuit ||
 		recorded.ClusterName != now.ClusterName || differ(recorded.CRMVersion, now.CRMVersion) ||
@@ -126,7 +125,8 @@ func significant(recorded, now model.ClusterHealth) bool {
 		loadDiffers(recorded.Load, now.Load)
 }
 
-// saysWhatToDo tells whether the message of a reason names what a person has to mend on the nodes.
+// saysWhatToDo reports whether the message for a reason names something that an operator must fix
+// on the nodes.
 func saysWhatToDo(reason string) bool {
 	return reason == ReasonNoClient || reason == crm.ReasonNoKubernetes
 }
@@ -151,7 +151,7 @@ func apart(a, b *float64, step float64) bool {
 	if a == nil || b == nil {
 		return a != b
 	}
-	// A hair less than the step, for steps that binary fractions cannot hold.
+	// Slightly less than the step, because binary fractions cannot represent every step exactly.
 	return math.Abs(*a-*b) >= step*(1-1e-6)
 }
 

@@ -11,13 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// run is one term of a leader. All that it knows ends with it: the next leader
-// goes on from what is recorded.
+// run is one term of a leader. Its state ends with it: the next leader continues from the recorded
+// health.
 type run struct {
 	m    *Monitor
 	term uint64
 
-	// mu guards what follows. It is not held over calls.
+	// mu guards the fields below. It is not held during calls.
 	mu      sync.Mutex
 	entries map[string]*entry
 	// inherited is how many clusters there were when the run began.
@@ -28,10 +28,9 @@ type run struct {
 	dirty  map[string]bool
 	events []model.Event
 
-	// wake and record tell the scheduler and the recorder to look; each holds
-	// at most one such word.
+	// wake and record wake up the scheduler and the recorder. Each holds at most one signal.
 	wake, record chan struct{}
-	// over: the run has ended and takes nothing in any more.
+	// over means that the run has ended and accepts no more input.
 	over bool
 }
 
@@ -40,8 +39,8 @@ type run struct {
 // goroutines have ended when it returns. Runs must not overlap.
 func (m *Monitor) Run(ctx context.Context, term uint64) { m.Begin(ctx, term)() }
 
-// Begin is the first part of Run: it takes the clusters in, so that Allow and Heard know
-// them. The caller must run the rest.
+// Begin is the first part of Run: it loads the clusters, so that Allow and Heard know them. The
+// caller must then call rest.
 func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 	r := &run{
 		m: m, term: term,
@@ -71,14 +70,14 @@ func (m *Monitor) Begin(ctx context.Context, term uint64) (rest func()) {
 	}
 }
 
-// follow takes a change of the inventory in.
+// follow processes a change from the inventory.
 func (r *run) follow(change inventory.Change) {
 	if r.followed(change) {
 		r.m.deps.Admitted(change.Cluster)
 	}
 }
 
-// followed is follow, and tells whether calls may be made again.
+// followed does the work of follow, and reports whether calls are allowed again.
 func (r *run) followed(change inventory.Change) (admitted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,8 +109,8 @@ func (r *run) followed(change inventory.Change) (admitted bool) {
 	return waited && e.callable()
 }
 
-// renewed tells that the client of a cluster fits its settings: a probe before that may have
-// gone to where the cluster was before.
+// renewed is called when a cluster's client matches its settings. An earlier probe may have gone to
+// the old address.
 func (r *run) renewed(cluster string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,14 +120,14 @@ func (r *run) renewed(cluster string) {
 	}
 }
 
-// renew has e probed at once, and the first answer count.
+// renew probes e at once, and accepts the first response without confirmation.
 func (r *run) renew(e *entry) {
 	e.state.anew, e.state.tries = true, 0
 	r.hurry(e)
 }
 
-// introduce begins to watch a cluster, or takes a newer record of one of which
-// nothing is known yet.
+// introduce starts to watch a cluster. If it is already watched but nothing has been observed yet,
+// it uses the newer record.
 func (r *run) introduce(e *entry, view *inventory.ClusterView) *entry {
 	name := view.Spec.Name
 	if e == nil {
@@ -149,8 +148,8 @@ func (r *run) introduce(e *entry, view *inventory.ClusterView) *entry {
 	return e
 }
 
-// changedSince tells whether a cluster's document was written after its status began, as
-// when a node starts with corrected settings.
+// changedSince reports whether a cluster's document was written after its status began, as when a
+// node starts with corrected settings.
 func changedSince(spec model.Cluster, since *time.Time) bool {
 	return since != nil && spec.UpdatedAt != nil && spec.UpdatedAt.After(*since)
 }
@@ -162,14 +161,14 @@ func sameTime(a, b *time.Time) bool {
 	return a.Equal(*b)
 }
 
-// sameCRM tells whether two documents lead to the same CRM in the same way. One that leaves the
-// protocol open is asked at once, to find it out.
+// sameCRM reports whether two documents lead to the same CRM in the same way. A cluster without a
+// protocol is probed at once, to detect it.
 func sameCRM(a, b model.Cluster) bool {
 	return a.BaseURL == b.BaseURL && a.Protocol == b.Protocol && a.Detects(model.DetectedProtocol) == b.Detects(model.DetectedProtocol) && a.ManagedBy == b.ManagedBy &&
 		reflect.DeepEqual(a.Auth, b.Auth) && reflect.DeepEqual(a.TLS, b.TLS)
 }
 
-// hurry has e probed at once, or right after the probe that is in flight.
+// hurry probes e at once, or right after the probe that is in flight.
 func (r *run) hurry(e *entry) {
 	e.absent = 0
 	if e.queue == nil {
@@ -179,7 +178,7 @@ func (r *run) hurry(e *entry) {
 	r.plan(e, 0)
 }
 
-// plan has e probed after a while.
+// plan schedules a probe of e after a delay.
 func (r *run) plan(e *entry, after time.Duration) {
 	r.schedule.add(e, time.Now().Add(after))
 	poke(r.wake)
@@ -194,7 +193,7 @@ func (r *run) forget(name string) {
 	}
 }
 
-// forgetAll ends what outlives the goroutines of the run: its metrics.
+// forgetAll removes the run's metrics, which would otherwise outlive its goroutines.
 func (r *run) forgetAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -204,7 +203,7 @@ func (r *run) forgetAll() {
 	}
 }
 
-// runScheduler begins probes when they are due, until ctx ends. wg counts them.
+// runScheduler starts probes when they are due, until ctx ends. wg counts them.
 func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -222,8 +221,8 @@ func (r *run) runScheduler(ctx context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// beginDue begins the probes that are due and says how long to wait for the
-// next; negative: until woken.
+// beginDue starts the probes that are due and returns how long to wait for the next. A negative
+// value means until woken.
 func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -237,7 +236,7 @@ func (r *run) beginDue(ctx context.Context, wg *sync.WaitGroup) time.Duration {
 		e.begun = now
 		spec, probe := e.spec, r.m.insist
 		if !e.state.allowed() {
-			probe = r.m.probe // a single try
+			probe = r.m.probe // a single attempt
 		}
 		wg.Go(func() {
 			o := probe(ctx, spec)
@@ -254,13 +253,12 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 	defer r.mu.Unlock()
 	r.schedule.done(doubtful)
 	poke(r.wake)
-	// The end of the run says nothing about the cluster, nor does an answer
-	// about one that is not the run's any more.
+	// Ignore the result if the run has ended, or if the cluster is no longer part of it.
 	if ctx.Err() != nil || r.entries[e.state.name] != e {
 		return news{}
 	}
 	if o.absent && e.absent < patience {
-		// A new cluster's client is made when the change is seen elsewhere.
+		// Another goroutine creates a new cluster's client when it sees the change.
 		e.absent++
 		r.plan(e, min(r.m.cfg.Interval, absentDelay<<e.absent))
 		return news{}
@@ -286,25 +284,25 @@ func (r *run) probed(ctx context.Context, e *entry, o observation, doubtful bool
 	return n
 }
 
-// A client that is not found is looked for again this often, the first time
-// after twice the delay, before the cluster is said to have none.
+// A missing client is looked up again this many times before the cluster is reported as having
+// none. The first retry comes after twice the delay.
 const (
 	patience    = 6
 	absentDelay = 10 * time.Millisecond
 )
 
-// news is what others are told of a change once no lock is held.
+// news describes a change that is announced once no lock is held.
 type news struct {
 	cluster          string
 	before, now      model.ClusterHealth
 	changed          bool
 	opened, admitted bool
-	// needsHand: it can only be mended by a person, who should find it in the log although
-	// the status is still Unknown.
+	// needsHand means that only an operator can fix the problem, so it is logged although the
+	// status is still Unknown.
 	needsHand bool
 }
 
-// take makes of an observation what becomes of the cluster.
+// take applies an observation to the cluster's state.
 func (r *run) take(e *entry, o observation) news {
 	before := e.state
 	next, changed, events := advance(r.m.cfg, before, o, time.Now(), r.m.now())
@@ -325,7 +323,7 @@ func (r *run) take(e *entry, o observation) news {
 	return n
 }
 
-// announce tells operators, and who waits for the cluster, what changed.
+// announce reports a change to operators and to the components that wait for the cluster.
 func (m *Monitor) announce(n news) {
 	if n.changed || n.needsHand {
 		level := slog.LevelInfo
@@ -343,7 +341,7 @@ func (m *Monitor) announce(n news) {
 	}
 }
 
-// report takes in how one of the dispatcher's calls went.
+// report processes the result of a dispatcher call.
 func (r *run) report(cluster string, o observation) (n news) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -359,7 +357,7 @@ func (r *run) report(cluster string, o observation) (n news) {
 	return n
 }
 
-// poke leaves word on a channel that holds one.
+// poke sends a signal on a channel with a buffer of one, without blocking.
 func poke(word chan<- struct{}) {
 	select {
 	case word <- struct{}{}:

@@ -16,22 +16,22 @@ type entry struct {
 	// untouched: nothing has been observed since the state was seeded.
 	untouched bool
 
-	// due is when the next probe is to begin. The entry is in queue, at
-	// position, unless a probe is in flight; again asks for another right after.
+	// due is when the next probe starts. The entry is in queue, at position, unless a probe is in
+	// flight. again requests another probe right after that one.
 	due      time.Time
 	queue    *queue
 	position int
 	again    bool
-	// held: no calls are made before the CRM was asked about terms. fence is what is
-	// recorded of it: calls wait for what they show.
+	// held blocks calls until the CRM has been tested for terms. fence is its recorded fence: calls
+	// wait until their term is recorded.
 	held  bool
 	fence model.ClusterFence
-	// changed: its settings did, and the client for them may still be in the making.
+	// changed means that its settings changed, and the new client may not exist yet.
 	changed bool
-	// moved is when its calls began to go to the CRM that it has now, at the latest.
+	// moved is the latest time at which calls may have switched to the cluster's current CRM.
 	moved time.Time
-	// absent counts the times in a row that no client was found, begun the
-	// last probe.
+	// absent counts the consecutive times that no client was found. begun is when the last probe
+	// started.
 	absent int
 	begun  time.Time
 }
@@ -62,13 +62,13 @@ func (q *queue) Pop() any {
 	return e
 }
 
-// schedule says which cluster is probed next. Those that may well not answer
-// have a queue of their own and at most half of the workers: however many hang,
-// the others are probed in time.
+// schedule decides which cluster is probed next. Suspect clusters, which may not answer, have their
+// own queue and at most half of the workers. So however many clusters hang, the others are probed
+// on time.
 type schedule struct {
 	workers        int
 	sure, suspects queue
-	// Probes in flight, and those of them for suspects.
+	// busy counts the probes in flight, and doubtful those of suspect clusters.
 	busy, doubtful int
 }
 
@@ -90,8 +90,8 @@ func (s *schedule) drop(e *entry) {
 	}
 }
 
-// take removes and returns the entry to probe now, and whether it is a suspect.
-// When there is none it says how long to wait; negative: until something changes.
+// take removes and returns the entry to probe now, and whether it is suspect. If there is none, it
+// returns how long to wait; a negative value means until something changes.
 func (s *schedule) take(now time.Time) (e *entry, doubtful bool, wait time.Duration) {
 	if s.busy >= s.workers {
 		return nil, false, -1
@@ -117,7 +117,7 @@ func (s *schedule) take(now time.Time) (e *entry, doubtful bool, wait time.Durat
 	return next, doubtful, 0
 }
 
-// done gives a worker back.
+// done releases a worker.
 func (s *schedule) done(doubtful bool) {
 	s.busy--
 	if doubtful {
@@ -132,16 +132,16 @@ func (q *queue) first() *entry {
 	return q.entries[0]
 }
 
-// soon is how long after its beginning a run takes at most to begin the first
-// probes of so many clusters, and of all that it knows nothing good of.
+// A new run starts the first probes of soonCount clusters within soon. It also probes all clusters
+// that are not recorded as healthy within that time.
 const (
 	soon      = 250 * time.Millisecond
 	soonCount = 100
 )
 
-// firstDelay is when a cluster is first probed in a run of so many: at once when
-// nothing good is known of it; else soon, since until then only what an earlier
-// leader recorded can be told.
+// firstDelay returns when a cluster is first probed in a run with the given number of clusters:
+// almost at once if it is not recorded as healthy, and otherwise soon. Until then, readers see only
+// what an earlier leader recorded.
 func firstDelay(cfg Config, s *state, clusters int) time.Duration {
 	within := soon
 	if s.health.Status == model.ClusterHealthy {
@@ -150,9 +150,9 @@ func firstDelay(cfg Config, s *state, clusters int) time.Duration {
 	return rand.N(min(within, cfg.Interval))
 }
 
-// secondDelay is the time from the first probe of a run to the second. They are
-// spread over the interval, as the first ones are not. A cluster that did not
-// answer has the usual pause: a hiccup at the beginning must not look like two.
+// secondDelay returns the time between a run's first and second probe of a cluster. Unlike the
+// first probes, the second ones are spread over the interval. A cluster that did not answer gets
+// the usual delay, so that one glitch at the start does not look like two.
 func secondDelay(cfg Config, s *state) time.Duration {
 	if s.suspect() {
 		return delay(cfg, s)
@@ -160,9 +160,9 @@ func secondDelay(cfg Config, s *state) time.Duration {
 	return rand.N(cfg.Interval)
 }
 
-// delay is the time from the beginning of one probe to that of the next. One that
-// failed is repeated soon, until it is known what became of the cluster. One that
-// answers calls and no probes comes to no such end, and has its interval again.
+// delay returns the time from the start of one probe to the start of the next. A failed probe is
+// retried soon, until the cluster's status is clear. For a cluster that answers calls but not
+// probes this never happens, so it returns to the normal interval.
 func delay(cfg Config, s *state) time.Duration {
 	switch {
 	case s.circuit == model.CircuitOpen:
@@ -173,7 +173,7 @@ func delay(cfg Config, s *state) time.Duration {
 	return wait.Jitter(cfg.Interval, 0.1)
 }
 
-// openDelay is how long an open circuit stays alone after tries failed.
+// openDelay returns how long an open circuit waits after the given number of failed probes.
 func openDelay(cfg Config, tries int) time.Duration {
 	delay, longest := cfg.OpenTimeout, max(cfg.OpenTimeout, cfg.RetryTimeout)
 	for ; tries > 0 && delay < longest; tries-- {

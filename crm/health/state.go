@@ -14,25 +14,25 @@ const (
 	ReasonCallerRefused = "CallerRefused"
 	// ReasonNoClient: the cluster's settings cannot be used, see the message.
 	ReasonNoClient = "NoClient"
-	// ReasonProbeFailed: the CRM did not answer, or not with health.
+	// ReasonProbeFailed: the CRM did not answer, or its response was not a health report.
 	ReasonProbeFailed = "ProbeFailed"
 	// ReasonCallsFailed: it answers probes, but not the dispatcher's calls.
 	ReasonCallsFailed = "CallsFailed"
-	// ReasonSlow: its answers take long.
+	// ReasonSlow: its responses are slow.
 	ReasonSlow = "Slow"
 	// ReasonNoReadyNodes: it reports that no node is ready.
 	ReasonNoReadyNodes = "NoReadyNodes"
-	// The CRM says so itself.
+	// The CRM itself reports this status.
 	ReasonReportedDegraded  = "ReportedDegraded"
 	ReasonReportedUnhealthy = "ReportedUnhealthy"
 	ReasonReportedUnknown   = "ReportedUnknown"
 	// ReasonTermRefused: it obeys another control plane.
 	ReasonTermRefused = "TermRefused"
-	// ReasonFlapping: the status changes so often that the worse one is held.
+	// ReasonFlapping: the status changes so often that the worst one is kept.
 	ReasonFlapping = "Flapping"
 )
 
-// needsHand tells whether a cluster is unusable until somebody changes settings.
+// needsHand reports whether a cluster is unusable until an operator changes its settings.
 func needsHand(reason string) bool {
 	switch reason {
 	case ReasonNotConfigured, ReasonCallerRefused, ReasonNoClient, ReasonTermRefused:
@@ -41,42 +41,42 @@ func needsHand(reason string) bool {
 	return false
 }
 
-// Numbers behind the hysteresis. Those of intervals are in Config.Interval.
+// Constants for the hysteresis. Intervals are multiples of Config.Interval.
 const (
-	// confirmations is how many probes in a row must say the same before a
-	// status is taken, and how many must fail before anything is thought of it.
+	// confirmations is how many consecutive probes must agree before a status is accepted, and how
+	// many must fail before the failures have any effect.
 	confirmations = 2
-	// flapChanges within flapWindow intervals are flapping, which ends after
-	// calmAfter intervals without one.
+	// A cluster is flapping after flapChanges changes within flapWindow intervals. Flapping ends
+	// after calmAfter intervals without a change.
 	flapChanges = 4
 	flapWindow  = 30
 	calmAfter   = 15
 )
 
-// state is all that a run knows of one cluster. It is a value: advance makes the
-// next one.
+// state is everything that a run knows about one cluster. It is a value: advance returns the next
+// one.
 type state struct {
 	name string
-	// health is what readers see, recorded what the store holds of it.
+	// health is what readers see, and recorded is what the store holds.
 	health, recorded model.ClusterHealth
 
-	// known: it was told what the cluster says, by this leader or one before.
+	// known means that this or an earlier leader has announced the cluster's status.
 	known bool
 
-	// raw is the verdict before flapping is damped; candidate is the one that
-	// probes speak for meanwhile, seen times in a row.
+	// raw is the verdict before flapping is damped. candidate is the verdict that recent probes
+	// suggest, and seen counts how many in a row did.
 	raw, candidate verdict
 	seen           int
 
-	// probes and calls are the failures in a row; good the answered probes.
+	// probes and calls count consecutive failures; good counts answered probes.
 	probes, calls row
 	callFailedAt  time.Time
 	good          int
 
 	obedience
 
-	// anew: its settings changed since it was last heard of. What was found with the old
-	// ones says little, so the first answer counts.
+	// anew means that the settings changed since the cluster last answered. Results with the old
+	// settings mean little, so the first response is accepted at once.
 	anew bool
 
 	circuit string
@@ -84,14 +84,13 @@ type state struct {
 	tries              int
 	openedAt, closedAt time.Time
 
-	// changes are the times of the newest changes of raw.status, the oldest
-	// first; held is the status that is held while it flaps, else empty.
+	// changes are the latest changes of raw.status, oldest first. held is the status that is kept
+	// while the cluster is flapping, and empty otherwise.
 	changes [flapChanges]change
 	held    string
 }
 
-// change is one change of the verdict's status, in one direction, and the worst
-// status of it.
+// change is one move of the verdict's status in one direction, with the worst status during it.
 type change struct {
 	at     time.Time
 	better bool
@@ -101,17 +100,17 @@ type change struct {
 // verdict is a status with its explanation.
 type verdict struct{ status, reason, message string }
 
-// same compares what counts: the message may vary from probe to probe.
+// same compares verdicts but ignores the message, which may vary from probe to probe.
 func (v verdict) same(other verdict) bool {
 	return v.status == other.status && v.reason == other.reason
 }
 
-// uncertain tells that nothing was ever learnt from the cluster itself.
+// uncertain reports whether nothing was ever learned from the cluster itself.
 func (v verdict) uncertain() bool {
 	return v.status == model.ClusterUnknown && v.reason != ReasonReportedUnknown
 }
 
-// row is failures in a row. score is their weight.
+// row counts consecutive failures. score is their total weight.
 type row struct{ count, score int }
 
 func (r *row) add(weight int) {
@@ -119,30 +118,30 @@ func (r *row) add(weight int) {
 	r.score += weight
 }
 
-// observation is one thing that happened between us and a CRM.
+// observation is the result of one interaction with a CRM.
 type observation struct {
-	// call: one of the dispatcher's calls; else a probe.
+	// call is true for a dispatcher call and false for a probe.
 	call    bool
 	outcome outcome
 	// reason and message explain an outcome other than answered.
 	reason, message string
-	// report is the answer to a probe, and took how long it was in coming.
+	// report is the response to a probe, and took is its latency.
 	report model.ClusterHealth
 	took   time.Duration
-	// absent: unusable because no client was found.
+	// absent means that the outcome is unusable because no client was found.
 	absent bool
-	// terms, when not nil, is what the CRM made of a term, and all that was observed.
+	// terms, if not nil, is the CRM's response to a term. The other fields are then unused.
 	terms *answeredTerm
-	// twice: it was asked once more while nobody answered, and that failed as well.
+	// twice means that a second probe was sent while the first was unanswered, and it failed too.
 	twice bool
 }
 
-// failed tells whether the CRM should have answered and did not.
+// failed reports whether the CRM should have answered but did not.
 func (o observation) failed() bool { return o.outcome == missed || o.outcome == refused }
 
-// weight is how much a failure counts towards the threshold. A refused connection
-// counts double: it is not an overload. A probe that waited long counts for those that
-// would have failed meanwhile.
+// weight returns how much a failure counts toward the threshold. A refused connection counts
+// double, because it cannot be an overload. A probe that waited long also counts for the probes
+// that would have failed meanwhile.
 func (o observation) weight() int {
 	if o.outcome == refused {
 		return 2
@@ -150,26 +149,25 @@ func (o observation) weight() int {
 	return 1 + int(o.took/longWait)
 }
 
-// longWait is the time for which a failed probe counts as another one.
+// longWait is how long a failed probe must have waited to count as one more failure.
 const longWait = 2 * time.Second
 
 // outcome of a probe or a call.
 type outcome uint8
 
 const (
-	// answered, whatever the answer says.
+	// answered: the CRM responded, whatever it said.
 	answered outcome = iota
 	// missed: no answer, too late, a server error, or garbage.
 	missed
-	// refused: nobody listens.
+	// refused: nothing listens at the address.
 	refused
 	// unusable: this node cannot call the cluster at all.
 	unusable
 )
 
-// seed is the state of a cluster of which only the recorded health is known.
-// What a leader before had concluded goes on: Since stays, an open circuit is
-// open, failures that were counted are not forgotten.
+// seed builds a cluster's state from its recorded health. The previous leader's conclusions carry
+// over: Since stays, an open circuit stays open, and counted failures are kept.
 func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) state {
 	s := state{name: name, health: recorded, recorded: recorded, circuit: recorded.Circuit}
 	s.known = !recorded.LastSeen.IsZero()
@@ -192,9 +190,9 @@ func seed(cfg Config, name string, recorded model.ClusterHealth, now time.Time) 
 	return s
 }
 
-// recallCalm counts the time since the last change that was recorded, which is when the cluster was
-// seen last, towards the end of its flapping. Else leaders that follow each other soon would hold a
-// cluster that is well at its worst status for ever, and deployments would leave it.
+// recallCalm counts the time since the last recorded change toward the end of flapping. That change
+// is recorded as the time when the cluster was last seen. Without this, frequent leader changes
+// would keep a healthy cluster at its worst status forever, and deployments would leave it.
 func (s *state) recallCalm(wall time.Time) {
 	if s.held != "" {
 		last := &s.changes[flapChanges-1]
@@ -202,10 +200,10 @@ func (s *state) recallCalm(wall time.Time) {
 	}
 }
 
-// allowed tells whether calls may be made.
+// allowed reports whether calls may be made.
 func (s *state) allowed() bool {
 	return s.circuit != model.CircuitOpen && s.circuit != model.CircuitHalfOpen
 }
 
-// suspect tells whether the next probe may well go unanswered.
+// suspect reports whether the next probe is likely to go unanswered.
 func (s *state) suspect() bool { return s.probes.count > 0 || !s.allowed() }

@@ -8,70 +8,72 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// EventClaimed: a CRM that obeyed another control plane is shown higher terms than that one's.
+// EventClaimed: a CRM obeyed another control plane, and we now send it higher terms.
 const EventClaimed = "ClusterClaimed"
 
-// obedience is what is known of how a CRM takes our terms, besides what is recorded.
+// obedience is the in-memory state of whether a CRM accepts our terms.
 type obedience struct {
-	// outranked says why the CRM does not obey; empty: it does, as far as is known.
+	// outranked is why the CRM does not obey, or "" if it does as far as we know.
 	outranked string
-	// looks: the CRM looks at the terms of calls that change nothing, too.
+	// looks means that the CRM also checks the terms of read-only calls.
 	looks bool
-	// asks: the next probe that is answered is followed by a question about terms. doubted
-	// is the refusal that it is about; nil: it is the first one.
+	// asks means that a test of terms follows the next answered probe. doubted is the refusal to be
+	// tested, or nil for the first test.
 	asks    bool
 	doubted *answeredTerm
-	// former: we called it before it was recorded whom it obeys.
+	// former means that we called the CRM before any fence was recorded for it.
 	former bool
 }
 
-// purpose is what a call was made for that showed a term.
+// purpose is the reason for a call that carried a term.
 type purpose uint8
 
 const (
-	// toAsk about terms, and nothing else.
+	// toAsk only tests the term.
 	toAsk purpose = iota
-	// toLook at what the CRM holds.
+	// toLook reads what the CRM holds.
 	toLook
-	// toChange it.
+	// toChange changes what the CRM holds.
 	toChange
 )
 
-// answeredTerm is what a CRM made of the term that a call carried.
+// answeredTerm is a CRM's response to the term that a call carried.
 type answeredTerm struct {
 	purpose purpose
-	// self names this control plane, own is its term without what the cluster's record adds.
+	// self is the name of this control plane, and own is its term without the cluster's recorded
+	// base.
 	self string
 	own  uint64
-	// mark keeps another control plane from coming to the same term by the same steps: a term
-	// tells clusters that lead to one CRM, see alias.
+	// mark keeps another control plane from reaching the same term by the same steps. This matters
+	// because the term identifies clusters that lead to the same CRM, see alias.
 	mark uint64
-	// address is where the CRM was asked.
+	// address is where the call was sent.
 	address string
-	// shown is the term that the call carried, due the one that was to be shown to the CRM
-	// then.
+	// shown is the term that the call carried, and due is the regular term for the CRM at that
+	// time.
 	shown, due uint64
-	// refused: the CRM has seen a newer one, which is seen; 0: it does not say which.
+	// refused means that the CRM has seen a newer term. seen is that term, or 0 if the CRM does not
+	// name it.
 	refused bool
 	seen    uint64
-	// silent: a question got no answer that tells anything.
+	// silent means that a test got no usable response.
 	silent bool
-	// alias is what is added to our terms for another cluster that leads to the same CRM;
-	// nil: there is none.
+	// alias is the term base of another cluster that leads to the same CRM, or nil if there is
+	// none.
 	alias *uint64
 }
 
-// knows tells whether the CRM has obeyed this control plane, as far as is recorded.
+// knows reports whether the fence shows that the CRM has obeyed this control plane.
 func (a *answeredTerm) knows(fence model.ClusterFence) bool {
 	return fence.Holder == a.self && fence.Address == a.address
 }
 
-// held is what is recorded when it does.
+// held returns the fence to record if the CRM obeys this control plane.
 func (a *answeredTerm) held(base uint64, proven bool) model.ClusterFence {
 	return model.ClusterFence{Holder: a.self, Address: a.address, Base: base, Proven: proven}
 }
 
-// fence is what is recorded of the CRM and us, or will be.
+// fence returns the CRM's fence, as it is or will be recorded.
 func (s *state) fence() model.ClusterFence {
 	if s.health.Fence == nil {
 		return model.ClusterFence{}
@@ -79,10 +81,10 @@ func (s *state) fence() model.ClusterFence {
 	return *s.health.Fence
 }
 
-// takeTerm: a CRM obeyed, or has seen a newer term. A control plane that it never obeyed was
-// installed anew, or restored, and goes on above what the CRM has seen: once, for who is refused
-// after that was replaced itself. Two that did so in turns would never end. news is false when
-// nothing was learnt.
+// takeTerm handles a CRM that obeyed, or that has seen a newer term. If the CRM never obeyed this
+// control plane, we were newly installed or restored, and we raise our terms above what it has
+// seen. This happens only once: a later refusal means that we have been replaced ourselves, and two
+// control planes would otherwise outbid each other forever. news is false if nothing was learned.
 func (s *state) takeTerm(a answeredTerm, wall time.Time) (events []model.Event, news bool) {
 	before, outranked, doubted := s.fence(), s.outranked, s.doubted
 	fence := before
@@ -94,16 +96,16 @@ func (s *state) takeTerm(a answeredTerm, wall time.Time) (events []model.Event, 
 	}
 	switch {
 	case a.due < a.own+fence.Base:
-		return nil, false // it was sent before we went above that
+		return nil, false // the call was sent before we raised our terms
 	case a.silent && doubted != nil:
 		s.outranked = takenOver(doubted.seen)
 	case a.silent:
 	case !a.refused && a.purpose == toAsk && doubted != nil:
-		// It does not look at the terms of questions, so that it answered ours before never
-		// meant that it obeyed us.
+		// The CRM does not check the terms of test requests, so its earlier responses never meant
+		// that it obeyed us.
 		fence, events = s.claim(a, doubted.seen, wall)
 	case !a.refused && a.purpose == toLook && s.asks && !a.knows(fence):
-		return nil, false // Who counts as far as we do is only found by the question.
+		return nil, false // Only the test detects a control plane whose terms are as high as ours.
 	case !a.refused:
 		fence = s.obeyed(fence, a)
 	case a.seen > storage.MaxSeenTerm:
@@ -131,7 +133,7 @@ func (s *state) takeTerm(a answeredTerm, wall time.Time) (events []model.Event, 
 	return events, true
 }
 
-// obeyed: the CRM did what it was asked for.
+// obeyed handles a call that the CRM accepted.
 func (s *state) obeyed(fence model.ClusterFence, a answeredTerm) model.ClusterFence {
 	moved := fence.Holder == a.self && fence.Address != a.address
 	if a.purpose == toChange || s.looks || moved {
@@ -140,8 +142,8 @@ func (s *state) obeyed(fence model.ClusterFence, a answeredTerm) model.ClusterFe
 	return a.held(fence.Base, a.purpose == toChange || fence.Proven && a.knows(fence))
 }
 
-// claim goes above what the CRM has seen. Where it does not say what that is, the terms that it
-// is shown are doubled until it obeys.
+// claim raises our terms above the term that the CRM has seen. If the CRM does not name that term,
+// ours are doubled until it obeys.
 func (s *state) claim(a answeredTerm, seen uint64, wall time.Time) (fence model.ClusterFence, events []model.Event) {
 	before := s.fence()
 	message := fmt.Sprintf("its CRM obeyed another control plane, up to term %d: that one is refused there from now on", seen)
@@ -161,7 +163,7 @@ func (s *state) claim(a answeredTerm, seen uint64, wall time.Time) (fence model.
 		fence.Base = above - a.own
 		s.asks = a.refused && a.purpose != toChange
 		if before.Base > 0 && (before.Holder == "" || before.Holder == a.self) {
-			return fence, nil // it was told with the first step
+			return fence, nil // the first step already recorded the event
 		}
 	}
 	return fence, []model.Event{{
@@ -177,8 +179,9 @@ func takenOver(seen uint64) string {
 	return fmt.Sprintf("another control plane has taken it over: it has seen term %d", seen)
 }
 
-// outrankedBy is what readers see of a cluster that does not obey for a reason, if there is one.
-// It is Degraded, not Unhealthy: what runs there does so, and nobody is to be moved off it.
+// outrankedBy returns the verdict that readers see if there is a reason why the cluster does not
+// obey. It is Degraded, not Unhealthy: its units keep running, and no deployment should be moved
+// off it.
 func outrankedBy(v verdict, reason string) verdict {
 	if reason == "" || severity[v.status] > severity[model.ClusterDegraded] {
 		return v
