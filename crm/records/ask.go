@@ -8,21 +8,21 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// outcome is what one cluster answered.
+// outcome is one cluster's response.
 type outcome[T any] struct {
 	cluster string
 	value   T
 	err     error
 }
 
-// askAll puts a question to clusters in parallel and returns their outcomes in
-// the same order. It returns when all have answered or are out of time.
+// askAll queries clusters in parallel and returns their outcomes in the same order. It returns when
+// all have answered or timed out.
 func askAll[T any](ctx context.Context, r *Reader, clusters []string, question func(context.Context, string, crm.Client) (T, error)) ([]outcome[T], error) {
 	select {
 	case r.lists <- struct{}{}:
 		defer func() { <-r.lists }()
 	case <-ctx.Done():
-		return nil, &model.Error{Code: model.CodeUnavailable, Message: "too many questions to all clusters are being answered; try again", Err: ctx.Err()}
+		return nil, &model.Error{Code: model.CodeUnavailable, Message: "too many queries to all clusters are in progress; try again", Err: ctx.Err()}
 	}
 	outcomes := make([]outcome[T], len(clusters))
 	next := make(chan int)
@@ -42,7 +42,7 @@ func askAll[T any](ctx context.Context, r *Reader, clusters []string, question f
 	return outcomes, nil
 }
 
-// ask puts a question to one cluster, within its own deadline.
+// ask queries one cluster, with its own deadline.
 func ask[T any](ctx context.Context, r *Reader, cluster string, question func(context.Context, string, crm.Client) (T, error)) outcome[T] {
 	out := outcome[T]{cluster: cluster}
 	client, ok := r.fleet.Client(cluster)
@@ -60,18 +60,18 @@ func ask[T any](ctx context.Context, r *Reader, cluster string, question func(co
 	return out
 }
 
-// slots bounds how many questions each cluster is asked at once.
+// slots limits the concurrent queries per cluster.
 type slots struct {
 	perCluster int
 
-	// mu guards byCluster, which holds the clusters that are being asked.
+	// mu guards byCluster, which holds the clusters that are being queried.
 	mu        sync.Mutex
 	byCluster map[string]*slot
 }
 
 type slot struct {
 	taken chan struct{}
-	// users hold the slot or wait for it; without any it is dropped.
+	// users counts the callers that hold or wait for the slot. At 0 the slot is dropped.
 	users int
 }
 

@@ -12,8 +12,7 @@ import (
 
 // ClusterInventory is the recorded view of the clusters.
 type ClusterInventory interface {
-	// Infos returns all clusters, sorted by name. The caller must not change
-	// what it returns.
+	// Infos returns all clusters, sorted by name. The caller must not modify the result.
 	Infos() []model.ClusterInfo
 	// Cluster returns one cluster, and false when it does not exist.
 	Cluster(name string) (inventory.ClusterView, bool)
@@ -21,7 +20,7 @@ type ClusterInventory interface {
 	WaitFor(ctx context.Context, index uint64) error
 }
 
-// Prober knows more of the clusters than what is recorded.
+// Prober has fresher information about the clusters than the records.
 type Prober interface {
 	// View returns a cluster's health as readers should see it.
 	View(cluster string, recorded model.ClusterHealth, lastContact time.Duration) model.ClusterHealth
@@ -29,16 +28,16 @@ type Prober interface {
 	Refresh(ctx context.Context, cluster string) (model.ClusterHealth, error)
 }
 
-// Clusters is what the API tells of the clusters: the recorded state, with what
-// this node's prober adds. It answers from memory.
+// Clusters provides the API's view of the clusters: the recorded state, plus what this node's
+// prober adds. It answers from memory.
 type Clusters struct {
 	inventory   ClusterInventory
 	prober      Prober
 	lastContact func() time.Duration
 }
 
-// NewClusters joins an inventory and a prober. lastContact tells how long ago
-// this node heard from the leader (storage.Status.LastContact).
+// NewClusters combines an inventory and a prober. lastContact returns how long ago this node heard
+// from the leader (storage.Status.LastContact).
 func NewClusters(inv ClusterInventory, prober Prober, lastContact func() time.Duration) *Clusters {
 	return &Clusters{inventory: inv, prober: prober, lastContact: lastContact}
 }
@@ -78,8 +77,8 @@ func (c *Clusters) WaitFor(ctx context.Context, index uint64) error {
 	return c.inventory.WaitFor(ctx, index)
 }
 
-// Refresh asks a cluster's CRM how it is, now. That it does not answer is a
-// result. Errors: not_found, or *model.ClusterFailure when ctx ends before.
+// Refresh probes a cluster's CRM now. A CRM that does not answer is a result, not an error. Errors:
+// not_found, or *model.ClusterFailure if ctx ends first.
 func (c *Clusters) Refresh(ctx context.Context, name string) (model.ClusterHealth, error) {
 	health, err := c.prober.Refresh(ctx, name)
 	if err != nil && model.CodeOf(err) != model.CodeNotFound {

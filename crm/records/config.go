@@ -6,19 +6,17 @@ import (
 	"time"
 )
 
-// Config bounds what questions to CRMs may use up.
+// Config limits the resources that queries to CRMs may use.
 type Config struct {
 	// Timeout is how long one cluster may take to answer, all pages together.
 	Timeout time.Duration
-	// Parallel is how many clusters one question asks at once.
+	// Parallel is how many clusters one query calls concurrently.
 	Parallel int
-	// PerCluster is how many questions one cluster is asked at once.
+	// PerCluster is the limit of concurrent queries per cluster.
 	PerCluster int
-	// MaxLists is how many questions to all clusters run at once; further ones
-	// wait.
+	// MaxLists is the limit of concurrent queries to all clusters; further queries wait.
 	MaxLists int
-	// PageSize is how many records are asked for with one call, MaxRecords how
-	// many are taken from one cluster at most.
+	// PageSize is the number of records per call. MaxRecords is the limit per cluster.
 	PageSize   int
 	MaxRecords int
 }
@@ -31,7 +29,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns all that is wrong with c.
+// Validate returns all problems, joined.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Timeout <= 0 {

@@ -12,20 +12,20 @@ import (
 
 var (
 	errNoClient = errors.New("this node has no client for it")
-	errBusy     = errors.New("too many questions wait for its answer")
+	errBusy     = errors.New("too many queries to it are waiting")
 )
 
-// Classes of failures that no call has.
+// Classes of failures that do not come from a call.
 const (
 	classNoClient = "no_client"
 	classBusy     = "busy"
-	// classCircuitOpen: it was not asked, because it did not answer before.
+	// classCircuitOpen: the cluster was skipped because it did not answer earlier.
 	classCircuitOpen = "circuit_open"
 	classTimeout     = "timeout"
 	classTruncated   = "truncated"
 )
 
-// Failure words the failed call to a cluster's CRM for clients of the API.
+// Failure converts a failed call to a cluster's CRM into an error for API clients.
 func Failure(cluster string, err error) *model.ClusterFailure {
 	f := &model.ClusterFailure{Cluster: cluster, Code: model.CodeClusterUnavailable, Message: "its CRM did not answer", Err: err}
 	var known *model.ClusterFailure
@@ -41,7 +41,7 @@ func Failure(cluster string, err error) *model.ClusterFailure {
 		f.Class, f.Message = string(call.Class), call.Reason
 		f.Code = codeOf(call)
 		if cluster == "" {
-			f.Cluster = call.Cluster // the default one
+			f.Cluster = call.Cluster // the default cluster
 		}
 	case timedOut(err):
 		f.Code, f.Message = model.CodeClusterTimeout, "no answer in time"

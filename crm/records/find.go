@@ -11,8 +11,7 @@ import (
 // place is where a unit may be, and the id by which its CRM knows it.
 type place struct{ cluster, id string }
 
-// find asks where the unit may be. The first cluster that knows it ends the
-// search.
+// find queries the clusters where the unit may be. The first cluster that knows it ends the search.
 func find[T any](ctx context.Context, r *Reader, id, cluster string, question func(context.Context, place, crm.Client) (T, error)) (T, error) {
 	var none T
 	places, failed, err := r.places(id, cluster)
@@ -35,7 +34,7 @@ func find[T any](ctx context.Context, r *Reader, id, cluster string, question fu
 	outcomes, err := askAll(search, r, names, func(ctx context.Context, name string, client crm.Client) (T, error) {
 		value, err := question(ctx, place{name, ids[name]}, client)
 		if err == nil {
-			stop() // the others need not look any further
+			stop() // cancel the other queries
 		}
 		return value, err
 	})
@@ -45,8 +44,8 @@ func find[T any](ctx context.Context, r *Reader, id, cluster string, question fu
 	return verdict(id, outcomes, failed)
 }
 
-// verdict is what the outcomes of a search amount to. failed are clusters that
-// were not asked.
+// verdict combines the outcomes of a search into one result. failed are the clusters that were
+// skipped.
 func verdict[T any](id string, outcomes []outcome[T], failed []model.ClusterFailure) (T, error) {
 	var none T
 	unasked := len(failed)
@@ -69,11 +68,11 @@ func verdict[T any](id string, outcomes []outcome[T], failed []model.ClusterFail
 	return none, &failed[0]
 }
 
-// undecided words a search that ended with clusters missing: the unit may be in
-// any of them.
+// undecided returns the error for a search in which some clusters did not answer: the unit may be
+// in any of them.
 func undecided(id string, failed []model.ClusterFailure) error {
 	f := failed[0]
-	f.Message += fmt.Sprintf("; it may know unit %q, which no cluster that answered does", id)
+	f.Message += fmt.Sprintf("; it may have unit %q, which was not found in the clusters that answered", id)
 	if others := failed[1:]; len(others) > 0 {
 		names := make([]string, len(others))
 		for i, other := range others {
@@ -84,8 +83,8 @@ func undecided(id string, failed []model.ClusterFailure) error {
 	return &f
 }
 
-// places lists where a unit may be: in the cluster that is given, else where it
-// is recorded, else anywhere.
+// places lists where a unit may be: in the given cluster, or else where it is recorded, or else
+// anywhere.
 func (r *Reader) places(id, cluster string) (places []place, failed []model.ClusterFailure, err error) {
 	for _, ref := range r.inventory.FindUnit(id) {
 		if cluster != "" && ref.Cluster != cluster {
@@ -93,7 +92,7 @@ func (r *Reader) places(id, cluster string) (places []place, failed []model.Clus
 		}
 		at := place{ref.Cluster, ref.CRMID}
 		if at.id == "" {
-			// The CRM has not confirmed it; the id it was asked to run may do.
+			// The CRM has not confirmed the unit, so try the id that we requested.
 			at.id = ref.Unit
 		}
 		places = append(places, at)
@@ -106,7 +105,7 @@ func (r *Reader) places(id, cluster string) (places []place, failed []model.Clus
 		places = append(places, place{name, id})
 	}
 	if err == nil && len(names)+len(failed) == 0 {
-		err = model.Errorf(model.CodeClusterUnavailable, "there is no cluster that could be asked")
+		err = model.Errorf(model.CodeClusterUnavailable, "no cluster is available to query")
 	}
 	return places, failed, err
 }

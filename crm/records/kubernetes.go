@@ -12,7 +12,7 @@ import (
 
 var errNoKubernetes = errors.New("no access to Kubernetes")
 
-// askAs is ask for a question that needs access to the cluster's Kubernetes.
+// askAs is like ask, for a query that needs access to the cluster's Kubernetes.
 func askAs[C any](ctx context.Context, r *Reader, cluster string, question func(context.Context, C) error) error {
 	return ask(ctx, r, cluster, func(ctx context.Context, _ string, client crm.Client) (none struct{}, err error) {
 		able, is := client.(C)
@@ -23,7 +23,7 @@ func askAs[C any](ctx context.Context, r *Reader, cluster string, question func(
 	}).err
 }
 
-// refusal words an error of askAs for clients of the API.
+// refusal converts an error of askAs for API clients.
 func refusal(cluster string, err error) error {
 	failure := Failure(cluster, err)
 	switch class := crm.ClassOf(err); {
@@ -35,8 +35,8 @@ func refusal(cluster string, err error) error {
 	return failure
 }
 
-// CheckVolume asks the cluster of a unit for its volume. obstacle is why there will be none, and
-// since is when a bound claim was made. Both are zero if the cluster does not answer.
+// CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and since
+// is when a bound claim was created. Both are zero if the cluster does not answer.
 func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time) {
 	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
 		since, err = c.CheckVolume(ctx, crm.Origin{}, unit)

@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// podLog is the log of one pod on its way into an answer.
+// podLog is the log of one pod while a response is being built.
 type podLog struct {
 	crm.LogRequest
 	cluster string
@@ -28,7 +28,8 @@ type podLog struct {
 	err     error
 }
 
-// Logs reads the logs of the pods of units. What cannot be read is a note, unless nothing can.
+// Logs reads the logs of the pods of units. A log that cannot be read becomes a note; it is an
+// error only if none can be read.
 func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
 	logs := model.Logs{Lines: []model.LogLine{}, Notes: []string{}}
 	cursor, err := parseLogCursor(q.After)
@@ -65,7 +66,7 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 		}
 		answered = true
 		if p.cut || q.After != "" && len(p.lines) == p.Tail {
-			logs.Notes = append(logs.Notes, "pod "+p.Pod+" wrote more than one answer holds: older lines are left out")
+			logs.Notes = append(logs.Notes, "pod "+p.Pod+" logged more than fits into one response: older lines are omitted")
 		}
 		for _, line := range p.lines {
 			line.Cluster = p.cluster
@@ -90,7 +91,7 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 	return logs, nil
 }
 
-// logPods lists the pods of units, those in trouble first.
+// logPods lists the pods of units, unhealthy pods first.
 func (r *Reader) logPods(ctx context.Context, units []model.UnitStatus, dataGrid bool) (pods []*podLog, failures []error) {
 	sources, errs := make([][]crm.LogSource, len(units)), make([]error, len(units))
 	var listing sync.WaitGroup
@@ -119,8 +120,9 @@ func (r *Reader) logPods(ctx context.Context, units []model.UnitStatus, dataGrid
 	return append(pods, healthy...), failures
 }
 
-// logCursor has the time of the last line that a client got, by podLog.key. Each pod has its own,
-// because the clocks of machines differ. The client keeps it, so any node can answer next.
+// logCursor holds the time of the last line that a client got, by podLog.key. Each pod has its own
+// time, because the clocks of machines differ. The client keeps the cursor, so any node can serve
+// the next request.
 type logCursor map[uint64]time.Time
 
 func (p *podLog) key() uint64 {
@@ -131,7 +133,8 @@ func (p *podLog) key() uint64 {
 
 const cursorEntryBytes = 16
 
-// encode keeps the entries of pods, and the newest others: their cluster may answer again.
+// encode keeps the entries of the given pods. It also keeps the newest other entries, because their
+// cluster may answer again.
 func (c logCursor) encode(pods []*podLog) string {
 	var raw []byte
 	for i, key := range slices.SortedFunc(maps.Keys(c), func(a, b uint64) int { return c[b].Compare(c[a]) }) {
@@ -145,7 +148,7 @@ func (c logCursor) encode(pods []*podLog) string {
 func parseLogCursor(text string) (logCursor, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, "c"))
 	if err != nil || len(raw)%cursorEntryBytes != 0 {
-		return nil, model.Invalid([]model.Problem{{Path: "after", Message: "must be the member next of an earlier answer"}})
+		return nil, model.Invalid([]model.Problem{{Path: "after", Message: "must be the \"next\" value of an earlier response"}})
 	}
 	c := logCursor{}
 	for entry := range slices.Chunk(raw, cursorEntryBytes) {

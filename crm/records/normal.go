@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// normal fills in what a CRM left out, and puts the name by which the control
-// plane knows the cluster in place of the CRM's own.
+// normal fills in what a CRM left out, and replaces the CRM's own name for the cluster with the
+// control plane's.
 func normal(record model.DeploymentRecord, cluster string) model.DeploymentRecord {
 	record.ClusterName = &cluster
 	if record.DeploymentUnitID == "" {
@@ -21,9 +21,8 @@ func normal(record model.DeploymentRecord, cluster string) model.DeploymentRecor
 	return record
 }
 
-// selects reports whether a record passes the filters of q. environments are
-// those of its cluster: CRMs know nothing of them, and call an environment what
-// may be a namespace.
+// selects reports whether a record passes the filters of q. environments are those of its cluster.
+// CRMs do not know them: what a CRM calls an environment may be a namespace.
 func selects(q model.RecordQuery, record model.DeploymentRecord, environments []string) bool {
 	class := strings.TrimPrefix(record.ClassKey, record.PackageName+".")
 	return (q.Package == "" || q.Package == record.PackageName) &&

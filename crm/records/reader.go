@@ -18,24 +18,24 @@ type Fleet interface {
 	Client(name string) (crm.Client, bool)
 }
 
-// Inventory tells which clusters there are, and where a unit is recorded.
+// Inventory reports which clusters exist, and where a unit is recorded.
 type Inventory interface {
 	Clusters() []inventory.ClusterView
 	Cluster(name string) (inventory.ClusterView, bool)
 	FindUnit(id string) []inventory.UnitRef
 }
 
-// Reader asks CRMs. Its methods may be called from many goroutines.
+// Reader queries CRMs. It is safe for concurrent use.
 type Reader struct {
 	fleet     Fleet
 	inventory Inventory
 	cfg       Config
 	slots     slots
-	// lists has a place for each question to all clusters.
+	// lists has one slot for each running query to all clusters.
 	lists chan struct{}
 }
 
-// New makes a reader; cfg must be valid. It does no I/O.
+// New creates a reader; cfg must be valid. It does no I/O.
 func New(fleet Fleet, inv Inventory, cfg Config) *Reader {
 	return &Reader{
 		fleet: fleet, inventory: inv, cfg: cfg,
@@ -44,10 +44,9 @@ func New(fleet Fleet, inv Inventory, cfg Config) *Reader {
 	}
 }
 
-// List returns the records that q selects, over all clusters or of q.Cluster. A
-// cluster that does not answer is in Failed; one whose circuit is open is not
-// asked, unless it is named. Errors: invalid for a cluster that does not exist,
-// unavailable when too many others ask.
+// List returns the records that q selects, from all clusters or from q.Cluster. A cluster that does
+// not answer is listed in Failed. A cluster with an open circuit is skipped unless q names it.
+// Errors: invalid if the cluster does not exist, unavailable if too many queries are running.
 func (r *Reader) List(ctx context.Context, q model.RecordQuery) (model.RecordList, error) {
 	list := model.RecordList{Records: []model.DeploymentRecord{}}
 	names, err := r.asked(q.Cluster, &list.Failed)
@@ -70,8 +69,7 @@ func (r *Reader) List(ctx context.Context, q model.RecordQuery) (model.RecordLis
 	return list, nil
 }
 
-// asked names the clusters that a question goes to. Those that are not worth
-// asking are added to failed.
+// asked returns the clusters to query. Skipped clusters are added to failed.
 func (r *Reader) asked(only string, failed *[]model.ClusterFailure) ([]string, error) {
 	if only != "" {
 		if _, known := r.inventory.Cluster(only); !known {
@@ -86,7 +84,7 @@ func (r *Reader) asked(only string, failed *[]model.ClusterFailure) ([]string, e
 		if views[i].Health.Circuit == model.CircuitOpen {
 			*failed = append(*failed, model.ClusterFailure{
 				Cluster: name, Code: model.CodeClusterUnavailable, Class: classCircuitOpen,
-				Message: "it was not asked, since it has not answered for some time",
+				Message: "skipped, because it has not answered for some time",
 			})
 			continue
 		}
@@ -95,9 +93,9 @@ func (r *Reader) asked(only string, failed *[]model.ClusterFailure) ([]string, e
 	return names, nil
 }
 
-// pages reads the records of one cluster page by page. CRMs differ in what they
-// make of filters (the reference CRM ignores most and compares status with a
-// text), so only the package is sent and all are applied here.
+// pages reads the records of one cluster page by page. CRMs handle filters differently (the
+// reference CRM ignores most, and compares status as text). So only the package filter is sent, and
+// all filters are applied here.
 func (r *Reader) pages(ctx context.Context, cluster string, client crm.Client, q model.RecordQuery) ([]model.DeploymentRecord, error) {
 	var records []model.DeploymentRecord
 	seen := map[string]bool{}
@@ -106,7 +104,7 @@ func (r *Reader) pages(ctx context.Context, cluster string, client crm.Client, q
 	for {
 		page, err := client.Records(ctx, crm.Origin{}, crm.RecordFilter{Package: q.Package, Limit: r.cfg.PageSize, Offset: len(seen)})
 		if err != nil {
-			// What the pages before held is not the whole, and not worth less.
+			// The earlier pages are incomplete but still useful.
 			return finished(records), err
 		}
 		before := len(seen)
@@ -119,13 +117,13 @@ func (r *Reader) pages(ctx context.Context, cluster string, client crm.Client, q
 				records = append(records, record)
 			}
 		}
-		// The CRM's own limit may be below ours: a short page is the last one when
-		// nothing recorded is missing, unless there was more after another.
+		// The CRM's page limit may be below ours. A short page is the last one only if no recorded
+		// unit is missing and the previous page was not short too.
 		wasShort := short
 		short = len(page) < r.cfg.PageSize
 		switch {
 		case len(seen) == before, len(page) > r.cfg.PageSize:
-			// Nothing more, or a CRM that heeds no offset, or no limit.
+			// There are no more records, or the CRM ignores the offset or the limit.
 			return finished(records), nil
 		case short && !wasShort && len(seen) >= view.Units:
 			return finished(records), nil
@@ -143,10 +141,10 @@ func finished(records []model.DeploymentRecord) []model.DeploymentRecord {
 	return records
 }
 
-// Get returns a record by the unit's id or by the id that its CRM gave it. It
-// asks cluster, or where the unit is recorded, or else all clusters. Errors:
-// invalid for a cluster that does not exist, not_found when every cluster that
-// could hold it says so, else the *model.ClusterFailure of one that did not say.
+// Get returns a record by the unit's id or by its CRM's id. It asks the given cluster, or else the
+// cluster where the unit is recorded, or else all clusters. Errors: invalid if the cluster does not
+// exist; not_found if every possible cluster says that it lacks the unit; otherwise the
+// *model.ClusterFailure of a cluster that did not answer.
 func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error) {
 	return find(ctx, r, id, cluster, func(ctx context.Context, at place, client crm.Client) (model.DeploymentRecord, error) {
 		record, err := client.Record(ctx, crm.Origin{}, at.id)
@@ -154,7 +152,7 @@ func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentR
 	})
 }
 
-// Status returns the state of a unit as its CRM tells it; errors as Get.
+// Status returns the state of a unit as its CRM reports it. The errors are those of Get.
 func (r *Reader) Status(ctx context.Context, id, cluster string) (model.CRMStatus, error) {
 	return find(ctx, r, id, cluster, func(ctx context.Context, at place, client crm.Client) (model.CRMStatus, error) {
 		return client.Status(ctx, crm.Origin{}, at.id)
