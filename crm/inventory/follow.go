@@ -20,16 +20,15 @@ var kinds = []storage.Kind{storage.KindCluster, storage.KindClusterHealth, stora
 // prefixes under which they are stored, in the same order.
 var prefixes = []string{storage.ClusterPrefix, storage.ClusterHealthPrefix, storage.DeploymentPrefix, storage.UnitPrefix}
 
-// pageSize is how many documents are read in one view, which must be short.
+// pageSize is how many documents are read per view. Views must be short.
 const pageSize = 256
 
-// follow loads the state, publishes it and applies changes until an error. It
-// tells whether it came to publishing.
+// follow loads the state, publishes it and applies changes until an error occurs. loaded reports
+// whether it got as far as publishing.
 //
-// The stream is opened before the first page is read, so no change is missed.
-// Pages may be newer than the changes that are applied to them afterwards; that
-// sets a document back only until the stream has reached the index of the last
-// page, and nothing is published before.
+// The stream is opened before the first page is read, so no change is missed. A page may be newer
+// than the changes that are applied to it afterward. That reverts a document only until the stream
+// has reached the index of the last page, and nothing is published before then.
 func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 	watcher, err := i.store.Watch(ctx, storage.WatchOptions{Kinds: kinds})
 	if err != nil {
@@ -63,8 +62,8 @@ func (i *Inventory) follow(ctx context.Context) (loaded bool, err error) {
 	}
 }
 
-// catchUp applies the changes of the stream to s until it has reached target,
-// and returns the index that it is at.
+// catchUp applies the stream's changes to s until it has reached target, and returns the index that
+// it reached.
 func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *snapshot, target uint64) (uint64, error) {
 	delay := retryMin / 50
 	for {
@@ -83,7 +82,7 @@ func (i *Inventory) catchUp(ctx context.Context, watcher storage.Watcher, s *sna
 	}
 }
 
-// look takes what the stream has and does not wait for more.
+// look returns the changes that the stream has now, without waiting for more.
 func (i *Inventory) look(ctx context.Context, watcher storage.Watcher) ([]storage.Event, uint64, error) {
 	lookCtx, cancel := context.WithCancel(ctx)
 	cancel()
@@ -94,7 +93,7 @@ func (i *Inventory) look(ctx context.Context, watcher storage.Watcher) ([]storag
 	return events, index, err
 }
 
-// load reads all documents in pages and returns the index of the last.
+// load reads all documents in pages and returns the index of the last page.
 func (i *Inventory) load(ctx context.Context, s *snapshot) (uint64, error) {
 	var index uint64
 	for n, prefix := range prefixes {
@@ -115,8 +114,8 @@ func (i *Inventory) load(ctx context.Context, s *snapshot) (uint64, error) {
 	return index, nil
 }
 
-// loadPage reads some documents from start on and returns where to go on, or
-// nil after the last.
+// loadPage reads one page of documents from start. It returns the key to continue from, or nil
+// after the last page.
 func (i *Inventory) loadPage(r storage.Reader, s *snapshot, kind storage.Kind, prefix string, start []byte) ([]byte, error) {
 	var next []byte
 	count := 0
@@ -132,8 +131,7 @@ func (i *Inventory) loadPage(r storage.Reader, s *snapshot, kind storage.Kind, p
 	return next, err
 }
 
-// applyAll applies changes and returns the names of the clusters that they
-// concern.
+// applyAll applies changes and returns the names of the affected clusters.
 func (i *Inventory) applyAll(s *snapshot, events []storage.Event) map[string]bool {
 	touched, now := map[string]bool{}, time.Now()
 	i.former.note(events)
@@ -150,9 +148,9 @@ func (i *Inventory) applyAll(s *snapshot, events []storage.Event) map[string]boo
 	return touched
 }
 
-// put takes a document in. One that cannot be read, which no version of the
-// program writes, is told of and taken as absent: the rest must go on. now is zero
-// for a document that may be old.
+// put adds a document to the snapshot. No release writes unreadable documents, but if one appears,
+// it is logged and treated as absent so that the rest keeps working. now is zero for a document
+// that may be old.
 func (i *Inventory) put(s *snapshot, kind storage.Kind, key string, document []byte, now time.Time) {
 	if err := put(s, kind, key, document, now); err != nil {
 		i.metrics.unreadable.Inc()
@@ -190,7 +188,7 @@ func put(s *snapshot, kind storage.Kind, key string, document []byte, now time.T
 		}
 		deployment, cluster, id, ok := splitUnit(key)
 		if !ok {
-			return fmt.Errorf("unit key %q has not three parts", key)
+			return fmt.Errorf("unit key %q does not have three parts", key)
 		}
 		s.setUnit(UnitRef{Deployment: deployment, Cluster: cluster, Unit: id, CRMID: unit.CRMID, Phase: unit.Phase})
 	}
@@ -213,7 +211,7 @@ func remove(s *snapshot, kind storage.Kind, key string) {
 	}
 }
 
-// splitUnit takes DEPLOYMENT/CLUSTER/UNIT apart.
+// splitUnit splits DEPLOYMENT/CLUSTER/UNIT into its parts.
 func splitUnit(key string) (deployment, cluster, unit string, ok bool) {
 	deployment, rest, ok := strings.Cut(key, "/")
 	if !ok {
@@ -223,8 +221,8 @@ func splitUnit(key string) (deployment, cluster, unit string, ok bool) {
 	return deployment, cluster, unit, ok
 }
 
-// classOf reads PACKAGE.CLASS of a stored deployment; nothing else of it is
-// decoded, since observed states change often.
+// classOf reads PACKAGE.CLASS from a stored deployment. It decodes nothing else, since observed
+// states change often.
 func classOf(document []byte) (string, error) {
 	_, user, err := storage.SplitDocument(document)
 	if err != nil {

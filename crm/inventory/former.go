@@ -6,11 +6,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// former remembers units whose records were removed while this node ran. Without that
-// nobody could tell a unit that this control plane once made from one of another control
-// plane at the same CRM: their ids have the same form.
+// former remembers units whose records were removed while this node was running. It is the only way
+// to distinguish a unit that this control plane once created from a unit of another control plane
+// at the same CRM: their ids have the same form.
 //
-// It holds the newest ones, at least formerLimit and at most twice as many.
+// It holds the newest units, at least formerLimit and at most twice as many.
 type former struct {
 	mu             sync.Mutex
 	newest, before map[string]bool
@@ -33,7 +33,7 @@ func (f *former) has(unit string) bool {
 	return f.newest[unit] || f.before[unit]
 }
 
-// note remembers the units that changes remove.
+// note remembers the units that the given changes remove.
 func (f *former) note(events []storage.Event) {
 	for _, e := range events {
 		if e.Kind != storage.KindUnit || e.Type != storage.EventDelete {
@@ -45,8 +45,7 @@ func (f *former) note(events []storage.Event) {
 	}
 }
 
-// noteGone remembers the units of a snapshot that the next one, which was loaded anew,
-// does not have.
+// noteGone remembers the units that are in before but missing from the reloaded snapshot next.
 func (f *former) noteGone(before, next *snapshot) {
 	before.units.Scan(func(key string, ref *UnitRef) bool {
 		if _, there := next.units.Get(key); !there {
@@ -56,8 +55,8 @@ func (f *former) noteGone(before, next *snapshot) {
 	})
 }
 
-// Recorded tells whether a unit was recorded, for whatever cluster, since this node began to
-// run. False also where that is forgotten.
+// Recorded reports whether a unit was recorded for any cluster since this node started. It also
+// returns false if the unit has been forgotten.
 func (i *Inventory) Recorded(unit string) bool {
 	return len(i.FindUnit(unit)) > 0 || i.former.has(unit)
 }

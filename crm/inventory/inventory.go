@@ -16,14 +16,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Store is what an Inventory needs of a storage.Store.
+// Store is the part of storage.Store that an Inventory uses.
 type Store interface {
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 	Watch(ctx context.Context, opts storage.WatchOptions) (storage.Watcher, error)
 }
 
-// Inventory is the materialised view. Its methods may be called from many
-// goroutines; before the first load it is empty.
+// Inventory is the materialized view. It is safe for concurrent use, and empty before the first
+// load.
 type Inventory struct {
 	store   Store
 	logger  *slog.Logger
@@ -38,17 +38,16 @@ type Inventory struct {
 
 	// mu guards what follows.
 	mu sync.Mutex
-	// advanced is closed and replaced whenever included was looked at anew.
+	// advanced is closed and replaced whenever included is refreshed.
 	advanced chan struct{}
-	// interrupt ends the wait for the next change, so that the watcher tells
-	// how far it has come; nil while there is no such wait. poked keeps an
-	// interruption for the next one.
+	// interrupt cancels the wait for the next change, so that the watcher reports its current
+	// index. It is nil while nothing waits. poked saves an interruption for the next wait.
 	interrupt   context.CancelFunc
 	poked       bool
 	subscribers []*subscriber
 }
 
-// New makes an inventory. It does no I/O. logger and set may be nil.
+// New creates an inventory. It does no I/O. logger and set may be nil.
 func New(store Store, logger *slog.Logger, set *metrics.Set) *Inventory {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
@@ -62,15 +61,15 @@ func New(store Store, logger *slog.Logger, set *metrics.Set) *Inventory {
 	return i
 }
 
-// Delays between two tries to follow a store that answers with errors.
+// Delays between attempts to follow a store that returns errors.
 const (
 	retryMin = 50 * time.Millisecond
 	retryMax = 5 * time.Second
 )
 
-// Run loads the state and follows the store's changes until ctx ends, and
-// returns its error; or storage.ErrClosed when the store closed before. It is to
-// be called once. While the store does not answer, what is known stays.
+// Run loads the state and follows the store's changes until ctx ends. It returns ctx's error, or
+// storage.ErrClosed if the store closes first. Call it only once. While the store is unavailable,
+// the last known state stays.
 func (i *Inventory) Run(ctx context.Context) error {
 	delay := retryMin
 	for {
@@ -83,7 +82,7 @@ func (i *Inventory) Run(ctx context.Context) error {
 		}
 		var compacted *storage.CompactedError
 		if errors.As(err, &compacted) {
-			i.logger.Info("inventory fell behind the kept changes and is loaded again", "since", compacted.Since, "oldest", compacted.Oldest)
+			i.logger.Info("inventory fell behind the change history, reloading", "since", compacted.Since, "oldest", compacted.Oldest)
 		} else {
 			i.logger.Warn("inventory lost the stream of changes", "err", err)
 		}
@@ -99,13 +98,13 @@ func (i *Inventory) Run(ctx context.Context) error {
 // Ready is closed when the first load is complete.
 func (i *Inventory) Ready() <-chan struct{} { return i.ready }
 
-// WaitFor returns once the inventory includes everything up to index, and all
-// subscribers have been told. It fails with unavailable when ctx ends before.
+// WaitFor returns once the inventory includes everything up to index and all subscribers have been
+// notified. It fails with unavailable if ctx ends first.
 func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
 	if i.included.Load() >= index {
 		return nil
 	}
-	// The store first: there is no use in asking the watcher before it can know.
+	// Wait for the store first: the watcher cannot reach the index before the store does.
 	_, err := i.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(storage.Reader) error { return nil })
 	if err != nil {
 		return fmt.Errorf("wait for index %d: %w", index, err)
@@ -117,8 +116,8 @@ func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
 		}
 		select {
 		case <-advanced:
-			// A store may show a state a moment before it announces the
-			// changes, so one look may have come too early.
+			// A store may show a state a moment before it announces the changes, so one check may
+			// have come too early.
 			if i.included.Load() < index {
 				wait.For(ctx, time.Millisecond)
 			}
@@ -134,8 +133,8 @@ func (i *Inventory) WaitFor(ctx context.Context, index uint64) error {
 	}
 }
 
-// poke makes Run look how far the stream has come. It returns what is closed
-// afterwards, or true when index is already included.
+// poke makes Run check the stream's progress. It returns a channel that is closed after the check,
+// or true if index is already included.
 func (i *Inventory) poke(index uint64) (<-chan struct{}, bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -149,8 +148,7 @@ func (i *Inventory) poke(index uint64) (<-chan struct{}, bool) {
 	return i.advanced, false
 }
 
-// next waits for changes like the watcher's Next, and returns without any when
-// it was poked.
+// next waits for changes like the watcher's Next, but returns no changes if it is poked.
 func (i *Inventory) next(ctx context.Context, watcher storage.Watcher) ([]storage.Event, uint64, error) {
 	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()

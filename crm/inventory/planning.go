@@ -11,13 +11,13 @@ import (
 
 var _ plan.Neighbours = (*Inventory)(nil)
 
-// PlanClusters returns all clusters as planning sees them, sorted by name. The
-// units of deployment except are not counted; empty: all are. The caller owns
-// the slice; what its elements point to is shared.
+// PlanClusters returns all clusters as the planner sees them, sorted by name. The units of the
+// deployment except are not counted; pass "" to count all. The caller owns the slice, but the data
+// that its elements point to is shared.
 func (i *Inventory) PlanClusters(except string) []plan.Cluster {
 	s := i.current.Load()
-	// Health and documents change rarely, numbers of units all the time: only
-	// the latter are filled in each time.
+	// Health and documents change rarely, but unit counts change constantly. So only the counts are
+	// filled in on each call.
 	clusters := slices.Clone(s.base.get(s.planBase))
 	at := 0
 	s.counts.Scan(func(name string, units int) bool {
@@ -54,7 +54,7 @@ func (s *snapshot) planBase() []plan.Cluster {
 	return clusters
 }
 
-// planned is the cluster as planning sees it, without its units.
+// planned returns the cluster as the planner sees it, without its units.
 func (v *ClusterView) planned(name string) plan.Cluster {
 	cluster := plan.Cluster{
 		Name: name, Labels: v.Spec.Labels, Environments: v.Spec.Environments, Weight: v.weight(),
@@ -68,15 +68,15 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 	}
 	if capacity := v.capacity(); capacity != nil {
 		cluster.Capacity = int(*capacity)
-		// To planning 0 is no limit; here it is one that admits nothing.
+		// For the planner, 0 means no limit; here it means that nothing is admitted.
 		cluster.Cordoned = cluster.Cordoned || *capacity == 0
 	}
 	return cluster
 }
 
-// Manners are how the cluster's CRM treats its units. Only one that answered over HTTP
-// is known to speak our own contract, where another unit in place of a changed one is
-// all there is to a change; before that it counts as the platform's.
+// Manners returns how the cluster's CRM handles its units. Only a CRM that has answered over HTTP
+// is known to implement our own contract, in which a change simply replaces the unit. Until then a
+// CRM is assumed to be the platform's.
 func (v *ClusterView) Manners() plan.Manners {
 	spoken := !v.Health.LastSeen.IsZero()
 	return plan.Manners{
@@ -85,7 +85,7 @@ func (v *ClusterView) Manners() plan.Manners {
 	}
 }
 
-// hundredths is a share in hundredths, negative when there is none.
+// hundredths converts a share to percent. It returns a negative number if the share is unknown.
 func hundredths(share *float64) int {
 	if share == nil || math.IsNaN(*share) {
 		return -1
@@ -93,15 +93,15 @@ func hundredths(share *float64) int {
 	return int(math.Round(100 * max(0, min(*share, 1))))
 }
 
-// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS) that
-// belongs to another deployment than except, sorted. Units that are being deleted
-// do not count, here and in DeploymentClusters.
+// ClassClusters returns the clusters with a unit of a class (PACKAGE.CLASS), sorted. It ignores the
+// units of the deployment except. Like DeploymentClusters, it also ignores units that are being
+// deleted.
 func (i *Inventory) ClassClusters(class, except string) []string {
 	tree := i.current.Load().classUnits
 	prefix := class + "\x00"
 	var clusters []string
-	// After a find the rest of the cluster is jumped over, so that the work is
-	// by clusters, not by units.
+	// After a match, skip the rest of the cluster, so that the cost depends on the number of
+	// clusters, not units.
 	for from := prefix; ; {
 		var found string
 		tree.Ascend(from, func(key string, _ int) bool {

@@ -11,26 +11,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// snapshot is everything that is known at one index. Once published it is not
-// changed any more; edit makes the next one. Names hold no NUL, so keys joined by
-// it sort by their parts.
+// snapshot is everything that is known at one index. It is immutable once published; edit creates
+// the next one. Names contain no NUL, so keys joined with NUL sort by their parts.
 type snapshot struct {
 	// clusters by name. An entry may lack its document for a moment, when its
 	// health was read first.
 	clusters *btree.Map[string, *clusterEntry]
-	// counts are the units recorded by cluster, also of clusters that do not
-	// exist; no zeros.
+	// counts holds the number of recorded units per cluster, even for clusters that do not exist.
+	// It has no zero entries.
 	counts *btree.Map[string, int]
-	// units by cluster, deployment, unit; byDeployment by deployment, cluster,
-	// unit; ids by unit id or CRM id, then as units.
+	// units is keyed by cluster, deployment and unit; byDeployment by deployment, cluster and unit;
+	// ids by unit id or CRM id, followed by the key of units.
 	units, byDeployment, ids *btree.Map[string, *UnitRef]
 	// classes are the deployments' PACKAGE.CLASS.
 	classes *btree.Map[string, string]
-	// classUnits counts by class, cluster, deployment the units that are to
-	// stay; no zeros.
+	// classUnits counts the units that are not being deleted, by class, cluster and deployment. It
+	// has no zero entries.
 	classUnits *btree.Map[string, int]
 
-	// Worked out when first asked for; replaced when what they rest on changes.
+	// Computed on first use, and replaced when their inputs change.
 	base *once[[]plan.Cluster]
 	list *once[[]ClusterView]
 }
@@ -43,8 +42,8 @@ type clusterEntry struct {
 	noted time.Time
 }
 
-// setHealth returns the entry with another health. Its status is noted as of now
-// when it is another one, and stays noted when it is not.
+// setHealth returns the entry with a new health. If the status changed, noted is set to now;
+// otherwise it is kept.
 func (e clusterEntry) setHealth(health *model.ClusterHealth, now time.Time) clusterEntry {
 	if !sameStatus(e.health, health) {
 		e.noted = now
@@ -53,13 +52,13 @@ func (e clusterEntry) setHealth(health *model.ClusterHealth, now time.Time) clus
 	return e
 }
 
-// sameStatus tells whether two records are of one stretch of a status.
+// sameStatus reports whether two records belong to the same period of a status.
 func sameStatus(a, b *model.ClusterHealth) bool {
 	return a != nil && b != nil && a.Status == b.Status &&
 		(a.Since == b.Since || a.Since != nil && b.Since != nil && a.Since.Equal(*b.Since))
 }
 
-// keepNotes takes over from an earlier snapshot what it noted and holds still.
+// keepNotes copies the noted times that are still valid from an earlier snapshot.
 func (s *snapshot) keepNotes(before *snapshot) {
 	before.clusters.Scan(func(name string, old *clusterEntry) bool {
 		entry := s.entry(name)
@@ -71,7 +70,7 @@ func (s *snapshot) keepNotes(before *snapshot) {
 	})
 }
 
-// once is a value that is made when it is first asked for.
+// once is a value that is computed on first use.
 type once[T any] struct {
 	once  sync.Once
 	value T
@@ -96,8 +95,8 @@ func newSnapshot() *snapshot {
 	}
 }
 
-// edit returns a snapshot with the same content that may be changed until it is
-// published. Only Run's goroutine may call it: a copy marks its original.
+// edit returns a copy of the snapshot that may be changed until it is published. Only Run's
+// goroutine may call it, because copying writes to the original.
 func (s *snapshot) edit() *snapshot {
 	return &snapshot{
 		clusters:     s.clusters.Copy(),
@@ -112,7 +111,7 @@ func (s *snapshot) edit() *snapshot {
 	}
 }
 
-// join makes a key of its parts.
+// join builds a key from its parts.
 func join(parts ...string) string { return strings.Join(parts, "\x00") }
 
 // under calls fn with the entries whose key begins with the parts, in order,
@@ -134,7 +133,7 @@ func add(tree *btree.Map[string, int], key string, delta int) {
 	}
 }
 
-// setCluster replaces a cluster's entry; one with nothing in it is dropped.
+// setCluster replaces a cluster's entry. An empty entry is dropped.
 func (s *snapshot) setCluster(name string, entry clusterEntry) {
 	if entry == (clusterEntry{}) {
 		s.clusters.Delete(name)
@@ -179,15 +178,15 @@ func (s *snapshot) count(ref *UnitRef, delta int) {
 	s.list = &once[[]ClusterView]{}
 }
 
-// countClass counts a unit for the class of its deployment, as far as that is
-// known. A unit that is on its way out is no neighbour any more.
+// countClass counts a unit for the class of its deployment, if that is known. A unit that is being
+// deleted no longer counts for affinity.
 func (s *snapshot) countClass(ref *UnitRef, delta int) {
 	if class, known := s.classes.Get(ref.Deployment); known && ref.Phase != model.UnitDeleting {
 		add(s.classUnits, join(class, ref.Cluster, ref.Deployment), delta)
 	}
 }
 
-// setClass sets the class of a deployment; empty: it is gone.
+// setClass sets the class of a deployment; "" means that the deployment is gone.
 func (s *snapshot) setClass(deployment, class string) {
 	if before, _ := s.classes.Get(deployment); before == class {
 		return

@@ -6,23 +6,22 @@ import (
 	"strings"
 )
 
-// Change is a cluster whose document or recorded health changed, came or went.
-// That units come and go is no change.
+// Change describes a cluster that was added or removed, or whose document or recorded health
+// changed. Adding or removing units is not a Change.
 type Change struct {
 	Cluster string
-	// Before is nil for a cluster that came, After for one that went. A cluster
-	// that went and came again meanwhile has both, and another CreatedAt.
+	// Before is nil for an added cluster, and After for a removed one. A cluster that was removed
+	// and added again has both, with different CreatedAt.
 	Before, After *ClusterView
 }
 
 type subscriber struct{ fn func(Change) }
 
-// Subscribe has fn called with every change from now on, in the order of
-// changes, from Run's goroutine: after readers see the change, before WaitFor
-// returns for it. fn must not block, nor call WaitFor. The first load is a change
-// of every cluster; who subscribes later asks Clusters after it has subscribed,
-// and may then be told again what it has seen. After cancel fn is not called any
-// more, except by a call that has begun.
+// Subscribe calls fn with every change from now on, in order, from Run's goroutine. Each call comes
+// after readers can see the change and before WaitFor returns for it. fn must not block or call
+// WaitFor. The first load counts as a change of every cluster. A later subscriber should call
+// Clusters after subscribing, and may then get changes that it has already seen. After cancel, fn
+// is not called again, but a call in progress may finish.
 func (i *Inventory) Subscribe(fn func(Change)) (cancel func()) {
 	s := &subscriber{fn: fn}
 	i.mu.Lock()
@@ -35,8 +34,8 @@ func (i *Inventory) Subscribe(fn func(Change)) (cancel func()) {
 	}
 }
 
-// publish makes a snapshot the current one and tells the subscribers what
-// changed. touched are the names of clusters that may have; nil: any.
+// publish makes a snapshot current and notifies the subscribers of changes. touched names the
+// clusters that may have changed; nil means any.
 func (i *Inventory) publish(s *snapshot, index uint64, touched map[string]bool) {
 	before := i.current.Swap(s)
 	changes := differences(before, s, touched)
@@ -56,7 +55,7 @@ func (i *Inventory) publish(s *snapshot, index uint64, touched map[string]bool) 
 	i.include(index)
 }
 
-// differences are the clusters that differ between two snapshots, by name.
+// differences returns the clusters that differ between two snapshots, sorted by name.
 func differences(before, after *snapshot, touched map[string]bool) []Change {
 	if touched == nil {
 		touched = map[string]bool{}
@@ -88,7 +87,7 @@ func differences(before, after *snapshot, touched map[string]bool) []Change {
 	return changes
 }
 
-// visible is the entry of a cluster that exists, or nil.
+// visible returns the entry of an existing cluster, or nil.
 func (s *snapshot) visible(name string) *clusterEntry {
 	if entry, known := s.clusters.Get(name); known && entry.spec != nil {
 		return entry

@@ -12,26 +12,26 @@ type ClusterView struct {
 	Spec model.Cluster
 	// Health as recorded; Unknown with reason NotProbed when there is none.
 	Health model.ClusterHealth
-	// Noted is when this node saw Health.Status begin, by its own clock that does
-	// not jump; zero when it was so already when this node began to look.
-	// Health.Since is by the clock of whoever led then.
+	// Noted is when this node saw Health.Status begin, on its own monotonic clock. It is zero if
+	// the status began before this node started to watch. Health.Since uses the clock of the leader
+	// at that time.
 	Noted time.Time
-	// Units recorded there, in whatever phase.
+	// Units counts the units recorded in the cluster, in any phase.
 	Units int
 }
 
 // ReasonNotProbed is the reason of a cluster's health when none is recorded.
 const ReasonNotProbed = "NotProbed"
 
-// UnitRef is a unit's record, as far as it tells where the unit is.
+// UnitRef is the part of a unit's record that locates the unit.
 type UnitRef struct {
 	Deployment, Cluster, Unit string
-	// CRMID is the id by which the CRM knows the unit; empty until it answered.
+	// CRMID is the CRM's id for the unit. It is empty until the CRM has answered.
 	CRMID string
 	Phase model.UnitPhase
 }
 
-// ids are those under which the unit is found.
+// ids returns the ids under which the unit can be found.
 func (r *UnitRef) ids() []string {
 	if r.CRMID == "" || r.CRMID == r.Unit {
 		return []string{r.Unit}
@@ -39,7 +39,7 @@ func (r *UnitRef) ids() []string {
 	return []string{r.Unit, r.CRMID}
 }
 
-// view makes a ClusterView; entry must hold a document.
+// view builds a ClusterView; entry must hold a document.
 func (s *snapshot) view(name string, entry *clusterEntry) ClusterView {
 	units, _ := s.counts.Get(name)
 	view := ClusterView{Spec: *entry.spec, Noted: entry.noted, Units: units}
@@ -51,8 +51,8 @@ func (s *snapshot) view(name string, entry *clusterEntry) ClusterView {
 	return view
 }
 
-// Clusters returns all clusters, sorted by name. The slice is shared and must
-// not be changed; it stays as it is. Calls between two changes share one slice.
+// Clusters returns all clusters, sorted by name. The slice is shared and immutable; do not modify
+// it. Calls between two changes return the same slice.
 func (i *Inventory) Clusters() []ClusterView {
 	s := i.current.Load()
 	return s.list.get(s.views)
@@ -100,7 +100,7 @@ func (v *ClusterView) Info() model.ClusterInfo {
 	}
 }
 
-// usualWeight is that of a cluster that says none.
+// usualWeight is the weight of a cluster that sets none.
 const usualWeight = 100
 
 func (v *ClusterView) weight() uint32 {
@@ -110,7 +110,8 @@ func (v *ClusterView) weight() uint32 {
 	return usualWeight
 }
 
-// capacity is what the document says, else what the CRM reports; nil: no limit.
+// capacity returns the capacity from the document, or else the one that the CRM reports; nil means
+// no limit.
 func (v *ClusterView) capacity() *uint32 {
 	switch {
 	case v.Spec.Capacity != nil:
@@ -137,8 +138,8 @@ func collect(refs []UnitRef, s *snapshot, cluster string) []UnitRef {
 	return refs
 }
 
-// FindUnit returns the units with an id, the control plane's or a CRM's, sorted
-// by cluster. The caller owns the slice.
+// FindUnit returns the units with the given control plane id or CRM id, sorted by cluster. The
+// caller owns the slice.
 func (i *Inventory) FindUnit(id string) []UnitRef {
 	var refs []UnitRef
 	under(i.current.Load().ids, func(_ string, ref *UnitRef) bool {
