@@ -10,9 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Who may do what is stored as it comes, and no watcher is told of it: one may be somebody
-// who must not know. The access index tells those who decided on something whether they have
-// to decide again, and that it has changed is announced to who asks for that.
+// Access records are stored as they are, and are not announced to watchers, because a watcher may
+// not be allowed to see them. The access index tells code that made an authorization decision
+// whether it must decide again. Changes of the index are announced to the watchers that ask for
+// them.
 
 func (a *applier) putAccess(c storage.PutAccess) (storage.Result, error) {
 	if rejected, err := a.checkSeen(c.Seen); rejected != nil || err != nil {
@@ -44,7 +45,7 @@ func (a *applier) putAccess(c storage.PutAccess) (storage.Result, error) {
 		case result.Outcome == storage.Unchanged:
 			result.Outcome = storage.Created
 		}
-		// A new token has no rights but by a grant.
+		// A new token has no rights until it gets a grant.
 		rights = rights || present != nil || !storage.IsTokenRecord(r.Key)
 		if err := a.tx.Put(key, bytes.Clone(r.Document)); err != nil {
 			return storage.Result{}, err
@@ -96,8 +97,8 @@ func (a *applier) deleteAccess(c storage.DeleteAccess) (storage.Result, error) {
 	return result, a.rightsChanged()
 }
 
-// emptyProject removes what is left in a project that is deleted. Another team may get its name,
-// and is to find nothing there.
+// emptyProject removes what is left in a deleted project. Another team may reuse the name, and must
+// find the project empty.
 func (a *applier) emptyProject(project string) error {
 	for _, remove := range []func(project string) error{a.removeStates, a.removeScripts, a.removeTokens, a.closeEvents} {
 		if err := remove(project); err != nil {
@@ -107,7 +108,7 @@ func (a *applier) emptyProject(project string) error {
 	return nil
 }
 
-// removeTokens removes the tokens of a project. They have no roles any more, there or elsewhere.
+// removeTokens removes the tokens of a project. They lose their roles in all projects.
 func (a *applier) removeTokens(project string) error {
 	tokens, err := storage.ListTokens(a.tx)
 	for _, t := range tokens {
@@ -118,8 +119,8 @@ func (a *applier) removeTokens(project string) error {
 	return err
 }
 
-// checkSeen holds the rule that whoever changes rights has seen the last change of them: his
-// own may be gone.
+// checkSeen requires that a sender who changes rights has seen the last change of rights, which may
+// have revoked the sender's own.
 func (a *applier) checkSeen(seen uint64) (*storage.Result, error) {
 	index, err := storage.AccessIndex(a.tx)
 	if err != nil || index == seen {
@@ -133,8 +134,8 @@ func (a *applier) rightsChanged() error {
 	return a.tx.Put(storage.AccessIndexKey, strconv.AppendUint(nil, a.index, 10))
 }
 
-// takesAccess tells whether a restore brings along who may do what: where the cluster says
-// something of that, a token that was revoked would be good again.
+// takesAccess reports whether a restore includes the backup's access records. It never does if the
+// cluster has its own, because a revoked token would become valid again.
 func (a *applier) takesAccess(c storage.CommitRestore) (bool, error) {
 	guarded, err := storage.HoldsAccess(a.tx)
 	if err != nil || guarded || !c.Access || c.Format < storage.AccessFormat {
@@ -143,7 +144,7 @@ func (a *applier) takesAccess(c storage.CommitRestore) (bool, error) {
 	return true, a.rightsChanged()
 }
 
-// appendAccess is appendCommand for the commands that say who may do what, and where.
+// appendAccess is appendCommand for the commands that change access records or move packages.
 func appendAccess(b []byte, command storage.Command) (kind, []byte) {
 	switch c := command.(type) {
 	case storage.DeleteAccess:

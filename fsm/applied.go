@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// appliedIndex is the index applied last, and those who wait for a later one.
+// appliedIndex holds the last applied index, and the waiters for later indexes.
 type appliedIndex struct {
 	index atomic.Uint64
 
@@ -21,7 +21,7 @@ type appliedIndex struct {
 // load returns the index applied last.
 func (a *appliedIndex) load() uint64 { return a.index.Load() }
 
-// advance publishes a new index and wakes whom it concerns.
+// advance publishes a new index and wakes the waiters that it satisfies.
 func (a *appliedIndex) advance(index uint64) {
 	a.index.Store(index)
 	a.mu.Lock()
@@ -76,7 +76,7 @@ func (a *appliedIndex) leave(w *waiter) {
 	}
 }
 
-// close fails all that wait with storage.ErrClosed.
+// close fails all waiters with storage.ErrClosed.
 func (a *appliedIndex) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

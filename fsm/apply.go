@@ -12,10 +12,9 @@ import (
 // Apply applies one log entry. Raft calls ApplyBatch instead.
 func (f *FSM) Apply(entry *raft.Log) any { return f.ApplyBatch([]*raft.Log{entry})[0] }
 
-// ApplyBatch applies log entries in one transaction, together with the index of
-// the last: after a crash either all of it is there or nothing. Entries at or
-// below the applied index are skipped, since a restarted Raft hands them over
-// again. After a fault nothing is applied any more.
+// ApplyBatch applies log entries in one transaction, together with the index of the last entry, so
+// a crash leaves all of it or nothing. Entries at or below the applied index are skipped, since a
+// restarted Raft delivers them again. After a fault nothing is applied anymore.
 func (f *FSM) ApplyBatch(entries []*raft.Log) []any {
 	responses := make([]any, len(entries))
 	err := f.faulted()
@@ -76,7 +75,7 @@ func (f *FSM) applyBatch(entries []*raft.Log, responses []any) error {
 		f.cfg.Logger.Info("restored a backup", "index", index)
 		f.cfg.OnRestored()
 	}
-	// Waiters last: who waited for an index finds its events in the history.
+	// Wake the waiters last, so that they find the events of their index in the history.
 	f.applied.advance(index)
 	return nil
 }
@@ -93,7 +92,7 @@ type batch struct {
 	tx      storage.Tx
 	meta    *bolt.Meta
 	changes []change
-	// restored: a backup took the place of the state.
+	// restored: a backup replaced the state.
 	restored bool
 }
 

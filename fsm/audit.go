@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// recordAuditHash keeps a hash beside those before it. None takes the place of another: that
-// is how a record shows that was written anew.
+// recordAuditHash stores a hash in addition to the earlier ones. A hash never overwrites another,
+// so a rewritten audit record can be detected.
 func (a *applier) recordAuditHash(p storage.Proposal, c storage.RecordAuditHash) (storage.Result, error) {
 	guarded, err := storage.HoldsAccess(a.tx)
 	if err != nil {

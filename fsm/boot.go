@@ -11,21 +11,20 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// The power-loss rule. The state file is not synced with every transaction, so
-// after a loss of power some of its pages may be old and others new. A process
-// that merely crashed leaves all it wrote with the kernel. Which of the two it
-// was shows in the boot mark: the id of the kernel's boot under which the file
-// was last open, or the word clean after an orderly, synced close. Unclean under
-// another boot (or an unknown one) means that the file cannot be trusted; it is
-// discarded and rebuilt from the last snapshot and the log, which are synced.
+// The power-loss rule. The state file is not synced with every transaction, so after a power loss
+// some of its pages may be old and others new. If only the process crashed, the kernel still has
+// everything that it wrote. The boot mark distinguishes the two cases. It holds the kernel's boot
+// id from when the file was last open, or the word clean after an orderly, synced close. A file
+// that is unclean and from another (or an unknown) boot cannot be trusted. It is discarded and
+// rebuilt from the last snapshot and the log, which are synced.
 const (
 	bootMarkFile = "boot"
 	cleanMark    = "clean"
 	suspectMark  = "suspect"
 )
 
-// bootIDPath is where Linux tells the id of its boot. Elsewhere the id is
-// unknown and every unclean file is rebuilt.
+// bootIDPath is where Linux provides its boot id. On other systems the id is unknown, and every
+// unclean file is rebuilt.
 const bootIDPath = "/proc/sys/kernel/random/boot_id"
 
 type bootMark struct {
@@ -37,8 +36,7 @@ type bootMark struct {
 	fault bolt.Fault
 }
 
-// Trusted reports whether the state file in dir will be used when it is opened, and
-// not be rebuilt.
+// Trusted reports whether Open will use the state file in dir rather than rebuild it.
 func Trusted(dir string) bool {
 	m, err := openBootMark(dir, "")
 	return err == nil && m.trusted()
@@ -59,8 +57,7 @@ func openBootMark(dir, boot string) (bootMark, error) {
 	return m, nil
 }
 
-// trusted reports whether the file that goes with the mark holds all that was
-// written to it.
+// trusted reports whether the mark's state file holds everything that was written to it.
 func (m bootMark) trusted() bool {
 	return m.previous == cleanMark || (m.boot != "" && m.previous == m.boot)
 }
@@ -76,9 +73,9 @@ func (m bootMark) setRunning() error {
 // setClean records that the file was synced and closed.
 func (m bootMark) setClean() error { return m.write(cleanMark) }
 
-// setSuspect records that the file must not be trusted even under this boot: a
-// write that the disk refused may be gone from the kernel's memory as well. A disk
-// that takes no mark may still let the old one go, and without any nothing is trusted.
+// setSuspect records that the file must not be trusted even under this boot, because a write that
+// the disk refused may be gone from the kernel's memory too. If the disk refuses the new mark,
+// removing the old one may still work, and a file without a mark is never trusted.
 func (m bootMark) setSuspect() error {
 	err := m.write(suspectMark)
 	if err == nil {
@@ -115,7 +112,7 @@ func (m bootMark) replaceBy(fresh string) error {
 	return m.fault.SyncDir(filepath.Dir(m.path))
 }
 
-// discardUntrusted removes a state file that the power-loss rule condemns.
+// discardUntrusted removes the state file if the power-loss rule does not trust it.
 func discardUntrusted(path string, mark bootMark, logger *slog.Logger) error {
 	if err := removeIfThere(path + ".restore"); err != nil {
 		return fmt.Errorf("remove unfinished restore: %w", bolt.Refused("remove", path+".restore", err))

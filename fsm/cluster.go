@@ -41,7 +41,7 @@ func (a *applier) putCluster(p storage.Proposal, c storage.PutCluster) (storage.
 	return result, a.tellService(p, c.Name, serviceOf(old.user), serviceOf(c.Document))
 }
 
-// clusterManager reads who manages a stored cluster.
+// clusterManager reads the manager of a stored cluster.
 func clusterManager(document []byte) (model.ClusterManager, error) {
 	var manager model.ClusterManager
 	var failed error
@@ -84,7 +84,7 @@ func (a *applier) deleteCluster(p storage.Proposal, c storage.DeleteCluster) (st
 	return storage.Result{Index: a.index, Outcome: storage.Deleted}, a.removePresent(storage.KindCluster, c.Name, key)
 }
 
-// removePresent is remove for what may not be there.
+// removePresent is remove for a document that may not exist.
 func (a *applier) removePresent(kind storage.Kind, name string, key []byte) error {
 	present, err := a.tx.Get(key)
 	if err != nil || present == nil {
@@ -93,7 +93,7 @@ func (a *applier) removePresent(kind storage.Kind, name string, key []byte) erro
 	return a.remove(kind, name, key)
 }
 
-// placedUnit is a unit as the index of its cluster names it.
+// placedUnit identifies a unit in its cluster's index.
 type placedUnit struct{ deployment, unit string }
 
 func (a *applier) unitsOn(cluster string) ([]placedUnit, error) {
@@ -105,8 +105,8 @@ func (a *applier) unitsOn(cluster string) ([]placedUnit, error) {
 	return units, err
 }
 
-// countUnits tells how many units of how many deployments there are. units are
-// sorted by deployment.
+// countUnits describes the number of units and of their deployments. units must be sorted by
+// deployment.
 func countUnits(units []placedUnit) string {
 	deployments := 0
 	for i, unit := range units {
@@ -124,12 +124,12 @@ func plural(n int, word string) string {
 	return word + "s"
 }
 
-// maxDroppedEvents bounds how many deployments get an event of their own when a
-// cluster is removed under them: the ring is for other events too.
+// maxDroppedEvents limits how many deployments get their own event when their cluster is removed,
+// so that the ring keeps space for other events.
 const maxDroppedEvents = 100
 
-// dropUnits removes the records of units in a cluster that is removed by force,
-// and leaves events that say so.
+// dropUnits removes the unit records of a cluster that is removed by force, and records events
+// about that.
 func (a *applier) dropUnits(p storage.Proposal, cluster string, units []placedUnit) error {
 	if len(units) == 0 {
 		return nil
@@ -139,7 +139,7 @@ func (a *applier) dropUnits(p storage.Proposal, cluster string, units []placedUn
 		Message: "the cluster was removed by force, with the records of " + countUnits(units),
 	}}
 	for i, unit := range units {
-		if _, err := a.load(storage.DeploymentKey(unit.deployment)); err != nil { // whose project it is
+		if _, err := a.load(storage.DeploymentKey(unit.deployment)); err != nil { // to learn its project
 			return err
 		}
 		if err := a.removeUnit(unit.deployment, storage.UnitRef{Cluster: cluster, Unit: unit.unit}); err != nil {

@@ -19,11 +19,11 @@ import (
 //
 //	version(1) count, then count times: length proposal
 //
-// where numbers are uvarints (at is nanoseconds since the epoch) and text is a
-// uvarint length and bytes. key is what the command is about, first, so that a
-// proposer can tell without decoding whether two commands touch one document.
-// Files in testdata pin every encoding ever shipped. Kinds are append-only; an
-// unknown one is a fault: skipping it would make this replica differ.
+// where numbers are uvarints (at is nanoseconds since the epoch) and text is a uvarint length and
+// bytes. key names the command's subject. It comes first, so that a proposer can see without
+// decoding whether two commands touch the same document. Files in testdata pin every encoding ever
+// shipped. Kinds are append-only. An unknown kind is a fault, because skipping it would make this
+// replica diverge.
 const (
 	proposalVersion = storage.ProposalFormat
 	entryVersion    = storage.EntryFormat
@@ -62,9 +62,9 @@ const (
 	// kindCommitNewerRestore is a CommitRestore of a backup with a Format.
 	kindCommitNewerRestore kind = 24
 	kindRecordAuditHash    kind = 25
-	// kindFrom says of which request the proposal in it came, see from.go.
+	// kindFrom wraps a proposal with the request that it came from, see from.go.
 	kindFrom kind = 26
-	// kindFromSender is a kindFrom that says who sent the request.
+	// kindFromSender is a kindFrom that also names the sender of the request.
 	kindFromSender kind = 27
 	// kindFromProjects is a kindFromSender of a request that is limited to projects.
 	kindFromProjects kind = 28
@@ -75,16 +75,16 @@ const (
 	// kindRecordRuntimeStates has an empty key: it is about several documents.
 	kindRecordRuntimeStates kind = 32
 	kindPutScript           kind = 33
-	// kindRecordCreated is a kindRecordDeployment that says when the deployment was made.
+	// kindRecordCreated is a kindRecordDeployment that includes the deployment's creation time.
 	kindRecordCreated kind = 34
 )
 
 // MaxKind is the newest kind of command.
 const MaxKind = byte(kindRecordCreated)
 
-// PeekKind returns the kind of an encoded proposal, which need not be one that this
-// program knows; 0 when there is none. Of one that is wrapped it is the newer of the two:
-// who knows that one knows the other.
+// PeekKind returns the kind of an encoded proposal, even one that this program does not know, or 0
+// if there is none. For a wrapped proposal it returns the newer of the two kinds, because a release
+// that knows the newer kind knows both.
 func PeekKind(encoded []byte) byte {
 	if len(encoded) < 2 {
 		return 0
@@ -95,14 +95,14 @@ func PeekKind(encoded []byte) byte {
 	return encoded[1]
 }
 
-// Earlier returns an encoded proposal as releases take it that do not know its kind, or nil
-// when they have nothing like it. They are not told who sent it or of which request
-// it came, take a deployment over that has to stay with its package, and take what is recorded
-// of one that was deleted for its successor's.
+// Earlier converts an encoded proposal to a form for releases that do not know its kind, or returns
+// nil if there is no such form. The older form loses something: it omits the sender or the request,
+// takes over a deployment that should stay with its package, or applies a record about a deleted
+// deployment to its successor.
 func Earlier(encoded []byte) []byte {
 	if from, inner := unwrap(encoded); len(inner) < len(encoded) {
 		if from.Projects != "" {
-			return nil // they would not heed the limit
+			return nil // they would ignore the limit to projects
 		}
 		if from.By == (model.ChangedBy{}) {
 			return inner
@@ -123,9 +123,8 @@ func Earlier(encoded []byte) []byte {
 	return earlier
 }
 
-// EncodeProposal encodes p for the log. It fails with model.CodeInvalid when p
-// holds what cannot be encoded, or what no replica could store: once in the log,
-// that would stop every node.
+// EncodeProposal encodes p for the log. It fails with model.CodeInvalid if p cannot be encoded, or
+// if no replica could store it. Once in the log, such a proposal would stop every node.
 func EncodeProposal(p storage.Proposal) ([]byte, error) {
 	if err := checkStorable(p.Request); err != nil {
 		return nil, err
@@ -134,7 +133,7 @@ func EncodeProposal(p storage.Proposal) ([]byte, error) {
 	if p.Command, err = storage.Encode(p.Command); err != nil {
 		return nil, err
 	}
-	// The document is copied once, behind room for what comes before it.
+	// The document is copied only once, after space that is reserved for the head.
 	from := appendFrom(nil, p.From)
 	room := len(from) + maxHead + len(p.ID)
 	k, key, b, err := appendCommand(make([]byte, room, room+64+documentSize(p.Command)), p.Command)
@@ -160,13 +159,13 @@ func EncodeProposal(p storage.Proposal) ([]byte, error) {
 }
 
 const (
-	// maxHeadKey is the length of almost all keys, and maxHead that of what precedes the
-	// payload of a proposal with such a key, without its request id.
+	// maxHeadKey is an upper bound for the length of almost all keys. maxHead is the length of
+	// everything before the payload in a proposal with such a key, without the request id.
 	maxHeadKey = 64
 	maxHead    = 2 + 2*binary.MaxVarintLen32 + maxHeadKey + 2*binary.MaxVarintLen64 + 8
 )
 
-// documentSize is how long the document of a command is, if it has one that is encoded.
+// documentSize returns the length of a command's encoded document, if it has one.
 func documentSize(command storage.Command) int {
 	switch c := command.(type) {
 	case storage.PutPackage:
@@ -186,9 +185,9 @@ func documentSize(command storage.Command) int {
 	}
 }
 
-// fingerprint is never 0. A request that is repeated at a node of another release must have
-// the same one there, so a kind that only the newer release has counts as what the earlier
-// one makes of the request.
+// fingerprint never returns 0. A request that is retried at a node of another release must get the
+// same fingerprint there. So a kind that only the newer release has counts as the kind that the
+// earlier release uses for that request.
 func fingerprint(k kind, key string, payload []byte) uint64 {
 	if k == kindPutDeploymentKept {
 		k = kindPutDeployment
@@ -200,7 +199,7 @@ func fingerprint(k kind, key string, payload []byte) uint64 {
 	return max(1, binary.BigEndian.Uint64(h.Sum(nil)))
 }
 
-// appendCommand appends the payload of a command, which storage.Encode made, to b.
+// appendCommand appends the payload of a command, as returned by storage.Encode, to b.
 func appendCommand(b []byte, command storage.Command) (k kind, key string, _ []byte, err error) {
 	switch c := command.(type) {
 	case storage.Barrier:
@@ -321,11 +320,11 @@ func DecodeProposal(b []byte) (storage.Proposal, error) {
 // minProposal is the length of the shortest encoded proposal.
 const minProposal = 2 + 4 + 8
 
-// PeekKey returns what two encoded proposals must share to touch the same
-// document, without decoding the documents. It is "" for a proposal that touches
-// none, more than one (a cascading or forced delete), or cannot be decoded: such
-// a one can be told apart from no other. All records of clusters' health have one
-// key in common, and so have all of events only, and all that say who may do what.
+// PeekKey returns the key that two encoded proposals share if they touch the same document, without
+// decoding the documents. It returns "" if a proposal touches no document or several (a cascading
+// or forced delete), or cannot be decoded; such a proposal may conflict with any other. All cluster
+// health records share one key. So do all commands that only record events, and all commands that
+// change access records.
 func PeekKey(encoded []byte) string {
 	_, encoded = unwrap(encoded)
 	d := decoder{rest: encoded}

@@ -23,7 +23,7 @@ func PackEntry(encoded [][]byte) []byte {
 	return b
 }
 
-// EncodedProposals yields the proposals in the data of one log entry as they are, up to what
+// EncodedProposals yields the still encoded proposals of one log entry. It stops at data that
 // cannot be decoded.
 func EncodedProposals(data []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {

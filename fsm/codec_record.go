@@ -7,14 +7,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// extended tells whether the command has what the first release of its encoding
-// did not know.
+// extended reports whether the command uses fields that its original encoding lacks.
 func extended(c storage.EncodedRecord) bool {
 	return c.Revision != nil || c.KeepRevisionsFrom != 0 || len(c.Events) > 0
 }
 
-// createdSize is the length of the time that ends a kindRecordCreated: without it, it is what
-// earlier releases know.
+// createdSize is the length of the timestamp at the end of a kindRecordCreated. The rest is the
+// encoding that earlier releases know.
 const createdSize = 8
 
 // appendAnyRecord chooses the encoding that the most releases know.
@@ -47,7 +46,7 @@ func appendRecord(b []byte, c storage.EncodedRecord) []byte {
 	return appendBool(b, c.Forget)
 }
 
-// appendRecordExtension appends what kindRecordDeployment has besides.
+// appendRecordExtension appends the additional fields of kindRecordDeployment.
 func appendRecordExtension(b []byte, c storage.EncodedRecord) []byte {
 	b = appendBool(b, c.Revision != nil)
 	if c.Revision != nil {
@@ -85,7 +84,7 @@ func (d *decoder) recordExtension(c storage.EncodedRecord) storage.EncodedRecord
 	return c
 }
 
-// recordCreated reads when the deployment was made.
+// recordCreated reads the deployment's creation time.
 func (d *decoder) recordCreated(c storage.EncodedRecord) storage.EncodedRecord {
 	c.Created = time.Unix(0, int64(d.uint64())).UTC()
 	return c

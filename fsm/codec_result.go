@@ -13,9 +13,9 @@ import (
 //	outcome(1) duplicate(1) index version generation code message
 //	count, then count times: path message
 //
-// It travels from the leader to who forwarded a command, and is what the request
-// table remembers. Unlike in a command, an outcome that only a newer release
-// knows is kept as it is: it cannot make replicas differ.
+// The leader sends it to the node that forwarded the command, and the request table stores it.
+// Unlike an unknown value in a command, an outcome from a newer release is kept as it is, because
+// it cannot make replicas diverge.
 
 // AppendResult appends the encoding of r to dst.
 func AppendResult(dst []byte, r storage.Result) []byte {

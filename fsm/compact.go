@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// Compact rewrites the state file without the room that deleted data left in it.
-// Entries are applied meanwhile. It may be called from any goroutine.
+// Compact rewrites the state file without the space left by deleted data. Entries are still applied
+// meanwhile. It may be called from any goroutine.
 func (f *FSM) Compact() (before, after int64, err error) {
 	if err := f.faulted(); err != nil {
 		return 0, 0, err
@@ -23,16 +23,15 @@ func (f *FSM) Compact() (before, after int64, err error) {
 	return before, after, err
 }
 
-// WriteAge is how long the write to the state file has taken that is going on; 0
-// without one.
+// WriteAge returns how long the current write to the state file has taken, or 0 if there is none.
 func (f *FSM) WriteAge() time.Duration { return f.db.WriteAge() }
 
-// FileStats tell how big the state file is and how much of it is in use.
+// FileStats returns the size of the state file, and how much of it is in use.
 func (f *FSM) FileStats() bolt.Stats { return f.db.Stats() }
 
-// Scrub reads the whole state and compares it with its digest, which is otherwise
-// only carried forward: what the disk changed is found no other way. Damage is a
-// fault, which says the remedy.
+// Scrub reads the whole state and compares it with its digest. The digest is otherwise only updated
+// incrementally, so this is the only way to detect disk corruption. Damage is a fault, and the
+// error includes remedy.
 func (f *FSM) Scrub(ctx context.Context, remedy string) error {
 	err := f.db.VerifyContent(ctx)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, storage.ErrClosed) {

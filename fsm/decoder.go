@@ -57,8 +57,8 @@ func (d *decoder) byte() byte {
 	return v
 }
 
-// bool refuses what is neither true nor false: it was written by a release that
-// gave the byte another meaning.
+// bool refuses a byte that is neither true nor false, because the release that wrote it gave it
+// another meaning.
 func (d *decoder) bool() bool {
 	v := d.byte()
 	if v > 1 {
@@ -110,9 +110,8 @@ func (d *decoder) bytes(n int) []byte {
 
 func (d *decoder) uint64() uint64 { return binary.BigEndian.Uint64(d.bytes(8)) }
 
-// count reads the number of elements that follow, each at least size bytes long,
-// so that a damaged number makes the decoder neither allocate nor loop beyond
-// its input.
+// count reads the number of elements that follow, each at least size bytes long. It checks the
+// number against the remaining input, so that a damaged one causes no huge allocation or loop.
 func (d *decoder) count(size int) int {
 	n := d.uvarint()
 	if n > uint64(len(d.rest)/size) {

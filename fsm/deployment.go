@@ -12,16 +12,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// pendingObserved are the observed members of a deployment that nobody has
-// acted on yet.
+// pendingObserved are the observed members of a deployment that has not been reconciled yet.
 var pendingObserved = []byte(`"condition":"` + string(model.DeploymentPending) + `"`)
 
 func (a *applier) putDeployment(p storage.Proposal, c storage.PutDeployment) (storage.Result, error) {
 	return a.storeDeployment(p, c, pendingObserved)
 }
 
-// storeDeployment stores the desired state of a deployment. observedOfNew is what is observed
-// of a new one.
+// storeDeployment stores the desired state of a deployment. observedOfNew is the observed state for
+// a new deployment.
 func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, observedOfNew []byte) (storage.Result, error) {
 	key := storage.DeploymentKey(c.Key)
 	old, err := a.load(key)
@@ -77,8 +76,8 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 	return result, a.put(storage.KindDeployment, c.Key, key, document)
 }
 
-// checkOwner holds the rule that a deployment stays with its package. One whose package
-// is gone belongs to nobody.
+// checkOwner enforces that a deployment stays with its package. A deployment whose package is gone
+// has no owner.
 func (a *applier) checkOwner(c storage.PutDeployment, old stored) (*storage.Result, error) {
 	terms, err := deploymentTerms(old.raw)
 	if err != nil {
@@ -131,9 +130,8 @@ func (a *applier) deleteDeployment(p storage.Proposal, c storage.DeleteDeploymen
 	return a.markDeleted(c.Key, p.At)
 }
 
-// markDeleted starts the deletion of a live deployment. Intent is recorded
-// before any call to a CRM, so a deployment without unit records has nothing
-// anywhere and is forgotten at once.
+// markDeleted starts the deletion of a live deployment. Intent is recorded before any call to a
+// CRM, so a deployment without unit records runs nowhere, and is forgotten at once.
 func (a *applier) markDeleted(name string, at time.Time) (storage.Result, error) {
 	old, err := a.load(storage.DeploymentKey(name))
 	if err != nil {
@@ -153,8 +151,7 @@ func (a *applier) markDeleted(name string, at time.Time) (storage.Result, error)
 	return result, a.put(storage.KindDeployment, name, storage.DeploymentKey(name), document)
 }
 
-// forget removes a deployment with its index entries and its revisions. What
-// events tell of it stays.
+// forget removes a deployment with its index entries and its revisions. Its events remain.
 func (a *applier) forget(name string, old stored) error {
 	if err := a.countRemoval(storage.KindDeployment, old); err != nil {
 		return err
@@ -199,8 +196,7 @@ func joinMembers(a, b []byte) []byte {
 	return append(append(a[:len(a):len(a)], ','), b...)
 }
 
-// deploymentIndexTerms are the terms under which a stored deployment is found,
-// and its class.
+// deploymentIndexTerms are the index terms of a stored deployment, and its class.
 type deploymentIndexTerms struct {
 	pkg, class   string
 	environments []string

@@ -1,15 +1,13 @@
-// Package fsm holds the rules of the commands: pure, deterministic functions
-// over a storage transaction (Machine), their encoding (codec.go), and the
-// replicated state machine that hashicorp/raft drives (FSM): apply in batches,
-// digest, snapshot, restore.
+// Package fsm holds the rules of the commands: pure, deterministic functions over a storage
+// transaction (Machine), their encoding (codec.go), and the replicated state machine that
+// hashicorp/raft drives (FSM): apply in batches, digest, snapshot, restore.
 //
-// Determinism is the whole point: applying must not read a clock, a random
-// source, the environment or the order of a map. What a command needs of those
-// its proposer has put into it. A command that breaks a rule is rejected, which
-// is a value and the same on every replica; what must never happen (an entry
-// that cannot be decoded, a disk error, a broken document) is a fault and stops
-// the node.
+// Applying must be deterministic: it must not read a clock, a random source, the environment or the
+// order of a map. If a command needs any of those, its proposer puts them into the command. A
+// command that breaks a rule is rejected; the rejection is a value, and the same on every replica.
+// Anything that must never happen (an undecodable entry, a disk error, a broken document) is a
+// fault and stops the node.
 //
-// One goroutine, Raft's, applies; everything that reads may run at any time
-// beside it. The package starts no goroutines of its own.
+// Only one goroutine, Raft's, applies. Readers may run concurrently at any time. The package starts
+// no goroutines of its own.
 package fsm

@@ -19,9 +19,9 @@ type stored struct {
 	// raw is the whole value; nil when there is no document.
 	raw   []byte
 	stamp storage.Stamp
-	// project that it is in; "" is the default one.
+	// project of the document; "" is the default project.
 	project string
-	// observed and user are the members of its lines, observed without the project.
+	// observed and user are the JSON members of its two lines; observed excludes the project.
 	observed, user []byte
 }
 
@@ -50,12 +50,12 @@ func (a *applier) load(key []byte) (stored, error) {
 	return stored{raw: raw, stamp: stamp, project: a.project, observed: observed, user: user}, nil
 }
 
-// subject is a resource in words, which are only made when something is said of it.
+// subject names a resource in messages. The text is only built when a message needs it.
 type subject struct{ kind, name string }
 
 func (s subject) String() string { return s.kind + " " + strconv.Quote(s.name) }
 
-// checkPut is the rule of every put: what must be there is there.
+// checkPut checks the preconditions of every put.
 func (a *applier) checkPut(old stored, document []byte, mode storage.PutMode, ifMatch uint64, what subject) *storage.Result {
 	if len(document) == 0 {
 		return a.rejection(model.CodeInvalid, "%s: the document is empty", what)
@@ -69,7 +69,7 @@ func (a *applier) checkPut(old stored, document []byte, mode storage.PutMode, if
 	return a.checkMatch(old, ifMatch, what)
 }
 
-// checkDelete is the rule of every delete.
+// checkDelete checks the preconditions of every delete.
 func (a *applier) checkDelete(old stored, ifMatch uint64, what subject) *storage.Result {
 	if !old.exists() {
 		return a.rejection(model.CodeNotFound, "%s does not exist", what)
@@ -92,7 +92,7 @@ func (a *applier) rejection(code model.Code, format string, args ...any) *storag
 	return &r
 }
 
-// nextStamp is the stamp of a document whose user line changes now.
+// nextStamp returns the stamp of a document whose user line is changing.
 func (a *applier) nextStamp(old stored, at time.Time) storage.Stamp {
 	s := storage.Stamp{ResourceVersion: a.index, Generation: 1, CreatedAt: at, UpdatedAt: at}
 	if old.exists() {
@@ -102,7 +102,7 @@ func (a *applier) nextStamp(old stored, at time.Time) storage.Stamp {
 	return s
 }
 
-// build joins what a document consists of.
+// build assembles a document from its parts.
 func build(s storage.Stamp, project string, observed, user []byte) []byte {
 	return storage.BuildDocument(s, joinMembers(storage.ProjectMembers(project), observed), user)
 }
@@ -116,7 +116,7 @@ func (a *applier) putResult(old stored, s storage.Stamp) storage.Result {
 	return storage.Result{Index: a.index, Outcome: outcome, ResourceVersion: s.ResourceVersion, Generation: s.Generation}
 }
 
-// unchanged is the result of a command that found its wish fulfilled.
+// unchanged is the result of a command that found the desired state already in place.
 func (a *applier) unchanged(old stored) storage.Result {
 	return storage.Result{
 		Index:           a.index,

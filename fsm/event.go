@@ -17,9 +17,9 @@ func (a *applier) recordEvents(c storage.EncodedEvents) (storage.Result, error) 
 	return storage.Result{Index: a.index, Outcome: storage.Updated}, a.keepEvents(c.Events)
 }
 
-// keepEvents gives events their sequence and keeps them. The oldest make room:
-// the sequences kept are always the newest maxEvents, without a gap, so that one
-// event costs the same however many there are.
+// keepEvents assigns sequence numbers to events and stores them. The oldest events are dropped, so
+// the store always holds the newest maxEvents without a gap. That keeps the cost per event
+// constant.
 func (a *applier) keepEvents(events []storage.EncodedEvent) error {
 	if len(events) == 0 {
 		return nil
@@ -79,8 +79,7 @@ func (a *applier) dropEvent(sequence uint64) error {
 	return a.tx.Delete(key)
 }
 
-// eventName is how an event is named in the index and to watchers: its sequence
-// in 20 digits.
+// eventName is an event's name in the index and for watchers: its sequence in 20 digits.
 func eventName(key []byte) string { return string(key[len(storage.StoredEventPrefix):]) }
 
 // eventSubject reads the index term of a stored event.

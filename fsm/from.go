@@ -10,17 +10,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A proposal that came of a client's request is wrapped:
+// A proposal that comes from a client's request is wrapped:
 //
 //	version(1) kindFrom(1) requestID traceParent accessIndex proposal
 //	version(1) kindFromSender(1) requestID traceParent accessIndex by byName projects proposal
 //
-// where the proposal is what it would be without. So a leader can take the wrapper off for
-// servers that do not know it, but for one that has projects, whose kind is kindFromProjects.
+// The inner proposal is encoded exactly like an unwrapped one. So a leader can remove the wrapper
+// for servers that do not know it, unless the wrapper has projects (kindFromProjects).
 
 func isFrom(k kind) bool { return k == kindFrom || k == kindFromSender || k == kindFromProjects }
 
-// appendFrom appends what stands before a proposal; nothing when nothing is known.
+// appendFrom appends the wrapper that precedes a proposal, or nothing if from is empty.
 func appendFrom(b []byte, from storage.From) []byte {
 	if from == (storage.From{}) {
 		return b
@@ -42,8 +42,8 @@ func appendFrom(b []byte, from storage.From) []byte {
 	return b
 }
 
-// unwrap returns what a wrapper says and the proposal within, and encoded itself when there
-// is none or it is malformed.
+// unwrap returns the wrapper's content and the inner proposal. If the wrapper is absent or
+// malformed, it returns encoded itself.
 func unwrap(encoded []byte) (storage.From, []byte) {
 	if len(encoded) < 2 || !isFrom(kind(encoded[1])) {
 		return storage.From{}, encoded
@@ -92,7 +92,7 @@ func (d *decoder) wrapped(k kind) (storage.Proposal, error) {
 	return p, err
 }
 
-// from checks what is stored as JSON without being encoded anew.
+// from checks the fields that are stored as JSON without being encoded again.
 func (c *storableCheck) from(from storage.From) {
 	for _, text := range []string{from.RequestID, from.TraceParent} {
 		if len(text) > storage.MaxFrom {
@@ -115,7 +115,7 @@ func (c *storableCheck) from(from storage.From) {
 	}
 }
 
-// outdated rejects a command that was allowed by rights which have changed since.
+// outdated rejects a command if rights have changed since it was authorized.
 func (a *applier) outdated(from storage.From) (*storage.Result, error) {
 	if from.AccessIndex == 0 {
 		return nil, nil
@@ -127,13 +127,14 @@ func (a *applier) outdated(from storage.From) (*storage.Result, error) {
 	return a.rejection(model.CodeUnavailable, "who may do what was changed at index %d, after this was allowed; nothing was changed", now), nil
 }
 
-// requestMark begins the first observed member of a deployment, but for the deletion mark and
-// who sent the request: which request led to a generation. The dispatcher's observations hold it too.
+// requestMark begins the member that records which request led to a generation. It is the first
+// observed member of a deployment, after the deletion mark and the sender. The dispatcher's
+// observations contain it too.
 const requestMark = `"last_request":{"generation":`
 
-// noteRequest puts the present request and its sender in place of those in observed members.
-// A command that came of no request leaves the former: the generation tells that it is of
-// another.
+// noteRequest replaces the request and the sender in the observed members with the current ones. A
+// command without a request keeps the old request, whose generation shows that it belongs to an
+// earlier change.
 func (a *applier) noteRequest(observed []byte, generation uint64) []byte {
 	observed = storage.CutSender(observed)
 	if a.from.RequestID != "" {

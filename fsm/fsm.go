@@ -29,16 +29,16 @@ type Config struct {
 	// OnFault is called once when the state can no longer be trusted: the node
 	// must stop. It must not block.
 	OnFault func(error)
-	// OnRestored is called when a backup took the place of the state: what was begun
-	// with the state before must end. It must not block.
+	// OnRestored is called when a backup has replaced the state. Work that started with the old
+	// state must stop. It must not block.
 	OnRestored func()
-	// BootID identifies the running kernel; empty: it is asked. Tests set it.
+	// BootID identifies the running kernel; if empty, it is read from the system. Tests set it.
 	BootID string
 	// Fault is for tests: a disk that fails.
 	Fault bolt.Fault
 }
 
-// DefaultConfig keeps some minutes of changes.
+// DefaultConfig keeps a few minutes of changes.
 func DefaultConfig(dir string) Config {
 	return Config{Dir: dir, HistoryEntries: 100_000, HistoryBytes: 64 << 20}
 }
@@ -117,8 +117,7 @@ func Open(cfg Config) (*FSM, error) {
 	return f, nil
 }
 
-// reload derives what the applier has in memory from the file, and returns its
-// index.
+// reload rebuilds the applier's in-memory data from the file, and returns the file's index.
 func (f *FSM) reload() (index uint64, err error) {
 	err = f.db.View(func(r storage.Reader, m bolt.Meta) error {
 		if err := f.machine.Load(r); err != nil {
@@ -155,7 +154,7 @@ func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 // Digest returns the digest of all replicated keys, and its index; "" and 0 when the state is
-// closed. It counts what was written since somebody asked last.
+// closed. It first hashes what was written since the last call.
 func (f *FSM) Digest() (digest string, index uint64) {
 	d, index, err := f.db.Digest()
 	if err != nil {
@@ -170,8 +169,8 @@ func (f *FSM) Digest() (digest string, index uint64) {
 // ClusterID is the id that the cluster's first entry minted; "" before.
 func (f *FSM) ClusterID() string { return *f.clusterID.Load() }
 
-// EndWaits has WaitApplied fail with storage.ErrClosed, for whoever waits and comes later,
-// unless the index is applied: nothing will be applied any more.
+// EndWaits makes current and future calls of WaitApplied fail with storage.ErrClosed, unless their
+// index is already applied. Call it when nothing will be applied anymore.
 func (f *FSM) EndWaits() { f.applied.close() }
 
 // View calls fn with a consistent view and returns the index that it shows.
@@ -188,14 +187,14 @@ func (f *FSM) Watch(opts storage.WatchOptions) (storage.Watcher, error) {
 	return f.history.Watch(opts)
 }
 
-// Close ends watchers and waiters, makes the file durable and says so, so that
-// the next Open may trust it. After a fault, or when the file cannot be made
-// durable, it says the opposite. Raft must have been shut down before.
+// Close stops watchers and waiters, syncs the file and marks it clean, so that the next Open may
+// trust it. After a fault, or if the sync fails, it marks the file as suspect. Raft must be shut
+// down first.
 func (f *FSM) Close() error { return f.CloseWithin(context.Background()) }
 
-// CloseWithin is Close, but the file is made durable only as far as ctx allows. Without
-// that the mark stays what it is while the file is open: the next Open continues from
-// the file, and after a loss of power rebuilds it.
+// CloseWithin is like Close, but gives up syncing when ctx is done. The mark then stays as it was
+// while the file was open: the next Open continues from the file, or rebuilds it after a power
+// loss.
 func (f *FSM) CloseWithin(ctx context.Context) error {
 	f.closeOnce.Do(func() {
 		f.history.Close()

@@ -13,7 +13,7 @@ import (
 // transaction (Load). It is for one goroutine.
 type Machine struct {
 	requests *requestTable
-	// fresh are the requests of the present entry, and freshAt finds them by their id.
+	// fresh are the requests of the current entry, and freshAt finds them by id.
 	fresh   []remembered
 	freshAt map[requestID]int
 	// maxEvents is storage.MaxEvents, less in tests.
@@ -33,10 +33,10 @@ func (m *Machine) Load(r storage.Reader) error {
 	return nil
 }
 
-// Undo forgets what the last Apply learnt: its transaction was abandoned.
+// Undo forgets what the last Apply recorded, because its transaction was abandoned.
 func (m *Machine) Undo() { m.requests.undo() }
 
-// Absorb learns what another replica applied, from what that changed.
+// Absorb updates the machine from the changes that another replica applied.
 func (m *Machine) Absorb(changes []storage.Change) error {
 	for _, c := range changes {
 		if err := m.requests.absorb(c); err != nil {
@@ -67,8 +67,8 @@ func (m *Machine) Apply(tx storage.Tx, index, term uint64, proposals []storage.P
 	return results, a.events, nil
 }
 
-// applyOnce runs a proposal unless its request was applied before, in this entry or an
-// earlier one, and adds it to the fresh ones. One without a request id is not remembered.
+// applyOnce runs a proposal and adds it to fresh, unless its request was already applied in this
+// entry or an earlier one. A proposal without a request id is not remembered.
 func (m *Machine) applyOnce(a *applier, p storage.Proposal) (storage.Result, error) {
 	if c, ok := p.Command.(storage.CommitRestore); ok {
 		return m.restore(a, c)
@@ -97,15 +97,15 @@ func (m *Machine) applyOnce(a *applier, p storage.Proposal) (storage.Result, err
 	}
 	result, err := a.apply(p)
 	if err != nil || result.Code == model.CodeUnavailable || result.Code == model.CodeForbidden {
-		return result, err // not a decision on the command, but on its sender
+		return result, err // this rejects the sender, not the command
 	}
 	m.freshAt[id] = len(m.fresh)
 	m.fresh = append(m.fresh, remembered{id: id, fingerprint: p.Fingerprint, result: result})
 	return result, nil
 }
 
-// restore replaces the state, and with it what is known of requests. So its own
-// result is not remembered there: the state tells of it.
+// restore replaces the state, including the request table. So its own result is not kept in that
+// table; the state records the restore instead.
 func (m *Machine) restore(a *applier, c storage.CommitRestore) (storage.Result, error) {
 	result, err := a.commitRestore(c)
 	if err != nil || result.Code != "" || result.Duplicate {
@@ -121,7 +121,7 @@ func (m *Machine) recall(r storage.Reader, id requestID) (remembered, bool, erro
 	return m.requests.find(r, id)
 }
 
-// duplicate is the answer to a request that was applied before.
+// duplicate returns the result for a request that was already applied.
 func duplicate(before remembered, p storage.Proposal, index uint64) storage.Result {
 	if before.fingerprint != p.Fingerprint {
 		return storage.Result{
@@ -135,7 +135,7 @@ func duplicate(before remembered, p storage.Proposal, index uint64) storage.Resu
 	return result
 }
 
-// applier is what the commands of one log entry run in.
+// applier is the context in which the commands of one log entry run.
 type applier struct {
 	tx          storage.Tx
 	index, term uint64
@@ -143,15 +143,15 @@ type applier struct {
 	maxEvents uint64
 	// events are the changes so far, for watchers.
 	events []storage.Event
-	// from is of the present command.
+	// from belongs to the current command.
 	from storage.From
-	// project is that of the document that was looked at last.
+	// project is the project of the document that was loaded last.
 	project string
-	// together: the command is one of several that are judged by what they lead to.
+	// together: the command is one of several that are checked by their combined result.
 	together bool
-	// heldBefore is what projects held before them, of those that they may make grow.
+	// heldBefore is the usage before those commands, for each project that they may grow.
 	heldBefore map[string]model.ProjectUsage
-	// leads: the present command is a leader's own.
+	// leads: the current command comes from the leader itself.
 	leads bool
 }
 
@@ -256,7 +256,7 @@ func (a *applier) raiseFormat() (storage.Result, error) {
 	return storage.Result{Index: a.index, Outcome: outcome}, err
 }
 
-// raiseFormatTo has the state say that it has at least a format, and reports whether it did not.
+// raiseFormatTo raises the state's format to at least format, and reports whether that changed it.
 func (a *applier) raiseFormatTo(format int) (raised bool, err error) {
 	present, err := storage.FormatOfContent(a.tx)
 	if err != nil || present >= format {

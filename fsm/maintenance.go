@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// service is how far a cluster takes units; each is less than the one before.
+// service is the degree to which a cluster accepts units; each value is more restrictive than the
+// previous one.
 type service int
 
 const (
@@ -18,8 +19,8 @@ const (
 	beingDrained
 )
 
-// serviceOf reads how far the user line of a cluster's document lets it take
-// units. What cannot be read restricts nothing: it must not stop the log.
+// serviceOf reads the service level from the user line of a cluster's document. An unreadable line
+// restricts nothing, because it must not stop the log.
 func serviceOf(userLine []byte) service {
 	object := make([]byte, 0, len(userLine)+2)
 	object = append(append(append(object, '{'), userLine...), '}')
@@ -44,9 +45,8 @@ func serviceOf(userLine []byte) service {
 	return inService
 }
 
-// tellService keeps the event of a cluster that is taken out of service or put
-// back. It is here because only here a change is seen exactly once, whoever makes
-// it and however often it is sent.
+// tellService records an event when a cluster is taken out of service or put back. Only the state
+// machine sees each change exactly once, regardless of who makes it and how often it is sent.
 func (a *applier) tellService(p storage.Proposal, cluster string, before, now service) error {
 	if before == now {
 		return nil

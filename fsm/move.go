@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// movePackages puts packages into another project, with all that hangs on them. Documents get
-// another system line and nothing else: their generations stay, so nothing is deployed again.
+// movePackages moves packages to another project, with everything that belongs to them. Only the
+// documents' system lines change. Their generations stay the same, so nothing is redeployed.
 func (a *applier) movePackages(c storage.MovePackages) (storage.Result, error) {
 	there, err := storage.HasProject(a.tx, c.Project)
 	if err != nil {
@@ -64,8 +64,8 @@ func (a *applier) movePackages(c storage.MovePackages) (storage.Result, error) {
 	return storage.Result{Index: a.index, Outcome: storage.Updated}, nil
 }
 
-// obstacles says which dependencies would go from one project to another, other than the
-// shared one, when packages are moved.
+// obstacles lists the dependencies that would cross projects after the move. Dependencies on the
+// shared project are allowed.
 func (a *applier) obstacles(moving []string, to string) ([]string, error) {
 	var found []string
 	for _, name := range moving {
@@ -99,7 +99,7 @@ func (a *applier) obstacles(moving []string, to string) ([]string, error) {
 	return found, nil
 }
 
-// staysElsewhere tells whether a package is in another project after a move, and in which.
+// staysElsewhere reports whether a package is in a different project after the move, and in which.
 func (a *applier) staysElsewhere(name string, moving []string, to string) (project string, stays bool, err error) {
 	if slices.Contains(moving, name) {
 		return "", false, nil
@@ -135,7 +135,7 @@ func (a *applier) movePackage(name, to string) error {
 			return err
 		}
 		if storage.ProjectOf(document) != from {
-			continue // it ends, and was of another package of that name
+			continue // being deleted; it belonged to an earlier package of that name
 		}
 		if _, err := a.restamp(storage.KindDeployment, key, storage.DeploymentKey(key), to); err != nil {
 			return err
@@ -147,7 +147,7 @@ func (a *applier) movePackage(name, to string) error {
 	return a.moveStates(deployments, from, to)
 }
 
-// moveStates moves the runtime states of deployments. There is no index of them: moves are rare.
+// moveStates moves the runtime states of deployments. They have no index, because moves are rare.
 func (a *applier) moveStates(deployments []string, from, to string) error {
 	var names []string
 	err := storage.ScanPrefix(a.tx, []byte(storage.RuntimeStatePrefix), func(key, document []byte) (bool, error) {
@@ -171,7 +171,7 @@ func (a *applier) moveStates(deployments []string, from, to string) error {
 	return nil
 }
 
-// deploymentOfState reads which deployment a runtime state is of.
+// deploymentOfState reads which deployment a runtime state belongs to.
 func deploymentOfState(document []byte) (deployment string, err error) {
 	var failed error
 	err = members(document, func(name string, value jsontext.Value) bool {
@@ -186,14 +186,14 @@ func deploymentOfState(document []byte) (deployment string, err error) {
 	return strings.Clone(deployment), err
 }
 
-// restamp writes a document into another project and returns the one that it was in.
+// restamp moves a document to another project and returns its previous project.
 func (a *applier) restamp(kind storage.Kind, name string, key []byte, to string) (from string, err error) {
 	old, err := a.load(key)
 	if err != nil {
 		return "", err
 	}
 	holds := storage.UsageOf(kind, old.observed, old.user)
-	if _, err := a.moveUsage(old.project, holds, to, holds); err != nil { // judged when all have moved
+	if _, err := a.moveUsage(old.project, holds, to, holds); err != nil { // checked once everything has moved
 		return "", err
 	}
 	stamp := old.stamp
@@ -201,7 +201,7 @@ func (a *applier) restamp(kind storage.Kind, name string, key []byte, to string)
 	return old.project, a.putMoved(old.project, kind, name, key, build(stamp, to, old.observed, old.user))
 }
 
-// moveEvents writes what was told of something into another project.
+// moveEvents moves the events about a resource to another project.
 func (a *applier) moveEvents(kind, name, from, to string) error {
 	sequences, err := a.names(storage.ByEventSubject, storage.EventSubject(kind, name), -1)
 	if err != nil {
@@ -213,7 +213,7 @@ func (a *applier) moveEvents(kind, name, from, to string) error {
 		if err != nil {
 			return err
 		}
-		// Others of that name may have been elsewhere.
+		// Earlier resources of that name may have been in other projects.
 		if document == nil || storage.ProjectOfEvent(document) != from {
 			continue
 		}
@@ -224,8 +224,8 @@ func (a *applier) moveEvents(kind, name, from, to string) error {
 	return nil
 }
 
-// closeEvents leaves what was told of a project that is deleted to those who may read everything:
-// another team may get its name.
+// closeEvents restricts the events of a deleted project to users who may read everything, because
+// another team may reuse the name.
 func (a *applier) closeEvents(project string) error {
 	var told []string
 	err := storage.ScanPrefix(a.tx, []byte(storage.StoredEventPrefix), func(key, document []byte) (bool, error) {

@@ -61,8 +61,8 @@ func deref(r *storage.Result) storage.Result {
 	return *r
 }
 
-// checkDependencies holds the rules that every dependency exists and that no
-// cycle appears. before is what the package depends on now, project the one that it is in.
+// checkDependencies enforces that every dependency exists and that no cycle appears. before are the
+// package's current dependencies, and project is its project.
 func (a *applier) checkDependencies(c storage.PutPackage, before []string, project string) (*storage.Result, error) {
 	for _, dependency := range c.Dependencies {
 		if dependency == c.Name {
@@ -94,7 +94,7 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 		return nil, err
 	}
 	if len(path) > maxShownCycle {
-		// The message is remembered and replicated: it stays short.
+		// Keep the message short, because it is stored and replicated.
 		path = append(append(path[:maxShownCycle-2:maxShownCycle-2], "..."), path[len(path)-2:]...)
 	}
 	r, _ := a.rejectField(model.CodeInvalid, "dependencies", "would make a cycle: %s", strings.Join(path, " -> "))
@@ -104,8 +104,8 @@ func (a *applier) checkDependencies(c storage.PutPackage, before []string, proje
 // maxShownCycle bounds how many packages of a cycle a message names.
 const maxShownCycle = 8
 
-// findCycle returns the way from c's package over its new dependencies back to
-// itself, or nil. There can be none unless something depends on the package.
+// findCycle returns the path from c's package through its new dependencies back to itself, or nil.
+// A cycle is only possible if something depends on the package.
 func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
 	dependants, err := a.names(storage.ByDependency, c.Name, 1)
 	if err != nil || len(dependants) == 0 {
@@ -143,11 +143,11 @@ func (a *applier) findCycle(c storage.PutPackage) ([]string, error) {
 	return visit(c.Name, c.Dependencies)
 }
 
-// maxShownNames bounds how many classes, and deployments of one, a message names.
+// maxShownNames limits how many classes, and how many deployments per class, a message names.
 const maxShownNames = 5
 
-// checkDeployedClasses holds the rule that a class does not vanish under its
-// deployments. The rejection names the classes and who runs them.
+// checkDeployedClasses enforces that a class is not removed while it has deployments. The rejection
+// names the classes and their deployments.
 func (a *applier) checkDeployedClasses(c storage.PutPackage) (*storage.Result, error) {
 	if deployed, err := storage.ByPackage.Holds(a.tx, c.Name); err != nil || !deployed {
 		return nil, err
@@ -195,8 +195,8 @@ func (a *applier) checkClassesOfDeployments(c storage.PutPackage) (*storage.Resu
 	return &r, nil
 }
 
-// someOf names the first of names, and how many there are besides. Messages are
-// remembered and replicated: they stay short.
+// someOf lists the first few names, and the number of the rest. Messages must be short, because
+// they are stored and replicated.
 func someOf(names []string) string {
 	text := strings.Join(names[:min(maxShownNames, len(names))], ", ")
 	if more := len(names) - maxShownNames; more > 0 {
@@ -256,7 +256,7 @@ func (a *applier) deletePackage(p storage.Proposal, c storage.DeletePackage) (st
 	if err := a.dropScripts(c.Name); err != nil {
 		return storage.Result{}, err
 	}
-	a.project = old.project // and not that of a deployment which another package of that name left
+	a.project = old.project // not the project of a deployment left by an earlier package of that name
 	return storage.Result{Index: a.index, Outcome: storage.Deleted}, a.remove(storage.KindPackage, c.Name, key)
 }
 
@@ -279,7 +279,7 @@ func (a *applier) liveDeployments(pkg string) ([]string, error) {
 	return live, nil
 }
 
-// names returns the first documents under an index term; all when limit < 0.
+// names returns the names of the first limit documents under an index term, or all if limit < 0.
 func (a *applier) names(index storage.Index, term string, limit int) ([]string, error) {
 	var names []string
 	err := index.Scan(a.tx, term, "", func(name string) (bool, error) {
@@ -292,8 +292,8 @@ func (a *applier) names(index storage.Index, term string, limit int) ([]string, 
 // indexTerms are the terms under which a stored package is indexed.
 type indexTerms struct{ tags, dependencies []string }
 
-// packageTerms reads the index terms of a stored package, none for nil. They
-// come before what is long in a document, so only its head is decoded.
+// packageTerms reads the index terms of a stored package, or none for nil. The terms precede the
+// long parts of a document, so only its head is decoded.
 func packageTerms(document []byte) (indexTerms, error) {
 	if document == nil {
 		return indexTerms{}, nil
@@ -304,7 +304,7 @@ func packageTerms(document []byte) (indexTerms, error) {
 	return decodeTerms(document)
 }
 
-// decodeTerms is packageTerms for every document.
+// decodeTerms is the general form of packageTerms, which works for every document.
 func decodeTerms(document []byte) (indexTerms, error) {
 	var terms indexTerms
 	var failed error

@@ -7,11 +7,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A request may be limited to some projects (storage.From.Projects). It changes nothing that is
-// in another one, and what it makes is in the first of them. That is checked before anything
-// else, lest a rejection tell what the sender must not know.
+// A request may be limited to some projects (storage.From.Projects). It can then change nothing in
+// other projects, and creates new documents in the first of its projects. This rule is checked
+// first, so that no other rejection reveals what the sender must not know.
 
-// checkProject holds that rule for a document as it was.
+// checkProject enforces that rule for an existing document.
 func (a *applier) checkProject(old stored, what subject) *storage.Result {
 	if a.from.Projects == "" || !old.exists() || storage.InProjects(a.from.Projects, old.project) {
 		return nil
@@ -19,7 +19,8 @@ func (a *applier) checkProject(old stored, what subject) *storage.Result {
 	return a.rejection(model.CodeForbidden, "%s is in another project", what)
 }
 
-// checkNewProject is checkProject for what may be new, too: it must be said in which project.
+// checkNewProject is checkProject for a document that may be new. A new document requires a
+// project.
 func (a *applier) checkNewProject(old stored, what subject) (*storage.Result, error) {
 	if a.from.Projects == "" || old.exists() {
 		return a.checkProject(old, what), nil
@@ -35,8 +36,8 @@ func (a *applier) checkNewProject(old stored, what subject) (*storage.Result, er
 	return a.rejection(model.CodeInvalid, "project %q does not exist", first), nil
 }
 
-// projectFor is the project of a document after a change: what a request makes is in the first
-// of its projects. "" is the default one.
+// projectFor returns the project of a document after a change. A new document goes into the
+// request's first project. "" is the default project.
 func (a *applier) projectFor(old stored) string {
 	if old.exists() {
 		return old.project
@@ -48,15 +49,15 @@ func (a *applier) projectFor(old stored) string {
 	return first
 }
 
-// mayUse tells whether a package may depend on one that is stored: both are in one project, or
-// the other is in that which is shared.
+// mayUse reports whether a package may depend on a stored package: both must be in the same
+// project, or the dependency must be in the shared project.
 func mayUse(project string, dependency []byte) bool {
 	other := storage.ProjectOf(dependency)
 	return other == project || other == model.SharedProject
 }
 
-// namesToTell are the names of packages of which the sender may hear: a message tells of the
-// others only how many there are.
+// namesToTell returns the package names that the sender may see. The other packages are only
+// counted.
 func (a *applier) namesToTell(packages []string) ([]string, error) {
 	if a.from.Projects == "" {
 		return packages, nil
@@ -77,8 +78,8 @@ func (a *applier) namesToTell(packages []string) ([]string, error) {
 	return told, nil
 }
 
-// projectOfSubject is the project of what an event is about. Of what is gone nobody can tell: it
-// is for those who may read everything, once there are projects.
+// projectOfSubject returns the project of an event's subject. If the subject is gone, its project
+// is unknown. Once projects exist, such an event is visible only to users who may read everything.
 func (a *applier) projectOfSubject(event storage.EncodedEvent) (string, error) {
 	var key []byte
 	switch event.Kind {
@@ -100,7 +101,7 @@ func (a *applier) projectOfSubject(event storage.EncodedEvent) (string, error) {
 	return model.AllProjects, nil
 }
 
-// projectOf is the project of a document that is put, for those who watch.
+// projectOf returns the project of a document that is put, for watchers.
 func (a *applier) projectOf(kind storage.Kind, document []byte) string {
 	switch kind {
 	case storage.KindPackage, storage.KindDeployment, storage.KindRuntimeState:
@@ -113,9 +114,10 @@ func (a *applier) projectOf(kind storage.Kind, document []byte) string {
 	return ""
 }
 
-// keepProjects has the state say that it has projects after a restore, which leaves them alone
-// and may bring the format of a backup without any. What they hold is another thing now. That is
-// counted also when the last project was deleted, for those that are made later.
+// keepProjects raises the state to the projects format after a restore, because a restore keeps the
+// projects but may bring the format of a backup without any. It also recounts their usage, which
+// has changed. It recounts even if the last project was deleted, for projects that are created
+// later.
 func (a *applier) keepProjects() error {
 	projects, err := storage.ListProjects(a.tx)
 	if err != nil {

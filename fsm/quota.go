@@ -11,24 +11,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A project may bound what is in it (model.ProjectLimits). It is counted with each change of a
-// document, in its transaction, so nobody can pass a bound together with somebody else. What is
-// more than a bound stays, and may change, but not grow.
+// A project may limit its content (model.ProjectLimits). Usage is counted in the transaction of
+// each change, so concurrent changes cannot exceed a limit together. Content that already exceeds a
+// limit stays and may change, but not grow.
 
 // countChange counts a document that is put in a project. It is the last rule before the first
-// write: it refuses what would grow beyond a bound, and writes the count otherwise.
+// write: it refuses growth beyond a limit, and otherwise writes the count.
 func (a *applier) countChange(kind storage.Kind, old stored, project string, document []byte) (*storage.Result, error) {
 	return a.moveUsage(old.project, storage.UsageOf(kind, old.observed, old.user), project, storage.UsageOf(kind, nil, document))
 }
 
-// countRemoval counts a document that goes.
+// countRemoval counts the removal of a document.
 func (a *applier) countRemoval(kind storage.Kind, old stored) error {
 	_, err := a.moveUsage(old.project, storage.UsageOf(kind, old.observed, old.user), old.project, model.ProjectUsage{})
 	return err
 }
 
-// moveUsage counts that one project holds something less, and another one, or the same,
-// something more. Growth beyond a bound is refused, and nothing is written then.
+// moveUsage subtracts less from one project's usage and adds more to another's, which may be the
+// same project. It refuses growth beyond a limit, and then writes nothing.
 func (a *applier) moveUsage(from string, less model.ProjectUsage, to string, more model.ProjectUsage) (*storage.Result, error) {
 	counts, err := storage.CountsUsage(a.tx)
 	if err != nil || !counts {
@@ -61,8 +61,8 @@ func (a *applier) moveUsage(from string, less model.ProjectUsage, to string, mor
 	return nil, storage.PutUsage(a.tx, from, left.Minus(less))
 }
 
-// judgeGrowth is checkGrowth, at once or when all of several changes are made. What a leader
-// does by itself, such as to return to what ran well, is counted and not judged.
+// judgeGrowth runs checkGrowth, either now or after all changes of a group. The leader's own
+// changes, such as an automatic rollback, are counted but never refused.
 func (a *applier) judgeGrowth(project string, before, after model.ProjectUsage) (*storage.Result, error) {
 	switch {
 	case a.leads:
@@ -79,8 +79,8 @@ func (a *applier) judgeGrowth(project string, before, after model.ProjectUsage) 
 	return nil, nil
 }
 
-// judgedTogether makes changes on an overlay, and writes them unless a project grows beyond its
-// bounds with all of them.
+// judgedTogether makes changes on an overlay, and writes them unless together they grow a project
+// beyond its limits.
 func (a *applier) judgedTogether(change func(b *applier) error) (*storage.Result, error) {
 	trial := storage.NewOverlay(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, from: a.from, leads: a.leads, together: true}
@@ -94,7 +94,7 @@ func (a *applier) judgedTogether(change func(b *applier) error) (*storage.Result
 	return nil, trial.Write(a.tx)
 }
 
-// checkGrowthTogether judges several changes by what they lead to.
+// checkGrowthTogether checks the combined result of several changes.
 func (a *applier) checkGrowthTogether() (*storage.Result, error) {
 	for _, project := range slices.Sorted(maps.Keys(a.heldBefore)) {
 		after, err := storage.ReadUsage(a.tx, project)
@@ -108,8 +108,8 @@ func (a *applier) checkGrowthTogether() (*storage.Result, error) {
 	return nil, nil
 }
 
-// checkGrowth holds the rule that no project grows beyond its bounds. The rejection has a field,
-// by which it is told from those of who may not do something.
+// checkGrowth enforces that no project grows beyond its limits. The rejection has a field, which
+// distinguishes it from a rejection for missing rights.
 func (a *applier) checkGrowth(project string, before, after model.ProjectUsage) (*storage.Result, error) {
 	if after.Packages <= before.Packages && after.Deployments <= before.Deployments && after.Bytes <= before.Bytes {
 		return nil, nil
@@ -140,7 +140,7 @@ func (a *applier) checkGrowth(project string, before, after model.ProjectUsage) 
 	return nil, nil
 }
 
-// beginCounting counts what is there when the first project is made.
+// beginCounting counts the existing content when the first project is created.
 func (a *applier) beginCounting() error {
 	counts, err := storage.CountsUsage(a.tx)
 	if err != nil || counts {
@@ -149,8 +149,7 @@ func (a *applier) beginCounting() error {
 	return storage.RecountUsage(a.tx)
 }
 
-// checkProjectRemoval holds the rule that a project goes only when nobody has something in it. It
-// accepts all other records.
+// checkProjectRemoval enforces that only an empty project is deleted. It accepts all other records.
 func (a *applier) checkProjectRemoval(record string) (*storage.Result, error) {
 	project, is := storage.ProjectOfRecord(record)
 	if !is {
@@ -163,8 +162,9 @@ func (a *applier) checkProjectRemoval(record string) (*storage.Result, error) {
 	return a.rejection(model.CodeConflict, "project %q still has %s", project, left), nil
 }
 
-// removeScripts removes the scripts of a project that is deleted whose packages never came: another
-// team may get its name, and must not read them. Those of a package are where that is.
+// removeScripts removes a deleted project's scripts whose packages were never created. Another team
+// may reuse the project's name, and must not read them. Scripts of an existing package are in that
+// package's project.
 func (a *applier) removeScripts(project string) error {
 	var keys [][]byte
 	err := storage.ScanPrefix(a.tx, []byte(storage.ScriptPrefix), func(key, document []byte) (bool, error) {
@@ -186,7 +186,7 @@ func (a *applier) removeScripts(project string) error {
 	return err
 }
 
-// removeStates removes the runtime states of a project that is deleted: nobody could.
+// removeStates removes the runtime states of a deleted project, because users cannot remove them.
 func (a *applier) removeStates(project string) error {
 	var names []string
 	err := storage.ScanPrefix(a.tx, []byte(storage.RuntimeStatePrefix), func(key, document []byte) (bool, error) {

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// WriteRaised writes a snapshot of the present state to the file at path, as if it
-// were that of a later index, and returns its size. A restore whose versions would
-// otherwise run backwards begins with it.
+// WriteRaised writes a snapshot of the current state to the file at path, labeled with a later
+// index, and returns its size. It is the first step of a restore that would otherwise make versions
+// decrease.
 func (f *FSM) WriteRaised(path string, index uint64) (size int64, err error) {
 	if err := f.faulted(); err != nil {
 		return 0, err

@@ -9,18 +9,18 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The request table makes a command apply at most once (invariant I3). It
-// remembers the results of the newest requests; how many is a constant, because
-// every replica must forget the same ones at the same index.
+// The request table makes a command apply at most once (invariant I3). It remembers the results of
+// the newest requests. Their number is a constant, because every replica must forget the same
+// requests at the same index.
 //
-// One key per log entry holds the requests of that entry, so that a write costs
-// one appended pair rather than random ones, and the map below finds the entry
-// by id. Old entries are dropped in bulk from the other end.
+// One key per log entry holds the requests of that entry, so a write appends one pair instead of
+// inserting at random places. The map below finds the entry by request id. The oldest entries are
+// dropped in bulk.
 const (
-	// keptRequests is how many requests are remembered at least.
+	// keptRequests is the minimum number of requests that are remembered.
 	keptRequests = 1 << 17
-	// droppedAtOnce is by how many the table outgrows keptRequests before the
-	// oldest are dropped.
+	// droppedAtOnce is how far the table may exceed keptRequests before the oldest requests are
+	// dropped.
 	droppedAtOnce = 1 << 12
 )
 
@@ -48,7 +48,7 @@ type requestTable struct {
 	// learnt and forgotten are what changed in index since the last keep.
 	learnt    []requestID
 	forgotten []knownRequest
-	// replaced is index before the last keep, when all of it was replaced since.
+	// replaced is the index map as of the last keep, if the whole map was replaced since.
 	replaced map[requestID]uint64
 }
 
@@ -73,7 +73,7 @@ func (t *requestTable) load(r storage.Reader) error {
 	return t.read(r)
 }
 
-// replace is load that undo takes back.
+// replace is like load, but undo can revert it.
 func (t *requestTable) replace(r storage.Reader) error {
 	t.undo()
 	before := t.index
@@ -88,7 +88,7 @@ func (t *requestTable) read(r storage.Reader) error {
 	})
 }
 
-// learn adds the requests of the entry behind key.
+// learn adds the requests of the entry stored under key.
 func (t *requestTable) learn(key, value []byte) error {
 	index, requests, err := decodeRequestPair(key, value)
 	if err != nil {
@@ -100,8 +100,8 @@ func (t *requestTable) learn(key, value []byte) error {
 	return nil
 }
 
-// forget removes the requests of the entry behind key, except those that are known
-// from another entry by now: a restore moves them.
+// forget removes the requests of the entry stored under key, except those that now belong to
+// another entry because a restore moved them.
 func (t *requestTable) forget(key, value []byte) error {
 	index, requests, err := decodeRequestPair(key, value)
 	if err != nil {
@@ -123,7 +123,7 @@ func decodeRequestPair(key, value []byte) (index uint64, requests []remembered, 
 	return binary.BigEndian.Uint64(key[len(storage.RequestPrefix):]), requests, err
 }
 
-// absorb learns from a change that another replica made.
+// absorb updates the table from a change that another replica made.
 func (t *requestTable) absorb(c storage.Change) error {
 	if !bytes.HasPrefix(c.Key, []byte(storage.RequestPrefix)) {
 		return nil
@@ -139,14 +139,14 @@ func (t *requestTable) absorb(c storage.Change) error {
 	return t.learn(c.Key, c.Value)
 }
 
-// keep makes what was recorded last permanent: undo does not reach it any more.
+// keep makes the latest changes permanent, so that undo no longer reverts them.
 func (t *requestTable) keep() {
 	t.learnt = t.learnt[:0]
 	t.forgotten = t.forgotten[:0]
 	t.replaced = nil
 }
 
-// undo takes back what was recorded since the last keep.
+// undo reverts the changes since the last keep.
 func (t *requestTable) undo() {
 	if t.replaced != nil {
 		t.index = t.replaced

@@ -94,8 +94,8 @@ func (a *applier) commitRestore(c storage.CommitRestore) (storage.Result, error)
 	return storage.Result{Index: a.index, Outcome: storage.Updated}, a.dropParts(func([]byte) bool { return true })
 }
 
-// checkRestore is everything that must hold before the first write: the file is whole
-// and the one that was meant, and it may take the place of what is here.
+// checkRestore runs all checks before the first write: the file is intact, is the intended one, and
+// may replace the current state.
 func (a *applier) checkRestore(c storage.CommitRestore) (backup.Header, *storage.Result, error) {
 	for part := range c.Parts {
 		data, err := a.tx.Get(storage.RestorePartKey(c.ID, part))
@@ -135,8 +135,8 @@ func (a *applier) checkRestore(c storage.CommitRestore) (backup.Header, *storage
 	return header, a.rejection(model.CodeConflict, "the cluster holds %s: force the restore to replace all that it holds", what), nil
 }
 
-// replaceState writes what differs between the state and the staged backup, which was
-// checked. Both are walked in key order.
+// replaceState writes the differences between the state and the staged backup, which is already
+// checked. It walks both in key order.
 func (a *applier) replaceState(c storage.CommitRestore, takesAccess bool) error {
 	stays := func(key []byte) bool {
 		return clustersOwn(key) || !takesAccess && bytes.HasPrefix(key, []byte(storage.AccessPrefix))
@@ -175,21 +175,21 @@ func (a *applier) change(key, old, value []byte) error {
 	return a.tx.Put(key, value)
 }
 
-// clustersOwn tells what a restore leaves alone: what is the cluster's own, and the
-// backup that it reads.
+// clustersOwn reports whether a restore leaves a key alone: the cluster's own keys, and the staged
+// backup itself.
 func clustersOwn(key []byte) bool {
 	return bytes.HasPrefix(key, []byte(storage.RestorePrefix)) ||
 		slices.ContainsFunc(storage.OwnKeys, func(own []byte) bool { return bytes.Equal(key, own) })
 }
 
-// stateCursor walks over the keys that a restore finds, some at a time, so that they
+// stateCursor walks over the existing keys during a restore. It reads them in batches, so that they
 // can be changed meanwhile.
 type stateCursor struct {
 	tx storage.Tx
-	// stays tells of keys that are left alone.
+	// stays reports whether a key is left alone.
 	stays func(key []byte) bool
 	keys  [][]byte
-	// from is where the next look begins; done says that there is no more.
+	// from is where the next batch begins; done is true if there is none.
 	from []byte
 	done bool
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// writeRevisions writes the revision of a command and drops the old ones that it
-// names, and reports whether anything changed.
+// writeRevisions writes a command's revision and drops the old revisions that the command names. It
+// reports whether anything changed.
 func (a *applier) writeRevisions(c storage.EncodedRecord) (changed bool, err error) {
 	if c.Revision != nil {
 		key := storage.RevisionKey(c.Deployment, c.Revision.Number)
@@ -33,9 +33,8 @@ func (a *applier) writeRevisions(c storage.EncodedRecord) (changed bool, err err
 	return changed || dropped, err
 }
 
-// dropRevisions drops the revisions before keepFrom. The newest stays in any
-// case, and so does the newest that was ever good: it is what a rollback returns
-// to.
+// dropRevisions drops the revisions before keepFrom. It always keeps the newest revision, and the
+// newest that was ever good, which is the target of a rollback.
 func (a *applier) dropRevisions(deployment string, keepFrom uint64) (dropped bool, err error) {
 	var numbers []uint64
 	var lastGood uint64
@@ -88,12 +87,11 @@ func (a *applier) removeRevision(deployment string, number uint64) error {
 	return a.remove(storage.KindRevision, revisionName(key), key)
 }
 
-// revisionName is how a revision is named to watchers: deployment/number, the
-// latter in 20 digits.
+// revisionName is a revision's name for watchers: deployment/number, with a 20-digit number.
 func revisionName(key []byte) string { return string(key[len(storage.RevisionPrefix):]) }
 
-// wasGood tells whether a stored revision ever ran everywhere. What is long in
-// it comes after that.
+// wasGood reports whether a stored revision ever ran everywhere. That field precedes the long parts
+// of the record.
 func wasGood(record []byte) (bool, error) {
 	good := false
 	err := members(record, func(name string, value jsontext.Value) bool {

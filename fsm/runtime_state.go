@@ -16,7 +16,8 @@ func (a *applier) updateRuntimeState(p storage.Proposal, c storage.UpdateRuntime
 	if rejected := a.checkPut(old, c.Document, storage.Upsert, c.IfMatch, subject{"runtime state", c.Key}); rejected != nil {
 		return *rejected, nil
 	}
-	// What the control plane wrote belongs to whoever writes it anew, be it the same.
+	// A client that rewrites a state written by the control plane takes it over, even if the
+	// content is the same.
 	if string(old.user) == string(c.Document) && !storage.IsReported(old.observed) {
 		return a.unchanged(old), nil
 	}

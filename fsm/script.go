@@ -6,8 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// putScript stores or removes the script of a class. Who may change it is who may change its
-// package or, before there is one, who made it.
+// putScript stores or removes the script of a class. Changing it requires the right to change its
+// package or, if the package does not exist yet, rights in the project where the script was
+// created.
 func (a *applier) putScript(p storage.Proposal, c storage.PutScript) (storage.Result, error) {
 	key := storage.ScriptKey(c.Package, c.Class)
 	old, err := a.load(key)
@@ -37,7 +38,7 @@ func (a *applier) putScript(p storage.Proposal, c storage.PutScript) (storage.Re
 	return a.putResult(old, stamp), a.tx.Put(key, build(stamp, a.projectFor(owner), storage.SenderMembers(a.from.By), c.Document))
 }
 
-// dropScripts removes those of a package that is deleted: another one may get its name.
+// dropScripts removes the scripts of a deleted package, because another package may reuse the name.
 func (a *applier) dropScripts(pkg string) error {
 	var keys [][]byte
 	err := storage.ScanPrefix(a.tx, storage.ScriptKey(pkg, ""), func(key, _ []byte) (bool, error) {

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// recordSent keeps how far events were sent to the webhooks that the command names. Others
-// stay: a leader whose settings lack a webhook does not take it from the next one. When there
-// are too many, those that are furthest behind go.
+// recordSent records how far events were sent to the webhooks that the command names. Other
+// webhooks keep their position, so that a leader whose settings lack a webhook does not erase it
+// for the next leader. If there are too many, those furthest behind are dropped.
 func (a *applier) recordSent(c storage.RecordSent) (storage.Result, error) {
 	before, err := storage.EventsSent(a.tx)
 	if err != nil {

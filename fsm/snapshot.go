@@ -22,17 +22,16 @@ import (
 //
 //	"OPRCSNAP" format(1) index(8) term(8) digest(16) length(8) file sha256(32)
 //
-// The index is that of the content. Raft's own index of a snapshot can be
-// higher: it counts entries that never reach the state machine. The checksum is
-// verified before anybody looks into the file, because a bbolt file with missing
-// or damaged pages does not fail, it crashes its reader.
+// The index is that of the content. Raft's own index of a snapshot can be higher, because it counts
+// entries that never reach the state machine. The checksum is verified before the file is opened,
+// because missing or damaged pages crash a bbolt reader instead of causing an error.
 const (
 	snapshotMagic  = "OPRCSNAP"
 	snapshotHeader = len(snapshotMagic) + 1 + 40
 )
 
-// Snapshot pins the present state. Raft calls it on the applying goroutine; the
-// copy itself is made by Persist, beside further applies.
+// Snapshot pins the current state. Raft calls it on the applying goroutine. Persist makes the copy,
+// concurrently with further applies.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.faulted(); err != nil {
 		return nil, err
@@ -88,8 +87,8 @@ func appendSnapshotHeader(b []byte, m bolt.FileMeta, length int64) []byte {
 	return b
 }
 
-// readSnapshotHeader reads what WriteSnapshot wrote first, and the length of the
-// file that follows.
+// readSnapshotHeader reads the header that WriteSnapshot wrote, and the length of the file that
+// follows.
 func readSnapshotHeader(r io.Reader) (m bolt.FileMeta, length int64, err error) {
 	header := make([]byte, snapshotHeader)
 	if _, err := io.ReadFull(r, header); err != nil {
@@ -111,9 +110,9 @@ func readSnapshotHeader(r io.Reader) (m bolt.FileMeta, length int64, err error) 
 	return m, int64(size), nil
 }
 
-// Restore replaces the state by a snapshot: it is written to a file of its own,
-// checked, and only then put in place. A failure before that leaves the old
-// state as it was. Restore does not wait for views or snapshots that are open.
+// Restore replaces the state with a snapshot. It writes the snapshot to a separate file, checks it,
+// and only then puts it in place. A failure before that leaves the old state unchanged. Restore
+// does not wait for open views or snapshots.
 func (f *FSM) Restore(source io.ReadCloser) (err error) {
 	defer func() { err = errors.Join(err, source.Close()) }()
 	if err := f.faulted(); err != nil {
@@ -166,8 +165,8 @@ func receiveSnapshot(source io.Reader, path string, fault bolt.Fault) error {
 	return checkState(path, want)
 }
 
-// checkState checks that the file at path is whole and holds what want says.
-// Whoever wrote the file may have had a damaged one himself.
+// checkState checks that the file at path is intact and matches want. The node that wrote the
+// snapshot may itself have had a damaged file.
 func checkState(path string, want bolt.FileMeta) error {
 	m, err := bolt.CheckFile(path)
 	if err != nil {
@@ -179,8 +178,8 @@ func checkState(path string, want bolt.FileMeta) error {
 	return nil
 }
 
-// CheckSnapshot verifies all of a snapshot, with a file at scratch that it removes.
-// It returns what the snapshot says of its content.
+// CheckSnapshot fully verifies a snapshot, using a temporary file at scratch. It returns the
+// snapshot's metadata.
 func CheckSnapshot(source io.Reader, scratch string) (m bolt.FileMeta, err error) {
 	var head bytes.Buffer
 	if m, _, err = readSnapshotHeader(io.TeeReader(source, &head)); err != nil {
@@ -190,9 +189,8 @@ func CheckSnapshot(source io.Reader, scratch string) (m bolt.FileMeta, err error
 	return m, errors.Join(err, removeIfThere(scratch))
 }
 
-// PrepareForStart makes the state at least as new as the newest snapshot, as
-// Raft assumes of it when it is started with NoSnapshotRestoreOnStart. Call it
-// once, before Raft starts.
+// PrepareForStart makes the state at least as new as the newest snapshot, which Raft assumes when
+// it is started with NoSnapshotRestoreOnStart. Call it once, before Raft starts.
 func (f *FSM) PrepareForStart(snapshots raft.SnapshotStore) error {
 	list, err := snapshots.List()
 	if err != nil {
@@ -201,7 +199,7 @@ func (f *FSM) PrepareForStart(snapshots raft.SnapshotStore) error {
 	if len(list) == 0 {
 		return nil
 	}
-	// Only the newest will do: Raft hands over the log from there on.
+	// It must be the newest snapshot, because Raft replays the log from there.
 	newest := list[0]
 	if f.AppliedIndex() >= newest.Index {
 		return nil
@@ -239,8 +237,8 @@ type readCloser struct {
 	io.Closer
 }
 
-// writeFile writes what source gives to the file at path, durably. Errors of source
-// are returned as they are: they tell nothing of the file.
+// writeFile durably copies source to the file at path. Errors of source are returned unwrapped,
+// because they are not about the file.
 func writeFile(path string, source io.Reader, fault bolt.Fault) (int64, error) {
 	err := fault.Before("write", path)
 	if err != nil {
@@ -259,7 +257,7 @@ func writeFile(path string, source io.Reader, fault bolt.Fault) (int64, error) {
 	return n, bolt.Refused("sync", path, errors.Join(fault.Before("sync", path), file.Sync(), file.Close()))
 }
 
-// refusing tells errors of writing from those of whoever is copied from.
+// refusing marks write errors, to distinguish them from errors of the source.
 type refusing struct {
 	io.Writer
 	path string

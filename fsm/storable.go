@@ -7,14 +7,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxTerm bounds every name and index term in bytes, far above what model lets
-// through and far below what the state file can take as a part of a key.
+// maxTerm limits every name and index term, in bytes. It is far above what model allows, and far
+// below what the state file accepts as part of a key.
 const maxTerm = 4 << 10
 
-// checkStorable is the last line before the log. The rules of names and
-// documents are model's and hold long before; what is checked here is only what
-// the key space cannot hold, because an entry that no replica can apply stops all
-// of them, again and again.
+// checkStorable is the last check before the log. Package model has validated names and documents
+// long before. This only checks for what the key space cannot hold, because an entry that no
+// replica can apply stops all of them, again after every restart.
 func checkStorable(r storage.Request) error {
 	if len(r.ID) > storage.MaxRequestID {
 		return model.Errorf(model.CodeInvalid, "request id: at most %d bytes", storage.MaxRequestID)
@@ -84,7 +83,7 @@ func (c *storableCheck) command(command storage.Command) {
 	}
 }
 
-// ofPlatform checks a command about what is no document of users.
+// ofPlatform checks a command that is not about a user's document.
 func (c *storableCheck) ofPlatform(command storage.Command) {
 	switch command := command.(type) {
 	case storage.MovePackages:
@@ -113,7 +112,7 @@ func (c *storableCheck) ofPlatform(command storage.Command) {
 	}
 }
 
-// storableCheck keeps the first thing that is wrong.
+// storableCheck keeps the first problem that it finds.
 type storableCheck struct{ err *model.Error }
 
 func (c *storableCheck) result() error {
@@ -129,7 +128,7 @@ func (c *storableCheck) fail(format string, args ...any) {
 	}
 }
 
-// mode checks what would stop every node that decodes it.
+// mode checks for an unknown mode, which would stop every node that decodes it.
 func (c *storableCheck) mode(mode storage.PutMode) {
 	if mode > storage.Update {
 		c.fail("unknown put mode %d", mode)
@@ -190,7 +189,7 @@ func (c *storableCheck) events(events []model.Event) {
 	}
 }
 
-// access checks the key of a record that says who may do what.
+// access checks the key of an access record.
 func (c *storableCheck) access(key string) {
 	kind, name, _ := strings.Cut(key, "/")
 	c.name("kind of an access record", kind)

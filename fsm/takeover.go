@@ -33,8 +33,8 @@ func (a *applier) takeOver(p storage.Proposal, c storage.EncodedTakeOver) (stora
 	return result, a.keepEvents(c.Units.Events)
 }
 
-// storeTakenOver stores the deployment of a TakeOver. One that is being deleted stays so if only
-// units of it turned up.
+// storeTakenOver stores the deployment of a TakeOver. If only more units were found, a deployment
+// that is being deleted stays marked as deleted.
 func (a *applier) storeTakenOver(p storage.Proposal, c storage.PutDeployment, observedOfNew []byte) (storage.Result, error) {
 	old, err := a.load(storage.DeploymentKey(c.Key))
 	if err != nil {

@@ -6,13 +6,12 @@ import (
 	"strings"
 )
 
-// Every put of a package reads the index terms of the one before, and decoding JSON
-// costs several times what all the rest of the put does. Stored documents are compact
-// JSON that this program encoded, so the two arrays are found by looking at bytes;
-// whatever looks unusual is left to the decoder (packageTerms).
+// Every put of a package reads the index terms of the previous version, and decoding JSON costs
+// several times as much as the rest of the put. Stored documents are compact JSON that this program
+// encoded, so a byte scan can find the two arrays. Anything unusual is left to the decoder
+// (packageTerms).
 
-// quickTerms is packageTerms for a document without surprises; it reports false for
-// any other.
+// quickTerms is the fast path of packageTerms. It reports false for an unusual document.
 func quickTerms(document []byte) (terms indexTerms, ok bool) {
 	s := quickScan{rest: document}
 	if !s.skip('{') {
@@ -39,15 +38,15 @@ func quickTerms(document []byte) (terms indexTerms, ok bool) {
 		if !s.skip(',') {
 			return terms, s.skip('}')
 		}
-		s.skip('\n') // the seam of a stored document
+		s.skip('\n') // the line break in a stored document
 	}
 }
 
-// quickScan walks over compact JSON. After a method has reported false it is of no
-// more use.
+// quickScan walks over compact JSON. Once a method has reported false, the scan must not be used
+// anymore.
 type quickScan struct{ rest []byte }
 
-// skip passes over c, if it comes next.
+// skip consumes c, if it comes next.
 func (s *quickScan) skip(c byte) bool {
 	if len(s.rest) == 0 || s.rest[0] != c {
 		return false
@@ -56,8 +55,7 @@ func (s *quickScan) skip(c byte) bool {
 	return true
 }
 
-// text passes over a string that is what it looks like: without escapes and only of
-// ASCII.
+// text consumes a plain string: ASCII only, without escapes.
 func (s *quickScan) text() ([]byte, bool) {
 	if !s.skip('"') {
 		return nil, false
@@ -75,13 +73,13 @@ func (s *quickScan) text() ([]byte, bool) {
 	return nil, false
 }
 
-// member passes over the name of a member and its colon.
+// member consumes the name of a member and its colon.
 func (s *quickScan) member() ([]byte, bool) {
 	name, ok := s.text()
 	return name, ok && s.skip(':')
 }
 
-// value passes over any value.
+// value consumes any value.
 func (s *quickScan) value() bool {
 	depth := 0
 	for i := 0; i < len(s.rest); i++ {
@@ -110,8 +108,8 @@ func (s *quickScan) value() bool {
 	return false
 }
 
-// endOfString is where the quote stands that ends a string, whose first one is not in
-// b; -1 without.
+// endOfString returns the position of a string's closing quote, or -1. b starts after the opening
+// quote.
 func endOfString(b []byte) int {
 	from := 0
 	for {
@@ -131,7 +129,7 @@ func endOfString(b []byte) int {
 	}
 }
 
-// texts passes over an array of strings and returns them as a sorted set.
+// texts consumes an array of strings and returns them as a sorted set.
 func (s *quickScan) texts() ([]string, bool) {
 	if !s.skip('[') {
 		return nil, false
@@ -156,7 +154,7 @@ func (s *quickScan) texts() ([]string, bool) {
 	}
 }
 
-// tags passes over the metadata of a package and returns its tags.
+// tags consumes the metadata of a package and returns its tags.
 func (s *quickScan) tags() (tags []string, ok bool) {
 	if !s.skip('{') {
 		return nil, false
@@ -172,7 +170,7 @@ func (s *quickScan) tags() (tags []string, ok bool) {
 		case string(name) == "tags":
 			tags, ok = s.texts()
 		case strings.EqualFold(string(name), "tags"):
-			return nil, false // the decoder takes it for tags
+			return nil, false // the decoder would treat it as tags
 		default:
 			ok = s.value()
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// applyTogether runs commands on an overlay, where they see each other's changes, and
-// writes these only when all of them are accepted. The one rule that looks at several
-// documents at once, that no deployed class vanishes, is held at the end.
+// applyTogether runs commands on an overlay, where they see each other's changes, and writes the
+// changes only if all commands are accepted. One rule spans several documents, and is checked at
+// the end: no deployed class may be removed.
 func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage.Result, error) {
 	trial := storage.NewOverlay(a.tx)
 	b := applier{tx: trial, index: a.index, term: a.term, maxEvents: a.maxEvents, together: true}
@@ -49,7 +49,7 @@ func (a *applier) applyTogether(p storage.Proposal, c storage.Together) (storage
 	return all, trial.Write(a.tx)
 }
 
-// inSubject says which of several documents a rejection is about.
+// inSubject adds to a rejection which of several documents it is about.
 func inSubject(r storage.Result, command storage.Command) storage.Result {
 	kind, name := subjectOf(command)
 	r.Message = fmt.Sprintf("%s %q: %s", kind, name, r.Message)
@@ -68,8 +68,8 @@ func subjectOf(command storage.Command) (kind, name string) {
 	}
 }
 
-// together checks that a Together holds only what it may, each document once: a resource
-// version names one content.
+// together checks that a Together holds only allowed commands, and changes each document only once,
+// because a resource version must identify one content.
 func (c *storableCheck) together(command storage.Together) {
 	seen := map[[2]string]bool{}
 	for _, part := range command.Commands {

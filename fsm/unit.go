@@ -48,8 +48,8 @@ func (a *applier) recordUnitStatus(c storage.EncodedRecord) (storage.Result, err
 	return a.writeObserved(name, old, c.Observed, changed || revised || len(c.Events) > 0)
 }
 
-// checkForget holds the rule that only a deleted deployment without units, after
-// this command, is forgotten.
+// checkForget enforces that a deployment is forgotten only if it is deleted, and has no units after
+// this command.
 func (a *applier) checkForget(c storage.EncodedRecord, old stored) (*storage.Result, error) {
 	if _, deleting := cutDeletionMark(old.observed); !deleting {
 		return a.rejection(model.CodeConflict, "deployment %q is not deleted", c.Deployment), nil
@@ -73,10 +73,9 @@ func (a *applier) checkForget(c storage.EncodedRecord, old stored) (*storage.Res
 	return a.rejection(model.CodeConflict, "deployment %q still has %s", c.Deployment, left), nil
 }
 
-// checkClusters holds the rule that a unit is recorded anew only in a cluster that
-// is registered. An intent may arrive just after its cluster was deleted: nobody
-// could carry it out, nor remove it again. What is recorded may be updated and
-// removed in any case.
+// checkClusters enforces that new units are recorded only in registered clusters. An intent may
+// arrive just after its cluster was deleted, and could then be neither carried out nor removed.
+// Existing records may always be updated and removed.
 func (a *applier) checkClusters(c storage.EncodedRecord) (*storage.Result, error) {
 	for _, unit := range c.Put {
 		recorded, err := a.tx.Get(storage.UnitKey(c.Deployment, unit.Cluster, unit.Unit))
