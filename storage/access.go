@@ -15,12 +15,11 @@ const (
 	tokenRecords = "tokens/"
 )
 
-// AccessIndexKey holds the access index. It is there once anything was ever said of who may
-// do what.
+// AccessIndexKey holds the access index. It exists once any access record was ever written.
 var AccessIndexKey = []byte("system/access_index")
 
-// AccessIndex is where somebody's rights last changed; 0: there never were any. A new token
-// changes nobody's.
+// AccessIndex returns the index at which anyone's rights last changed, or 0 if there never were
+// any. Creating a token changes no rights.
 func AccessIndex(r Reader) (uint64, error) {
 	value, err := r.Get(AccessIndexKey)
 	if err != nil || value == nil {
@@ -33,7 +32,7 @@ func AccessIndex(r Reader) (uint64, error) {
 	return index, nil
 }
 
-// HoldsAccess tells whether the state says who may do what.
+// HoldsAccess reports whether access control is set up in the state.
 func HoldsAccess(r Reader) (bool, error) {
 	value, err := r.Get(AccessIndexKey)
 	return value != nil, err
@@ -45,14 +44,14 @@ func GrantRecord(id string) string { return grantRecords + id }
 // TokenRecord is the key of a token's record.
 func TokenRecord(id string) string { return tokenRecords + id }
 
-// IsGrantRecord tells whether a record is of a grant.
+// IsGrantRecord reports whether a record is a grant.
 func IsGrantRecord(key string) bool { return strings.HasPrefix(key, grantRecords) }
 
-// IsTokenRecord tells whether a record is of a token.
+// IsTokenRecord reports whether a record is a token.
 func IsTokenRecord(key string) bool { return strings.HasPrefix(key, tokenRecords) }
 
-// IsLogin tells whether a pair is the token of somebody who signed in. It is no part of backups:
-// he signs in again.
+// IsLogin reports whether a pair is the token of a signed-in user. Backups omit such tokens; the
+// user signs in again.
 func IsLogin(key, value []byte) bool {
 	if !bytes.HasPrefix(key, []byte(AccessPrefix+tokenRecords)) {
 		return false
@@ -91,13 +90,13 @@ func ListGrants(r Reader) (grants []model.Grant, err error) {
 	return grants, err
 }
 
-// NewGrantRecord makes the record of a grant.
+// NewGrantRecord creates the record of a grant.
 func NewGrantRecord(g model.Grant) (AccessRecord, error) {
 	document, err := model.EncodeAccess(g)
 	return AccessRecord{Key: GrantRecord(g.ID()), Document: document}, err
 }
 
-// NewTokenRecord makes the record of a token.
+// NewTokenRecord creates the record of a token.
 func NewTokenRecord(t model.AccessToken) (AccessRecord, error) {
 	document, err := model.EncodeAccess(t)
 	return AccessRecord{Key: TokenRecord(t.ID), Document: document}, err

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// auditRecords is the prefix of the hashes of audit records, without AccessPrefix: like who may
-// do what they are no content, and a restore leaves alone what a cluster has.
+// auditRecords is the prefix of the audit hashes, without AccessPrefix. Like access records they do
+// not count as content, and a restore keeps the cluster's own.
 const auditRecords = "audit/"
 
-// MaxAuditHashes is how many hashes are kept of a node; the oldest make room.
+// MaxAuditHashes is how many hashes are kept per node; the oldest are dropped.
 const MaxAuditHashes = 1000
 
-// AuditHash is what the cluster knows of a node's audit record: the hash of a line, which fixes
-// all lines before it, too.
+// AuditHash is the hash of one line of a node's audit record, as stored in the cluster. It also
+// covers all earlier lines.
 type AuditHash struct {
 	Node     string    `json:"node"`
 	Sequence uint64    `json:"sequence"`
@@ -30,7 +30,7 @@ func AuditHashKey(node string, index uint64) []byte {
 	return fmt.Appendf(AuditHashesOf(node), "%020d", index)
 }
 
-// ListAuditHashes returns all hashes, sorted by node, those of each as they came.
+// ListAuditHashes returns all hashes, sorted by node and then by arrival.
 func ListAuditHashes(r Reader) (hashes []AuditHash, err error) {
 	err = ScanPrefix(r, []byte(AccessPrefix+auditRecords), func(key, value []byte) (bool, error) {
 		var h AuditHash

@@ -2,15 +2,16 @@ package storage
 
 import "sync/atomic"
 
-// Batch is all changes of one index. It belongs to the history, is shared by all
-// who watch, and must not be modified.
+// Batch holds all changes of one index. It belongs to the history, is shared by all watchers, and
+// must not be modified.
 type Batch struct {
 	Index  uint64
 	Events []Event
 
 	bytes int
-	// memos has two elements for each event as long as memos are kept, else it is
-	// nil: the first half for events as they are, the second for their short form. Who has loaded it before may go on using it: then it ends with them.
+	// memos has two elements per event while memos are kept, and is nil otherwise. The first half
+	// is for the full events, the second for their short form. A watcher that has already loaded
+	// the slice may keep using it; it is freed after the last use.
 	memos atomic.Pointer[[]Memo]
 }
 
@@ -18,11 +19,11 @@ func newBatch(index uint64, events []Event, bytes int) *Batch {
 	return &Batch{Index: index, Events: events, bytes: bytes}
 }
 
-// Memo returns where to keep what can be made once of event i for all who watch; nil
-// when nothing is kept of it, because it is old or large.
+// Memo returns the cache slot for event i that all watchers share. It returns nil if the event is
+// too old or too large to be cached.
 func (b *Batch) Memo(i int) *Memo { return b.memo(i) }
 
-// ShortMemo is Memo for another form of the event, of which there is one: the short one.
+// ShortMemo is Memo for the short form of the event.
 func (b *Batch) ShortMemo(i int) *Memo { return b.memo(len(b.Events) + i) }
 
 func (b *Batch) memo(i int) *Memo {
@@ -40,14 +41,13 @@ func (b *Batch) keepMemos() {
 
 func (b *Batch) dropMemos() { b.memos.Store(nil) }
 
-// Memo is bytes that the first who needs them makes, and that nobody modifies then:
-// for example an event in the form in which it is sent. All its users must mean the
-// same by it.
+// Memo caches bytes that the first user computes and that are never modified afterward, for example
+// an event in its wire form. All users must store the same kind of content in it.
 type Memo struct {
 	bytes atomic.Pointer[[]byte]
 }
 
-// Load returns the bytes, nil when nobody has made them.
+// Load returns the bytes, or nil if none are stored yet.
 func (m *Memo) Load() []byte {
 	if b := m.bytes.Load(); b != nil {
 		return *b
@@ -55,7 +55,7 @@ func (m *Memo) Load() []byte {
 	return nil
 }
 
-// Keep keeps b unless others were faster, and returns what is kept.
+// Keep stores b unless another goroutine was faster, and returns the stored bytes.
 func (m *Memo) Keep(b []byte) []byte {
 	if m.bytes.CompareAndSwap(nil, &b) {
 		return b

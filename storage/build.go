@@ -7,11 +7,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The builders below make the command that stores a document: they encode it once
-// and take out the terms that rules and indexes need. The document is expected to
-// be valid, with its defaults.
+// The builders below create the command that stores a document. They encode the document once, and
+// extract the terms that rules and indexes need. The document must be valid and have its defaults
+// set.
 
-// NewPutPackage makes the command that stores p.
+// NewPutPackage creates the command that stores p.
 func NewPutPackage(p model.Package, mode PutMode, ifMatch uint64) (PutPackage, error) {
 	document, err := model.EncodePackage(p)
 	if err != nil {
@@ -19,13 +19,14 @@ func NewPutPackage(p model.Package, mode PutMode, ifMatch uint64) (PutPackage, e
 	}
 	tags, dependencies, classes := p.IndexTerms()
 	return PutPackage{
-		// A command is kept for longer than the text that the name may be a part of.
+		// Clone the name, because the command outlives the larger text that the name may point
+		// into.
 		Name: strings.Clone(p.Name), Mode: mode, IfMatch: ifMatch, Document: document,
 		Tags: tags, Dependencies: dependencies, Classes: classes,
 	}, nil
 }
 
-// NewPutDeployment makes the command that stores d.
+// NewPutDeployment creates the command that stores d.
 func NewPutDeployment(d model.Deployment, mode PutMode, ifMatch uint64) (PutDeployment, error) {
 	document, err := model.EncodeDeployment(d)
 	if err != nil {
@@ -37,7 +38,7 @@ func NewPutDeployment(d model.Deployment, mode PutMode, ifMatch uint64) (PutDepl
 	}, nil
 }
 
-// NewUpdateRuntimeState makes the command that stores s.
+// NewUpdateRuntimeState creates the command that stores s.
 func NewUpdateRuntimeState(s model.RuntimeState, ifMatch uint64) (UpdateRuntimeState, error) {
 	document, err := model.EncodeRuntimeState(s)
 	if err != nil {
@@ -46,7 +47,7 @@ func NewUpdateRuntimeState(s model.RuntimeState, ifMatch uint64) (UpdateRuntimeS
 	return UpdateRuntimeState{Key: strings.Clone(s.Key), IfMatch: ifMatch, Document: document}, nil
 }
 
-// NewPutCluster makes the command that stores c.
+// NewPutCluster creates the command that stores c.
 func NewPutCluster(c model.Cluster, mode PutMode, ifMatch uint64) (PutCluster, error) {
 	document, err := model.EncodeCluster(c)
 	if err != nil {

@@ -4,14 +4,14 @@ import "time"
 
 // ClusterState is how the leader sees the servers of the cluster.
 type ClusterState struct {
-	// Healthy: every server is.
+	// Healthy is true if every server is healthy.
 	Healthy bool `json:"healthy"`
 	// FailureTolerance is how many voters may fail before nothing can be written.
 	FailureTolerance int            `json:"failure_tolerance"`
 	Voters           int            `json:"voters"`
 	Leader           string         `json:"leader"`
 	Servers          []ServerHealth `json:"servers"`
-	// Warnings are what an operator should know and does not make a server unhealthy.
+	// Warnings are problems that an operator should know of, but that make no server unhealthy.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -23,7 +23,7 @@ type ServerHealth struct {
 	Version     string `json:"version,omitempty"`
 	Role        Role   `json:"role"`
 	Voter       bool   `json:"voter"`
-	// Alive: it answered when it was last asked.
+	// Alive: it responded to the last poll.
 	Alive bool `json:"alive"`
 	// Healthy: alive, in contact with the leader, and not far behind it.
 	Healthy bool `json:"healthy"`
@@ -36,7 +36,7 @@ type ServerHealth struct {
 	// LastIndex of its log, and by how many entries that is behind the leader's.
 	LastIndex uint64 `json:"last_index"`
 	Lag       uint64 `json:"lag"`
-	// SilentMS is the time since it answered, or since this leader began to ask.
+	// SilentMS is the time since it last responded, or since this leader began to poll.
 	SilentMS int64 `json:"silent_ms"`
 	// Reason says why it is not healthy.
 	Reason string `json:"reason,omitempty"`

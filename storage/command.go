@@ -6,10 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Command is one change, as data. The rules that must hold when it is applied
-// live in fsm; a command that breaks one is rejected with the same result on
-// every replica. The concrete types below are all there are; they are sent as
-// values (not pointers) and must not be modified once proposed.
+// Command is one change, as data. Package fsm holds the rules that apply to it; a command that
+// breaks a rule is rejected with the same result on every replica. The concrete types below are the
+// only commands. They are sent as values (not pointers) and must not be modified once proposed.
 type Command interface{ command() }
 
 // PutMode says what a put expects to find.
@@ -28,7 +27,7 @@ const (
 type PutPackage struct {
 	Name string
 	Mode PutMode
-	// IfMatch, when not 0, is the resource version that must be present.
+	// IfMatch, when not 0, is the resource version that the stored document must have.
 	IfMatch uint64
 	// Document is the user line of the stored document (model.EncodePackage).
 	Document []byte
@@ -36,8 +35,8 @@ type PutPackage struct {
 	Tags         []string
 	Dependencies []string
 	Classes      []string
-	// Force stores the package although classes vanish that are deployed. Their
-	// deployments keep running what they run and say so.
+	// Force stores the package even if that removes deployed classes. Their deployments keep
+	// running unchanged, and report the missing class.
 	Force bool
 }
 
@@ -50,9 +49,8 @@ type DeletePackage struct {
 	Cascade bool
 }
 
-// PutDeployment stores the desired state of a deployment. The package and the
-// class must exist. A changed document starts a new generation; it also takes
-// back a delete that has not finished.
+// PutDeployment stores the desired state of a deployment. The package and the class must exist. A
+// changed document starts a new generation; it also cancels a delete that has not finished.
 type PutDeployment struct {
 	Key     string
 	Mode    PutMode
@@ -68,16 +66,15 @@ type PutDeployment struct {
 	KeepOwner bool
 }
 
-// Together makes several changes at once, or none of them. Each sees what those before it
-// changed: so packages come first, and then what is deployed of them. They are judged by what
-// all of them lead to: a class may vanish from a package when its deployments are changed
-// accordingly. Only PutPackage and PutDeployment can be a part, and no document is changed
-// twice.
+// Together makes several changes atomically. Each command sees the changes of the earlier ones, so
+// packages come first, and then their deployments. The rules apply to the combined result: a class
+// may be removed from a package if its deployments are changed accordingly. Only PutPackage and
+// PutDeployment are allowed, and no document may be changed twice.
 type Together struct{ Commands []Command }
 
-// MovePackages puts packages into another project, with their deployments and all that hangs on
-// these, and changes nothing else of them. It is rejected with conflict when a package would
-// depend on one of another project that is not the shared one, or one of another project on it.
+// MovePackages moves packages to another project, with their deployments and everything that
+// belongs to those. It changes nothing else. It is rejected with conflict if a dependency would
+// then cross projects, in either direction, unless it points to the shared project.
 type MovePackages struct {
 	// Names are sorted and unique.
 	Names []string
@@ -92,17 +89,17 @@ type DeleteDeployment struct {
 	IfMatch uint64
 }
 
-// RecordUnitStatus records what the leader's dispatcher intends and observes
-// for one deployment: the intent before a call to a CRM, the outcome after it.
-// It is rejected with conflict when Generation is not the deployment's newest or a
-// unit would be recorded anew in a cluster that does not exist (the dispatcher must
-// look and plan again), or the deployment is gone.
+// RecordUnitStatus records what the leader's dispatcher intends and observes for one deployment:
+// the intent before a call to a CRM, and the outcome after it. It is rejected with conflict if
+// Generation is not the deployment's newest, or if a new unit would be recorded in a cluster that
+// does not exist (the dispatcher must then reconcile again), or if the deployment is gone.
 type RecordUnitStatus struct {
 	Deployment string
 	// Generation that the dispatcher acted on.
 	Generation uint64
-	// Created is when the deployment was made that it acted on: one that was deleted and
-	// made anew begins with the same generation. Zero: whichever there is.
+	// Created is the creation time of the deployment that the dispatcher acted on. It is needed
+	// because a deleted and recreated deployment reuses generation numbers. Zero matches any
+	// deployment.
 	Created time.Time
 	// Put and Remove are the unit records to write and to drop.
 	Put    []model.UnitStatus
@@ -110,7 +107,7 @@ type RecordUnitStatus struct {
 	// Observed replaces the observed state, when not nil. Its
 	// DeletionRequestedAt is ignored: the store keeps its own.
 	Observed *model.DeploymentObserved
-	// ChangedBy is kept with Observed: it is the deployment's, as it was.
+	// ChangedBy is stored with Observed; it is the deployment's existing value.
 	ChangedBy model.ChangedBy
 	// Forget removes the deployment itself. It is rejected while the deployment
 	// is not marked deleted or still has unit records.
@@ -119,21 +116,21 @@ type RecordUnitStatus struct {
 	// KeepRevisionsFrom are dropped.
 	Revision          *model.Revision
 	KeepRevisionsFrom uint64
-	// Events to be kept with the change; the store gives them their sequence.
+	// Events are stored with the change; the store assigns their sequence.
 	Events []model.Event
 }
 
-// TakeOver stores a deployment that an earlier package manager left, together with the
-// units that it runs: nobody sees one without the others, or the dispatcher would make
-// new units beside them. The rules are those of PutDeployment. But units may be in
-// clusters that are not registered: what runs there does so whether anybody knows it.
+// TakeOver stores a deployment that the legacy package manager left, together with its running
+// units. They must appear atomically, or the dispatcher would create new units next to the old
+// ones. The rules are those of PutDeployment, except that units may be in unregistered clusters,
+// where they run regardless.
 //
-// With Update, only units turned up: a deployment that is being deleted stays so, and they
-// end with it.
+// Mode Update means that only more units were found. A deployment that is being deleted then stays
+// marked, and the units are deleted with it.
 type TakeOver struct {
 	Deployment PutDeployment
-	// Units are the records to write and to drop, and events. Of what else can be recorded,
-	// only Observed counts, for a deployment that is new.
+	// Units holds the records to write and to drop, and events. Of its other fields only Observed
+	// is used, and only for a new deployment.
 	Units RecordUnitStatus
 }
 
@@ -148,8 +145,8 @@ type UpdateRuntimeState struct {
 	Document []byte
 }
 
-// PutCluster stores a cluster. One that the configuration manages is not replaced
-// by one that the API manages.
+// PutCluster stores a cluster. A cluster managed by the API never replaces one managed by the
+// configuration.
 type PutCluster struct {
 	Name    string
 	Mode    PutMode
@@ -160,20 +157,20 @@ type PutCluster struct {
 	ManagedBy model.ClusterManager
 }
 
-// DeleteCluster removes a cluster with its health. It is rejected while units
-// are recorded there, unless Force: the units' records then go as well, whatever
-// the cluster still runs.
+// DeleteCluster removes a cluster with its health. It is rejected while units are recorded there,
+// unless Force is set. Force also removes the units' records, regardless of what the cluster still
+// runs.
 type DeleteCluster struct {
 	Name    string
 	IfMatch uint64
 	Force   bool
 }
 
-// RecordClusterHealth records what the leader's probes found, where it changed.
-// A cluster that does not exist any more is passed over.
+// RecordClusterHealth records the changes that the leader's probes found. Clusters that no longer
+// exist are skipped.
 type RecordClusterHealth struct {
 	Clusters []NamedHealth
-	// Events to be kept with the change.
+	// Events are stored with the change.
 	Events []model.Event
 }
 
@@ -183,68 +180,67 @@ type NamedHealth struct {
 	Health model.ClusterHealth
 }
 
-// RecordEvents keeps events that belong to no other change.
+// RecordEvents stores events that belong to no other change.
 type RecordEvents struct{ Events []model.Event }
 
 // MintClusterID gives a new cluster its id. It is the first entry of a log; a
 // later one is rejected with conflict.
 type MintClusterID struct{ ClusterID string }
 
-// StageRestore keeps a slice of a backup until CommitRestore. The first part of
-// another restore drops what was staged of this one.
+// StageRestore stores a slice of a backup until CommitRestore. The first part of another restore
+// drops the staged parts of this one.
 type StageRestore struct {
-	// ID of the restore, drawn by whoever restores.
+	// ID of the restore, chosen at random by the caller.
 	ID   string
 	Part uint32
 	// Data is at most RestorePartBytes of the backup's file.
 	Data []byte
 }
 
-// AbortRestore drops what is staged of a restore.
+// AbortRestore drops the staged parts of a restore.
 type AbortRestore struct{ ID string }
 
-// CommitRestore replaces the state by that of a staged backup, whole or not at all:
-// every key except those that are the cluster's own (OwnKeys). It is rejected when
-// the parts are not the file that was meant or the file is damaged, when the cluster
-// holds documents and Force is false, and when versions would run backwards: its
-// index must be larger than that of the backup. Its result is not in the request
-// table, which is part of what is replaced; a repetition is known by ID.
+// CommitRestore atomically replaces the state with a staged backup: every key except the cluster's
+// own (OwnKeys). It is rejected if the parts are not the intended file, if the file is damaged, if
+// the cluster holds documents and Force is false, or if versions would decrease: its index must be
+// larger than the backup's. Its result is not in the request table, because that is replaced too; a
+// retry is recognized by ID.
 type CommitRestore struct {
 	ID string
-	// Parts is how many there are, numbered from 0; Sha256 is that of the file.
+	// Parts is the number of parts, numbered from 0; Sha256 is the file's checksum.
 	Parts  uint32
 	Sha256 [32]byte
-	// Force restores over documents.
+	// Force restores even if the cluster holds documents.
 	Force bool
-	// MinIndex is the smallest index that the entry may have: that of the backup and
-	// one. A driver that numbers its entries itself leaves out numbers for it.
+	// MinIndex is the smallest index that the entry may have: the backup's index plus one. A driver
+	// that numbers its own entries skips numbers to reach it.
 	MinIndex uint64
-	// Format of the backup, as far as it is newer than ContentFormat: releases that cannot
-	// read it do not know such a command either. 0 for others.
+	// Format is the backup's format if that is newer than ContentFormat, and 0 otherwise. Releases
+	// that cannot read the format do not know such a command either.
 	Format int
-	// Access takes over who may do what as the backup says, if the cluster says nothing
-	// of that itself. What it says stays in any case: a token that was revoked would be
-	// good again.
+	// Access restores the backup's access records, if the cluster has none of its own. The
+	// cluster's own records are always kept, because a revoked token would otherwise become valid
+	// again.
 	Access bool
 }
 
 // RestorePartBytes bounds StageRestore.Data.
 const RestorePartBytes = 512 << 10
 
-// RaiseFormat makes the state one of ContentFormat: from then on earlier releases refuse
-// it. Where it is one already nothing changes.
+// RaiseFormat raises the state to ContentFormat, which earlier releases refuse. If the state
+// already has that format, nothing changes.
 type RaiseFormat struct{}
 
-// AccessRecord is something that says who may do what: a grant, a token.
+// AccessRecord is a record for access control, such as a grant or a token.
 type AccessRecord struct {
-	// Key is the record's without AccessPrefix, as grants/ID.
+	// Key is the record's key without AccessPrefix, such as grants/ID.
 	Key string
 	// Document is JSON.
 	Document []byte
 }
 
-// PutAccess stores records of who may do what, all of them or none. It is rejected with
-// conflict when that has changed since it was decided on: when the access index is not Seen.
+// PutAccess stores access records, all or none. It is rejected with conflict if rights have changed
+// since it was authorized, that is, if the access index is not Seen.
 type PutAccess struct {
 	Records []AccessRecord
 	Seen    uint64
@@ -256,16 +252,17 @@ type DeleteAccess struct {
 	Seen uint64
 }
 
-// RecordAuditHash keeps what a node says of the newest line of its audit record, so that the
-// record cannot be written anew unseen. It is rejected with failed_precondition where nothing
-// says yet who may do what: releases that read such a state do not know what this stores.
+// RecordAuditHash stores the hash that a node reports for the newest line of its audit record, so
+// that the record cannot be rewritten unnoticed. It is rejected with failed_precondition until
+// access control is set up, because releases that can read such a state do not know these hashes.
 type RecordAuditHash struct {
 	Node     string
 	Sequence uint64
 	Hash     string
 }
 
-// RecordSent keeps how far events were sent to webhooks. It names all that the leader sends to.
+// RecordSent records how far events were sent to webhooks. It names all webhooks that the leader
+// sends to.
 type RecordSent struct{ Webhooks []Sent }
 
 // Barrier changes nothing. A new leader commits one before it serves reads or
@@ -302,15 +299,14 @@ const MaxRequestID = 128
 // Request is a command on its way to a Store.
 type Request struct {
 	Command Command
-	// ID makes the command apply at most once: a second request with the same
-	// id answers what the first did, and one with the same id but another
-	// command is rejected with conflict. Empty: the store draws a random one.
-	// At most MaxRequestID bytes.
+	// ID makes the command apply at most once. A second request with the same id gets the first
+	// one's result; if its command differs, it is rejected with conflict. If ID is empty, the store
+	// picks a random one. At most MaxRequestID bytes.
 	ID string
-	// From says of which request the command came.
+	// From describes the client request that led to the command.
 	From From
-	// LeaderTerm, when not 0, says in which term the proposer's leader run
-	// started; the command is rejected with conflict in any later term.
+	// LeaderTerm, when not 0, is the term in which the proposer's leader run started. The command
+	// is rejected with conflict in any later term.
 	LeaderTerm uint64
 }
 
@@ -320,21 +316,20 @@ const (
 	MaxSender = 512
 )
 
-// From is what is known of the client's request that led to a command. Its zero value is
-// of a command that is a node's own. RequestID and TraceParent
-// are visible ASCII.
+// From describes the client's request that led to a command. The zero value means that a node
+// issued the command itself. RequestID and TraceParent are visible ASCII.
 type From struct {
-	// RequestID is the request's X-Request-Id, and TraceParent its W3C trace context, if it
-	// has one that is recorded. They are noted with what the command changes.
+	// RequestID is the request's X-Request-Id, and TraceParent its W3C trace context, if it has a
+	// recorded one. They are stored with the changed document.
 	RequestID, TraceParent string
-	// AccessIndex, when not 0, is the last change of who may do what that was seen when the
-	// command was allowed. The command is rejected with unavailable when there was a later
-	// one, and that is not remembered: its proposer decides once more.
+	// AccessIndex, when not 0, is the last change of rights that was seen when the command was
+	// authorized. If there was a later change, the command is rejected with unavailable. That
+	// rejection is not remembered, so the proposer can authorize the command again.
 	AccessIndex uint64
-	// By is who sent the request. It is noted with what the command changes.
+	// By is the sender of the request. It is stored with the changed document.
 	By model.ChangedBy
-	// Projects, when not empty, are those in which the sender may change anything, with commas
-	// between them. What he makes is in the first; where that is "" he may make nothing new.
+	// Projects, when not empty, is the comma-separated list of projects in which the sender may
+	// make changes. New documents go into the first; if that is "", the sender may create nothing.
 	Projects string
 }
 
@@ -343,8 +338,8 @@ type Proposal struct {
 	Request
 	// At is the proposer's clock, UTC.
 	At time.Time
-	// Fingerprint tells whether two proposals with one request id carry the
-	// same command. 0: computed when the proposal is encoded.
+	// Fingerprint shows whether two proposals with the same request id carry the same command. If
+	// 0, it is computed when the proposal is encoded.
 	Fingerprint uint64
 }
 
@@ -359,7 +354,7 @@ const (
 	Deleted
 )
 
-// Result is what applying a command gave: the same on every replica.
+// Result is the result of applying a command. It is the same on every replica.
 type Result struct {
 	// Index of the log entry that carried the command. A read with MinIndex =
 	// Index sees the change.

@@ -1,10 +1,11 @@
 package storage
 
-// Compaction is what a node did to its files.
+// Compaction reports how a node compacted its files.
 type Compaction struct {
-	// Node is its name.
+	// Node is the node's name.
 	Node string `json:"node"`
-	// Snapshot: one was made; there is none when nothing changed since the last.
+	// Snapshot is true if a snapshot was taken. None is taken if nothing changed since the last
+	// one.
 	Snapshot bool `json:"snapshot"`
 	// Before and After are the bytes of the state file.
 	Before int64 `json:"before_bytes"`

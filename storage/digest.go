@@ -6,10 +6,9 @@ import (
 	"fmt"
 )
 
-// Digest is an order-independent hash over all replicated keys and values: the
-// sum, lane by lane modulo 2^64, of the first 128 bits of SHA-256 over each
-// pair. What changed can be taken out and added instead of computing it anew, and two
-// replicas at the same index have the same digest (invariant I4).
+// Digest is an order-independent hash over all replicated keys and values: the sum, lane by lane
+// modulo 2^64, of the first 128 bits of SHA-256 over each pair. It can be updated incrementally, by
+// removing and adding pairs. Two replicas at the same index have the same digest (invariant I4).
 type Digest [2]uint64
 
 // Add includes a pair.
@@ -39,8 +38,7 @@ func pairHash(key, value []byte) [2]uint64 {
 	return [2]uint64{binary.BigEndian.Uint64(sum[0:8]), binary.BigEndian.Uint64(sum[8:16])}
 }
 
-// ComputeDigest reads everything behind r. It is what the incremental digest
-// must equal.
+// ComputeDigest computes the digest of everything in r. The incremental digest must equal it.
 func ComputeDigest(r Reader) (Digest, error) {
 	var d Digest
 	err := r.Scan(nil, nil, func(key, value []byte) (bool, error) {
@@ -60,8 +58,8 @@ func (d Digest) Without(other Digest) Digest {
 	return Digest{d[0] - other[0], d[1] - other[1]}
 }
 
-// ContentDigest is the digest without what is the cluster's own (OwnKeys, and who may do
-// what) and what is staged for a restore: equal for the same content in two clusters.
+// ContentDigest is the digest without the cluster's own keys (OwnKeys and access records) and
+// without staged restore parts. It is equal for two clusters with the same content.
 func ContentDigest(r Reader) (Digest, error) {
 	d, err := ComputeDigest(r)
 	if err != nil {

@@ -8,16 +8,15 @@ import (
 	"time"
 )
 
-// A stored document is one JSON object on two lines. The first holds what the
-// store owns (resource version, generation, times, observed state), the second
-// what the user wrote, encoded once by the proposer:
+// A stored document is one JSON object on two lines. The first holds what the store owns (resource
+// version, generation, times, observed state), the second what the user wrote, encoded once by the
+// proposer:
 //
 //	{"resource_version":7,"generation":2,"created_at":"…","updated_at":"…",
 //	"name":"shop","version":"1.0",…}
 //
-// Compact JSON never contains a raw newline, so the seam is found without
-// decoding: the applier replaces one line and copies the other, and a reader
-// gets the value as it is.
+// Compact JSON never contains a raw newline, so the boundary is found without decoding. The applier
+// replaces one line and copies the other, and a reader gets the value as it is.
 
 // Stamp is the part of the system line that every document has.
 type Stamp struct {
@@ -97,8 +96,8 @@ func ReadStamp(doc []byte) (Stamp, error) {
 	return Stamp(wire), nil
 }
 
-// quickStamp is ReadStamp for a line as BuildDocument writes it, without a decoder: the
-// applier reads one with every put.
+// quickStamp is a fast ReadStamp, without a decoder, for a line that BuildDocument wrote. The
+// applier reads a stamp on every put.
 func quickStamp(system []byte) (s Stamp, ok bool) {
 	rest, ok := system, true
 	number := func(name string) (n uint64) {

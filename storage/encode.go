@@ -10,16 +10,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Encode gives a command the form in which it is replicated and applied: its documents are
-// bytes. Replicas store those and never encode anew, so a field that only a newer proposer
-// knows is the same on all of them. Commands that the builders make (NewPutPackage and its
-// like) have that form already, and so has what was decoded from a log.
+// Encode converts a command to the form in which it is replicated and applied, with its documents
+// as bytes. Replicas store those bytes and never re-encode them, so a field that only a newer
+// proposer knows is the same on all replicas. Commands from the builders (NewPutPackage and so on)
+// and commands decoded from a log already have that form.
 func Encode(command Command) (Command, error) {
 	switch c := command.(type) {
 	case RecordUnitStatus:
 		return encodeRecord(c)
 	case TakeOver:
-		c.Deployment.KeepOwner = false // what is taken over is new here
+		c.Deployment.KeepOwner = false // a deployment that is taken over is new here
 		units, err := encodeRecord(c.Units)
 		return EncodedTakeOver{Deployment: c.Deployment, Units: units}, err
 	case RecordClusterHealth:
@@ -32,7 +32,7 @@ func Encode(command Command) (Command, error) {
 	}
 }
 
-// EncodedRecord is a RecordUnitStatus.
+// EncodedRecord is the encoded form of a RecordUnitStatus.
 type EncodedRecord struct {
 	Deployment string
 	Generation uint64
@@ -60,13 +60,13 @@ type EncodedRevision struct {
 	Document []byte
 }
 
-// EncodedTakeOver is a TakeOver.
+// EncodedTakeOver is the encoded form of a TakeOver.
 type EncodedTakeOver struct {
 	Deployment PutDeployment
 	Units      EncodedRecord
 }
 
-// EncodedClusterHealth is a RecordClusterHealth.
+// EncodedClusterHealth is the encoded form of a RecordClusterHealth.
 type EncodedClusterHealth struct {
 	Clusters []EncodedHealth
 	Events   []EncodedEvent
@@ -78,10 +78,10 @@ type EncodedHealth struct {
 	Document []byte
 }
 
-// EncodedEvents is a RecordEvents.
+// EncodedEvents is the encoded form of a RecordEvents.
 type EncodedEvents struct{ Events []EncodedEvent }
 
-// EncodedEvent is an event without its sequence: that is the store's to give.
+// EncodedEvent is an event without its sequence, which the store assigns.
 type EncodedEvent struct {
 	Kind, Name string
 	// Members of the JSON object that follow the sequence.
@@ -145,7 +145,7 @@ func encodeClusterHealth(c RecordClusterHealth) (EncodedClusterHealth, error) {
 // unsequenced is how the encoding of an event without a sequence begins.
 const unsequenced = `{"sequence":0,`
 
-// EncodeEvents encodes events that are to be kept.
+// EncodeEvents encodes events for storing.
 func EncodeEvents(events []model.Event) ([]EncodedEvent, error) {
 	var encoded []EncodedEvent
 	for _, event := range events {

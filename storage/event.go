@@ -21,14 +21,14 @@ const (
 	KindCluster      Kind = "cluster"
 	// KindClusterHealth documents are JSON of model.ClusterHealth.
 	KindClusterHealth Kind = "cluster_health"
-	// KindEvent documents are JSON of model.Event, their keys the sequence in 20
-	// digits. One that makes room is deleted.
+	// KindEvent documents are JSON of model.Event, keyed by the sequence in 20 digits. Dropping an
+	// old event is announced as a delete.
 	KindEvent Kind = "event"
 	// KindRevision documents are JSON of model.Revision, their keys
 	// DEPLOYMENT/REVISION, the latter in 20 digits.
 	KindRevision Kind = "revision"
-	// KindAccess tells that somebody's rights changed, and not whose: it has neither key nor
-	// document. Only who asks for it by name is told, and no client is.
+	// KindAccess announces that someone's rights changed, but not whose: it has neither key nor
+	// document. Only watchers that ask for this kind get it, and clients never do.
 	KindAccess Kind = "access"
 )
 
@@ -49,11 +49,11 @@ type Event struct {
 	Kind     Kind
 	Key      string
 	Document []byte
-	// Project of the document, or of the deployment that a unit or a revision belongs to; "" is
-	// the default one, and of what is in none. model.AllProjects: it is not known.
+	// Project of the document, or of the deployment that a unit or a revision belongs to. "" means
+	// the default project, or no project. model.AllProjects means unknown.
 	Project string
-	// MovedTo is the project of a document that is only gone for those who do not see that one;
-	// "": it is gone for all. Only who asks for it is told.
+	// MovedTo is the new project of a moved document, which is gone only for watchers that cannot
+	// see that project. "" means gone for all. Only watchers that ask for moves get such events.
 	MovedTo string
 }
 
@@ -62,7 +62,7 @@ func RightsChanged(index uint64) Event {
 	return Event{Index: index, Type: EventPut, Kind: KindAccess}
 }
 
-// kindOfPrefix tells what kind of document the keys under a prefix hold.
+// kindOfPrefix maps a key prefix to the kind of its documents.
 var kindOfPrefix = map[string]Kind{
 	PackagePrefix:       KindPackage,
 	DeploymentPrefix:    KindDeployment,
@@ -74,9 +74,8 @@ var kindOfPrefix = map[string]Kind{
 	StoredEventPrefix:   KindEvent,
 }
 
-// EventOf is the event that announces c as a part of index, for drivers that
-// learn of a change by its key. There is none for indexes and other keys that
-// hold no document.
+// EventOf returns the event that announces change c at index, for drivers that learn of a change by
+// its key. Indexes and other keys that hold no document have no event.
 func EventOf(index uint64, c Change) (Event, bool) {
 	prefix, name, _ := strings.Cut(string(c.Key), "/")
 	kind, ok := kindOfPrefix[prefix+"/"]
@@ -89,7 +88,7 @@ func EventOf(index uint64, c Change) (Event, bool) {
 	return Event{Index: index, Type: EventPut, Kind: kind, Key: name, Document: c.Value, Project: projectOfValue(kind, c.Value)}, true
 }
 
-// projectOfValue is Event.Project as far as a value tells it.
+// projectOfValue returns Event.Project as far as the value alone shows it.
 func projectOfValue(kind Kind, value []byte) string {
 	switch kind {
 	case KindPackage, KindDeployment, KindRuntimeState:
@@ -102,8 +101,9 @@ func projectOfValue(kind Kind, value []byte) string {
 	return ""
 }
 
-// FindProject sets the project of an event that EventOf could not know, by the deployments
-// of the first state that has the one: what hangs on it may go together with it.
+// FindProject sets an event's project if EventOf could not determine it. It looks the deployment up
+// in the first of states that has it, because a deployment's records may be deleted together with
+// it.
 func (e *Event) FindProject(states ...Reader) error {
 	if e.Project != model.AllProjects || e.Kind == KindEvent {
 		return nil
@@ -128,11 +128,11 @@ type WatchOptions struct {
 	Since uint64
 	// Kinds limits the stream; empty means all kinds of documents.
 	Kinds []Kind
-	// Moves has what went into another project told as gone, too, see Event.MovedTo.
+	// Moves also reports a document that moved to another project as deleted, see Event.MovedTo.
 	Moves bool
 }
 
-// Wants tells whether an event belongs to the stream.
+// Wants reports whether an event belongs to the stream.
 func (o *WatchOptions) Wants(e Event) bool {
 	if e.MovedTo != "" && !o.Moves {
 		return false
@@ -143,16 +143,15 @@ func (o *WatchOptions) Wants(e Event) bool {
 // Watcher is a stream of changes in index order, each exactly once. It is for
 // one goroutine.
 type Watcher interface {
-	// Next blocks until there are changes, and returns all those of one or more
-	// whole indexes. index is up to where the stream is now complete, also when
-	// ctx ended the wait (err is then ctx's error): resume from there. It fails
-	// with *CompactedError when the watcher fell behind the kept history, and
-	// with ErrClosed when the store closes.
+	// Next blocks until there are changes, and returns all changes of one or more indexes. index is
+	// the point up to which the stream is complete, even if ctx ended the wait (err is then ctx's
+	// error); resume from there. Next fails with *CompactedError if the watcher fell behind the
+	// kept history, and with ErrClosed when the store closes.
 	Next(ctx context.Context) (events []Event, index uint64, err error)
-	// Look is Next for those who serve many watchers. It appends to buf whole
-	// indexes that hold a wanted change, unwanted ones among them, and does not
-	// wait. There may be more at once when changed is nil; else, when there is
-	// nothing, changed is closed as soon as it is worth looking again.
+	// Look is a non-blocking Next for callers that serve many watchers. It appends to buf the
+	// batches that hold a wanted change, including their unwanted changes. If changed is nil, more
+	// may be available immediately. Otherwise, if there was nothing, changed is closed when it is
+	// worth calling again.
 	Look(buf []*Batch) (batches []*Batch, index uint64, changed <-chan struct{}, err error)
 	// Close ends the stream and may be called more than once.
 	Close()
@@ -161,8 +160,8 @@ type Watcher interface {
 // ErrClosed is returned by a store and its watchers after Close.
 var ErrClosed = errors.New("store is closed")
 
-// CompactedError tells that the changes after Since are no longer all kept. Read
-// the present state, then watch from its index.
+// CompactedError means that some changes after Since are no longer kept. Read the current state,
+// then watch from its index.
 type CompactedError struct {
 	Since uint64
 	// Oldest is the smallest Since that can be served.

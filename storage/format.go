@@ -10,24 +10,25 @@ import (
 var FormatKey = []byte("system/format")
 
 const (
-	// FirstFormat is of every state until something is used that earlier releases would
-	// take wrongly.
+	// FirstFormat is the format of every state until it uses a feature that earlier releases would
+	// mishandle.
 	FirstFormat = 1
-	// ContentFormat is of a state whose units may run something else than their ids say:
-	// they keep those when they change. A release that does not know it would replace
-	// them all, and their objects would be lost.
+	// ContentFormat is the format of a state whose units keep their ids when they change, so an id
+	// may no longer match what its unit runs. A release that does not know this would replace all
+	// those units, and their objects would be lost.
 	ContentFormat = 2
-	// AccessFormat is of a state that says who may do what. A release that does not know
-	// it would let everybody do everything.
+	// AccessFormat is the format of a state with access control. A release that does not know it
+	// would give everyone full access.
 	AccessFormat = 3
-	// ProjectsFormat is of a state with projects. A release that does not know them would take
-	// what it changes out of its project, and show it to everybody who sees the others. And of
-	// one with scripts, which it would leave when it deletes their package.
+	// ProjectsFormat is the format of a state with projects or scripts. A release that does not
+	// know projects would drop the project of each document that it changes, and so show the
+	// document to users of other projects. It would also leave scripts behind when it deletes their
+	// package.
 	ProjectsFormat = 4
 )
 
-// Format is that of the state behind r. Whatever the state is written to says the same
-// in front: files, snapshots, backups, the head in etcd.
+// Format returns the format of the state behind r. Every copy of the state records it in its
+// header: files, snapshots, backups, the head in etcd.
 func Format(r Reader) (int, error) {
 	format, err := FormatOfContent(r)
 	if err != nil || format > AccessFormat {
@@ -40,7 +41,8 @@ func Format(r Reader) (int, error) {
 	return format, err
 }
 
-// FormatOfContent is what FormatKey says. From ContentFormat on units may be as that allows.
+// FormatOfContent returns the value of FormatKey. From ContentFormat on, units may differ from
+// their ids.
 func FormatOfContent(r Reader) (int, error) {
 	value, err := r.Get(FormatKey)
 	if err != nil {
@@ -49,7 +51,7 @@ func FormatOfContent(r Reader) (int, error) {
 	return ParseFormat(value)
 }
 
-// ParseFormat reads what FormatKey holds; nil: there is none.
+// ParseFormat parses the value of FormatKey; nil means that the key is absent.
 func ParseFormat(value []byte) (int, error) {
 	if value == nil {
 		return FirstFormat, nil

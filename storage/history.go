@@ -8,17 +8,14 @@ import (
 	"sync/atomic"
 )
 
-// History keeps the newest change events, bounded by number and by bytes, and
-// serves watchers from them. There is no buffer per watcher: a watcher is a
-// position, and one that falls behind the kept events is told so. So neither
-// many nor slow watchers cost the applier anything.
+// History keeps the newest change events, bounded by number and by bytes, and serves watchers from
+// them. There is no buffer per watcher: a watcher is a position, and gets an error if it falls
+// behind the kept events. So neither many nor slow watchers cost the applier anything.
 //
-// What watchers are shown are the kept batches themselves, which nobody modifies:
-// any number of them reads without a lock, and one that is still delivering keeps
-// what it delivers alive and nothing else.
+// Watchers get the kept batches themselves, which are immutable. Any number of watchers can read
+// them without a lock, and a watcher that is still delivering keeps only its own batches alive.
 //
-// Append and Reset are called by one goroutine, the applier; everything else by
-// many.
+// Append and Reset are called by one goroutine, the applier; everything else by many.
 type History struct {
 	maxEvents int
 	maxBytes  int
@@ -35,23 +32,22 @@ type History struct {
 	// which the history is complete.
 	oldest, last uint64
 	closed       bool
-	// changed is closed and replaced when events arrive or the history is reset
-	// or closed, if it was handed out: most changes of a busy time come while all
-	// watchers collect, and have nobody to wake.
+	// changed is closed and replaced when events arrive or the history is reset or closed, but only
+	// if it was handed out. Under load, most changes arrive while all watchers are busy collecting,
+	// so there is no one to wake.
 	changed chan struct{}
 	// awaited is set when changed is handed out. That happens under the read lock.
 	awaited atomic.Bool
 }
 
-// memoBytes bounds the documents of the newest batches that have memos, and so
-// what the memos hold: about as much. Watchers that are further behind work
-// without them.
+// memoBytes limits the total document size of the newest batches, which have memos. The memos hold
+// about the same amount. Watchers that are further behind work without memos.
 const memoBytes = 8 << 20
 
 // eventOverhead approximates the memory of an event besides its document.
 const eventOverhead = 128
 
-// NewHistory makes an empty history that is complete from index on.
+// NewHistory creates an empty history that is complete from index on.
 func NewHistory(maxEvents, maxBytes int, index uint64) *History {
 	return &History{
 		maxEvents: maxEvents,
@@ -62,9 +58,9 @@ func NewHistory(maxEvents, maxBytes int, index uint64) *History {
 	}
 }
 
-// Append adds all events of one index. Indexes must grow. The events must not
-// be modified afterwards. More events than the history keeps at all are not kept:
-// watchers are told to read the state again, as by Reset.
+// Append adds all events of one index. Indexes must grow. The events must not be modified
+// afterward. If they exceed the history's whole capacity, they are not kept, and watchers must read
+// the state again, as after Reset.
 func (h *History) Append(index uint64, events []Event) {
 	size := 0
 	for _, e := range events {
@@ -92,8 +88,8 @@ func (h *History) add(index uint64, events []Event, size int) (waiting chan stru
 	return h.waiting()
 }
 
-// remember gives the newest batch memos, and takes them from the oldest ones
-// beyond the bound.
+// remember gives memos to the newest batch, and removes them from the oldest batches beyond the
+// limit.
 func (h *History) remember(newest *Batch) {
 	newest.keepMemos()
 	h.recent++
@@ -134,15 +130,15 @@ func (h *History) waiting() chan struct{} {
 	return waiting
 }
 
-// wake wakes the watchers. It is called without the lock: they want it at once.
+// wake wakes the watchers. Call it without the lock, because they need the lock immediately.
 func wake(waiting chan struct{}) {
 	if waiting != nil {
 		close(waiting)
 	}
 }
 
-// Reset forgets everything: the state was replaced by that of a later index.
-// Watchers behind it are told to read the state again.
+// Reset forgets everything, because the state was replaced with the state at a later index.
+// Watchers behind that index must read the state again.
 func (h *History) Reset(index uint64) {
 	h.mu.Lock()
 	waiting := h.reset(index)
@@ -189,13 +185,12 @@ type historyWatcher struct {
 	position uint64
 	opts     WatchOptions
 	closed   bool
-	// looked is memory for Next.
+	// looked is a buffer that Next reuses.
 	looked []*Batch
 }
 
-// One look returns about so many events or bytes at most, so that one watcher does
-// not hold the read lock for long, nor keeps much of what the history drops while it
-// delivers.
+// One Look returns at most about this many events or bytes. That keeps a watcher from holding the
+// read lock for long, and from keeping many dropped batches alive while it delivers.
 const (
 	maxEventsPerLook = 256
 	maxBytesPerLook  = 64 << 10
@@ -210,8 +205,8 @@ func (w *historyWatcher) Next(ctx context.Context) ([]Event, uint64, error) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			// One last look, so that an event and the deadline at the same time
-			// do not lose the event.
+			// Check once more, so that an event that arrives together with the deadline is not
+			// lost.
 			batches, index, _, err := w.Look(w.looked[:0])
 			if err == nil && len(batches) == 0 {
 				err = ctx.Err()
@@ -221,7 +216,7 @@ func (w *historyWatcher) Next(ctx context.Context) ([]Event, uint64, error) {
 	}
 }
 
-// pick returns the wanted events of batches, whose memory is used again.
+// pick returns the wanted events of batches. The batches slice is then reused.
 func (w *historyWatcher) pick(batches []*Batch) []Event {
 	var events []Event
 	for _, batch := range batches {

@@ -2,7 +2,7 @@ package storage
 
 import "fmt"
 
-// The key space, all of it. Document keys are those of the field's etcd layout
+// The complete key space. Document keys follow the platform's etcd layout
 // (packages/NAME, deployments/KEY), so a shared etcd can be taken over; names
 // are validated by model to hold no '/' and no NUL. Index keys end in the two
 // terms they join, separated by NUL, and hold a single placeholder byte.
@@ -22,7 +22,7 @@ import "fmt"
 //	index/unit/CLUSTER\0DEPLOYMENT/UNIT
 //	index/event/KIND/NAME\0SEQUENCE(20)
 //	requests/INDEX(8 bytes, big endian)   request ids and results of one entry
-//	scripts/PACKAGE/CLASS                 document: a source and what was built of it
+//	scripts/PACKAGE/CLASS                 document: a source and its build output
 //	system/cluster_id                     text, minted by the first entry
 //	system/event_sequence                 decimal text: the sequence of the newest event
 //	system/event_sequence_sent            JSON: how far events were sent to each webhook, see EventsSent
@@ -35,7 +35,7 @@ import "fmt"
 //	access/projects/NAME                  JSON of model.Project
 //	access/usage/PROJECT                  JSON of model.ProjectUsage, once there are projects
 //	access/audit/NODE/INDEX(20)           JSON of AuditHash, the newest MaxAuditHashes of a node
-//	system/access_index                   decimal text: where who may do what changed last, see AccessIndex
+//	system/access_index                   decimal text: the index of the last change of rights, see AccessIndex
 //
 // (20) and (10) are decimal numbers of that many digits, so that keys sort as numbers
 // do.
@@ -50,7 +50,7 @@ const (
 	RevisionPrefix      = "revisions/"
 	StoredEventPrefix   = "events/"
 	RestorePrefix       = "restores/"
-	// AccessPrefix is of all that says who may do what. It is announced to no watcher.
+	// AccessPrefix is the prefix of all access records. They are never announced to watchers.
 	AccessPrefix = "access/"
 
 	tagIndexPrefix         = "index/tag/"
@@ -61,7 +61,7 @@ const (
 	eventIndexPrefix       = "index/event/"
 )
 
-// MaxEvents is how many events are kept; the oldest make room.
+// MaxEvents is how many events are kept; the oldest are dropped.
 const MaxEvents = 10_000
 
 // EventSequenceKey holds the sequence of the newest event.
@@ -73,11 +73,11 @@ var ClusterIDKey = []byte("system/cluster_id")
 // TermBaseKey holds what Fence adds to terms.
 var TermBaseKey = []byte("system/term_base")
 
-// RestoredKey tells of the newest restore.
+// RestoredKey holds the record of the newest restore.
 var RestoredKey = []byte("system/restored")
 
-// OwnKeys hold what is a cluster's own: a restore brings none of them along, and two
-// clusters of the same content differ in them.
+// OwnKeys are specific to one cluster. A restore never copies them, and they differ between two
+// clusters with the same content.
 var OwnKeys = [][]byte{ClusterIDKey, TermBaseKey, RestoredKey, AccessIndexKey}
 
 // RestorePartKey is the key of a staged part of a backup.
@@ -133,21 +133,21 @@ func eventName(sequence uint64) string { return fmt.Sprintf("%020d", sequence) }
 // EventSubject is the term of ByEventSubject for what an event is about.
 func EventSubject(kind, name string) string { return kind + "/" + name }
 
-// An Index joins a term to the documents that carry it.
+// An Index maps a term to the documents that carry it.
 type Index string
 
 const (
-	// ByTag leads from a tag to packages.
+	// ByTag maps a tag to packages.
 	ByTag Index = tagIndexPrefix
-	// ByDependency leads from a package to the packages that depend on it.
+	// ByDependency maps a package to the packages that depend on it.
 	ByDependency Index = dependantIndexPrefix
-	// ByPackage leads from a package to its deployments.
+	// ByPackage maps a package to its deployments.
 	ByPackage Index = packageIndexPrefix
-	// ByEnvironment leads from a cluster to the deployments that target it.
+	// ByEnvironment maps a cluster to the deployments that target it.
 	ByEnvironment Index = environmentIndexPrefix
-	// ByCluster leads from a cluster to its units, named DEPLOYMENT/UNIT.
+	// ByCluster maps a cluster to its units, named DEPLOYMENT/UNIT.
 	ByCluster Index = unitIndexPrefix
-	// ByEventSubject leads from KIND/NAME to the sequences of its events.
+	// ByEventSubject maps KIND/NAME to the sequences of its events.
 	ByEventSubject Index = eventIndexPrefix
 )
 

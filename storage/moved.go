@@ -6,12 +6,13 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What goes into another project is told twice: as put to those who see it there, and as deleted
-// to those who see the project that it was in and not the new one. The latter are events of their
-// own, since all watchers share what they are told.
+// A move to another project is announced twice: as a put to watchers that see the new project, and
+// as a delete to watchers that see only the old one. The deletes are separate events, because all
+// watchers share the same events.
 
-// Moved returns the events that announce a put which took a document out of the project from: it
-// may take along what hangs on the document, and is not changed itself, as r shows it.
+// Moved returns the events that announce a put which moved a document out of the project from. They
+// may include the records that belong to the document and did not change themselves, which are read
+// from r.
 func Moved(put Event, from string, r Reader) ([]Event, error) {
 	events := []Event{goneFrom(from, put), put}
 	if put.Kind != KindDeployment {
@@ -34,7 +35,7 @@ func Moved(put Event, from string, r Reader) ([]Event, error) {
 	return events, nil
 }
 
-// goneFrom is the event for those who do not see a document any more that was put.
+// goneFrom returns the event for watchers that can no longer see a moved document.
 func goneFrom(project string, put Event) Event {
 	to := put.Project
 	if to == "" {
@@ -43,7 +44,7 @@ func goneFrom(project string, put Event) Event {
 	return Event{Index: put.Index, Type: EventDelete, Kind: put.Kind, Key: put.Key, Project: project, MovedTo: to}
 }
 
-// EventsOf are the events that announce c as a part of the change from one state to the next, for
+// EventsOf returns the events that announce c as part of the change from one state to the next, for
 // drivers that learn of changes by their keys.
 func EventsOf(index uint64, c Change, before, after Reader) ([]Event, error) {
 	e, ok := EventOf(index, c)

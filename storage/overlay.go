@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Overlay is a transaction whose writes stay in memory, over a view that they
-// hide. It lets commands run as they would, and leaves no trace unless it is written.
+// Overlay is a transaction that keeps its writes in memory, on top of a view. Commands run on it as
+// usual, but leave no trace unless Write is called.
 type Overlay struct {
 	base Reader
 	// written holds the new values; nil stands for a deleted key.
@@ -64,7 +64,7 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 			return false, err
 		}
 		if len(ours) > 0 && ours[0] == string(key) {
-			// Ours hides the other.
+			// The overlay's pair hides the view's.
 			err := visit(append(bytes.Clone(key), 0))
 			return !ended, err
 		}
@@ -90,7 +90,7 @@ func (o *Overlay) keys(start, end []byte) []string {
 	return keys
 }
 
-// Write makes the writes in tx, in the order of their keys.
+// Write applies the writes to tx, in key order.
 func (o *Overlay) Write(tx Tx) error {
 	for _, key := range o.keys(nil, nil) {
 		var err error

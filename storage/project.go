@@ -7,12 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// projectMark begins the member that tells the project, wherever that stands: in documents right
-// behind the stamp, in events at the end. It is not there for the default project. Within a
-// text of JSON its quotes are escaped.
+// projectMark begins the JSON member that holds the project: right after the stamp in documents,
+// and at the end in events. It is absent for the default project. It cannot match inside a JSON
+// string, where its quotes would be escaped.
 const projectMark = `"project":"`
 
-// ProjectOf is the project of a stored document; "": the default one.
+// ProjectOf returns the project of a stored document; "" is the default project.
 func ProjectOf(document []byte) string {
 	_, rest, _ := bytes.Cut(document, []byte(`"updated_at":"`))
 	end := bytes.IndexByte(rest, '"')
@@ -23,7 +23,7 @@ func ProjectOf(document []byte) string {
 	return project
 }
 
-// ProjectMembers are the members of a system line that tell the project.
+// ProjectMembers returns the members of a system line that hold the project.
 func ProjectMembers(project string) []byte {
 	if project == "" {
 		return nil
@@ -31,7 +31,7 @@ func ProjectMembers(project string) []byte {
 	return []byte(projectMark + project + `"`)
 }
 
-// CutProject takes away what ProjectMembers put before others.
+// CutProject removes the leading members that ProjectMembers produced.
 func CutProject(members []byte) (project string, rest []byte) {
 	value, there := bytes.CutPrefix(members, []byte(projectMark))
 	end := bytes.IndexByte(value, '"')
@@ -41,14 +41,14 @@ func CutProject(members []byte) (project string, rest []byte) {
 	return string(value[:end]), bytes.TrimPrefix(value[end+1:], []byte(","))
 }
 
-// EventInProject returns a stored event as one of a project.
+// EventInProject returns a stored event with a project added.
 func EventInProject(document []byte, project string) []byte {
 	document = append(append(document[:len(document)-1], ','), ProjectMembers(project)...)
 	return append(document, '}')
 }
 
-// ProjectOfEvent is the project of what a stored event is about; "": the default one, or what is
-// in none.
+// ProjectOfEvent returns the project of a stored event's subject. "" means the default project, or
+// no project.
 func ProjectOfEvent(document []byte) string {
 	at := bytes.LastIndex(document, []byte(`,`+projectMark))
 	if at < 0 {
@@ -61,7 +61,7 @@ func ProjectOfEvent(document []byte) string {
 	return project
 }
 
-// MoveEvent returns a stored event as one of another project.
+// MoveEvent returns a stored event with its project replaced.
 func MoveEvent(document []byte, project string) []byte {
 	if ProjectOfEvent(document) != "" {
 		document = append(bytes.Clone(document[:bytes.LastIndex(document, []byte(`,`+projectMark))]), '}')
@@ -72,8 +72,7 @@ func MoveEvent(document []byte, project string) []byte {
 	return EventInProject(bytes.Clone(document), project)
 }
 
-// InProjects tells whether a list, of names with commas between them, has a project; "" is the
-// default one.
+// InProjects reports whether a comma-separated list contains a project; "" is the default project.
 func InProjects(list, project string) bool {
 	if project == "" {
 		project = model.DefaultProject
@@ -88,25 +87,25 @@ func InProjects(list, project string) bool {
 
 const projectRecords = "projects/"
 
-// NewProjectRecord makes the record of a project.
+// NewProjectRecord creates the record of a project.
 func NewProjectRecord(p model.Project) (AccessRecord, error) {
 	p.Usage = nil
 	document, err := model.EncodeAccess(p)
 	return AccessRecord{Key: projectRecords + p.Name, Document: document}, err
 }
 
-// IsProject tells whether a record is of a project.
+// IsProject reports whether a record is a project.
 func (r AccessRecord) IsProject() bool { return strings.HasPrefix(r.Key, projectRecords) }
 
 // ProjectRecord is the key of a project's record.
 func ProjectRecord(name string) string { return projectRecords + name }
 
-// ProjectOfRecord names the project that a key of access data is the record of, if it is one.
+// ProjectOfRecord returns the project's name if key is the key of a project record.
 func ProjectOfRecord(key string) (name string, is bool) {
 	return strings.CutPrefix(key, projectRecords)
 }
 
-// ReadProject returns a project that was made or given limits, and false where there is none.
+// ReadProject returns a project that was created or given limits, and false if there is none.
 func ReadProject(r Reader, name string) (p model.Project, there bool, err error) {
 	record, err := r.Get([]byte(AccessPrefix + projectRecords + name))
 	if err != nil || record == nil {
@@ -116,7 +115,7 @@ func ReadProject(r Reader, name string) (p model.Project, there bool, err error)
 	return p, err == nil, err
 }
 
-// LimitsOf are the bounds of a project; "" is the default one.
+// LimitsOf returns the limits of a project; "" is the default project.
 func LimitsOf(r Reader, project string) (model.ProjectLimits, error) {
 	if project == "" {
 		project = model.DefaultProject
@@ -132,7 +131,7 @@ func LimitsOf(r Reader, project string) (model.ProjectLimits, error) {
 	return *p.Limits, nil
 }
 
-// HasProject tells whether there is a project. The default one always is.
+// HasProject reports whether a project exists. The default project always exists.
 func HasProject(r Reader, name string) (bool, error) {
 	if name == "" || name == model.DefaultProject {
 		return true, nil
@@ -141,7 +140,7 @@ func HasProject(r Reader, name string) (bool, error) {
 	return record != nil, err
 }
 
-// ListProjects returns all projects that were made, sorted by name.
+// ListProjects returns all projects that were created, sorted by name.
 func ListProjects(r Reader) (projects []model.Project, err error) {
 	err = ScanPrefix(r, []byte(AccessPrefix+projectRecords), func(_, value []byte) (bool, error) {
 		p, err := model.ParseProject(value)

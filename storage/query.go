@@ -9,17 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// The list helpers below serve every reader of documents (the API, the
-// dispatcher, the command line) in the same way: documents come in key order,
-// from a name on, as they are stored. A filter that has an index uses it, so a
-// filtered list costs what it returns; a document is decoded only when a filter
-// asks for something that has no index.
+// The list helpers below serve every reader of documents (the API, the dispatcher, the command
+// line) in the same way: they return stored documents in key order, starting at a name. A filter
+// uses its index if it has one, so the cost of a filtered list is proportional to its result. A
+// document is decoded only for a filter that has no index.
 
 // Visit is called with one document of a list. It returns false to end the
 // list. doc belongs to the reader and is valid until the view ends.
 type Visit func(name string, doc []byte) (bool, error)
 
-// After is the smallest name that sorts after name: where a list goes on.
+// After returns the smallest name that sorts after name, which is where a list continues.
 func After(name string) string { return name + "\x00" }
 
 // PackageQuery selects packages. The zero value selects all.
@@ -34,7 +33,7 @@ type PackageQuery struct {
 	DependsOn string
 }
 
-// ListPackages visits the packages that match q, from the name from on.
+// ListPackages visits the packages that match q, starting at the name from.
 func ListPackages(r Reader, q PackageQuery, from string, visit Visit) error {
 	match := func(name string, doc []byte) (bool, error) {
 		if !strings.Contains(name, q.NamePattern) {
@@ -81,7 +80,7 @@ type DeploymentQuery struct {
 	NamePattern string
 }
 
-// ListDeployments visits the deployments that match q, from the key from on.
+// ListDeployments visits the deployments that match q, starting at the key from.
 func ListDeployments(r Reader, q DeploymentQuery, from string, visit Visit) error {
 	match := func(key string, doc []byte) (bool, error) {
 		if !strings.Contains(key, q.NamePattern) {
@@ -98,7 +97,7 @@ func ListDeployments(r Reader, q DeploymentQuery, from string, visit Visit) erro
 			return false, fmt.Errorf("decode deployment %q: %w", key, err)
 		}
 		if fields.Condition == "" {
-			// Nothing observed yet reads as PENDING, as existing clients expect.
+			// A deployment without observed state counts as PENDING, as existing clients expect.
 			fields.Condition = model.DeploymentPending
 		}
 		return (q.Class == "" || fields.Class == q.Class) &&
@@ -124,7 +123,7 @@ func ListDeployments(r Reader, q DeploymentQuery, from string, visit Visit) erro
 	return listNamed(r, DeploymentPrefix, allOf(sources), from, match, visit)
 }
 
-// ListRuntimeStates visits all runtime states, from the key from on.
+// ListRuntimeStates visits all runtime states, starting at the key from.
 func ListRuntimeStates(r Reader, from string, visit Visit) error {
 	return listAll(r, RuntimeStatePrefix, from, nil, visit)
 }
@@ -170,7 +169,7 @@ func listAll(r Reader, prefix, from string, match func(string, []byte) (bool, er
 	})
 }
 
-// listNamed visits the documents under prefix that names leads to and that match.
+// listNamed visits the matching documents under prefix whose names come from names.
 func listNamed(r Reader, prefix string, names nameSource, from string, match func(string, []byte) (bool, error), visit Visit) error {
 	for {
 		name, ok, err := names.seek(from)

@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ListClusters visits all clusters, from the name from on.
+// ListClusters visits all clusters, starting at the name from.
 func ListClusters(r Reader, from string, visit Visit) error {
 	return listAll(r, ClusterPrefix, from, nil, visit)
 }
@@ -26,8 +26,8 @@ func DecodeClusters(r Reader) ([]model.Cluster, error) {
 	return clusters, err
 }
 
-// ListClusterHealth visits the recorded health of clusters (JSON of
-// model.ClusterHealth), from the name from on. Not every cluster has one.
+// ListClusterHealth visits the recorded health of clusters (JSON of model.ClusterHealth), starting
+// at the name from. Not every cluster has a record.
 func ListClusterHealth(r Reader, from string, visit Visit) error {
 	return listAll(r, ClusterHealthPrefix, from, nil, visit)
 }

@@ -12,26 +12,25 @@ import (
 
 // EventQuery selects events. The zero value selects all, the oldest first.
 type EventQuery struct {
-	// Kind and Name select by subject, Reason by that; empty: any.
+	// Kind and Name select by subject, and Reason by reason; empty matches any.
 	Kind, Name string
 	Reason     string
-	// Types selects events of any of these types; none: of all.
+	// Types selects events of any of these types; empty matches all.
 	Types []model.EventType
-	// By selects events that somebody led to: a part of his name or of how grants call him, in
-	// small letters or capitals.
+	// By selects events by the user who caused them. It matches part of the user's name, or of the
+	// name that grants use, ignoring case.
 	By string
-	// Text selects events in which people read this, in small letters or capitals.
+	// Text selects events whose readable text contains this, ignoring case.
 	Text string
-	// After selects events of a greater sequence; where a list goes on.
+	// After selects events with a greater sequence, to continue a list.
 	After uint64
-	// Before, when not 0, selects events of a smaller sequence; where a list
-	// that begins with the newest goes on.
+	// Before, when not 0, selects events with a smaller sequence, to continue a newest-first list.
 	Before uint64
-	// Since selects events that are not older; zero: any.
+	// Since selects events at or after this time; zero matches any.
 	Since time.Time
-	// NewestFirst turns the order round.
+	// NewestFirst reverses the order.
 	NewestFirst bool
-	// Limit is the most events that are visited; 0: no limit.
+	// Limit is the maximum number of events to visit; 0 means no limit.
 	Limit int
 }
 
@@ -77,25 +76,26 @@ func (q EventQuery) matches(e model.Event) bool {
 		!e.At.Before(q.Since) && EventSays(e, q.Text) && EventBy(e, q.By)
 }
 
-// EventSays reports whether people read a text in an event. text is in small letters.
+// EventSays reports whether an event's readable text contains text, which must be in lower case.
 func EventSays(e model.Event, text string) bool {
 	return says(text, e.Name, e.Message, e.Reason, e.Cluster, e.By, e.ByName)
 }
 
-// EventBy reports whether who led to an event is called so, or in part. name is in small letters.
+// EventBy reports whether the name of the user who caused an event contains name, which must be in
+// lower case.
 func EventBy(e model.Event, name string) bool { return says(name, e.ByName, e.By) }
 
 func says(text string, parts ...string) bool {
 	return text == "" || slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(strings.ToLower(part), text) })
 }
 
-// inside tells whether a sequence lies within the bounds.
+// inside reports whether a sequence is within the bounds.
 func (q EventQuery) inside(sequence uint64) bool {
 	return sequence > q.After && (q.Before == 0 || sequence < q.Before)
 }
 
-// scanSubject uses the index. A subject has at most MaxEvents events, so their
-// sequences are read before the first event is.
+// scanSubject uses the index. A subject has at most MaxEvents events, so it reads all their
+// sequences first.
 func (q EventQuery) scanSubject(r Reader, each func(uint64, []byte) (bool, error)) error {
 	var sequences []uint64
 	err := ByEventSubject.Scan(r, EventSubject(q.Kind, q.Name), eventName(q.After+1), func(name string) (bool, error) {
@@ -130,7 +130,7 @@ func (q EventQuery) scanSubject(r Reader, each func(uint64, []byte) (bool, error
 	return nil
 }
 
-// scanBackwards goes by the sequences, which have no gaps.
+// scanBackwards counts down the sequences, which have no gaps.
 func (q EventQuery) scanBackwards(r Reader, each func(uint64, []byte) (bool, error)) error {
 	newest, err := NewestEvent(r)
 	if err != nil {
@@ -146,7 +146,7 @@ func (q EventQuery) scanBackwards(r Reader, each func(uint64, []byte) (bool, err
 			return err
 		}
 		if doc == nil {
-			continue // who asks may not read it
+			continue // the caller may not read it
 		}
 		if more, err := each(sequence, doc); err != nil || !more {
 			return err

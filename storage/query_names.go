@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A nameSource finds the smallest name at or after from. Callers ask with
-// growing from.
+// A nameSource finds the smallest name at or after from. Successive calls must pass increasing
+// values of from.
 type nameSource interface {
 	seek(from string) (name string, ok bool, err error)
 }
@@ -77,8 +77,8 @@ func (sources anyOf) seek(from string) (string, bool, error) {
 	return least, found, nil
 }
 
-// allOf is the intersection of its sources. It leaps from the candidate of one
-// to the next candidate of another, so it costs no more than the rarest.
+// allOf is the intersection of its sources. It jumps from one source's candidate to the next
+// candidate of another, so it costs no more than the smallest source.
 type allOf []nameSource
 
 func (sources allOf) seek(from string) (string, bool, error) {
@@ -101,7 +101,7 @@ func (sources allOf) seek(from string) (string, bool, error) {
 	}
 }
 
-// sortedNames is a source that is known as a whole.
+// sortedNames is a source that is held in memory.
 type sortedNames []string
 
 func (names sortedNames) seek(from string) (string, bool, error) {
@@ -112,8 +112,8 @@ func (names sortedNames) seek(from string) (string, bool, error) {
 	return names[i], true, nil
 }
 
-// deploymentsIn is the deployments that have units in a cluster. The index has them as
-// DEPLOYMENT/UNIT, which is another order than that of their keys.
+// deploymentsIn returns the deployments that have units in a cluster. The index stores them as
+// DEPLOYMENT/UNIT, which sorts differently from their keys.
 func deploymentsIn(r Reader, cluster string) (sortedNames, error) {
 	names := sortedNames{}
 	err := ByCluster.Scan(r, cluster, "", func(unit string) (bool, error) {

@@ -8,12 +8,12 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Restored tells of a restore.
+// Restored describes a restore.
 type Restored struct {
 	// ID of the restore, Index of the entry that committed it.
 	ID    string `json:"id"`
 	Index uint64 `json:"index"`
-	// FromCluster and FromIndex are of the backup.
+	// FromCluster and FromIndex describe the backup.
 	FromCluster string `json:"from_cluster"`
 	FromIndex   uint64 `json:"from_index"`
 }
@@ -30,11 +30,11 @@ func ReadRestored(r Reader) (restored Restored, ok bool, err error) {
 	return restored, true, nil
 }
 
-// ReplacesState tells whether a change is a restore: all of the state was replaced,
-// and a leader run that began before must end.
+// ReplacesState reports whether a change is a restore. The whole state was then replaced, and a
+// leader run that began earlier must stop.
 func ReplacesState(c Change) bool { return c.Value != nil && string(c.Key) == string(RestoredKey) }
 
-// RestoreCommitted tells the same of proposals and their results.
+// RestoreCommitted is ReplacesState for proposals and their results.
 func RestoreCommitted(proposals []Proposal, results []Result) bool {
 	for i, p := range proposals {
 		if _, ok := p.Command.(CommitRestore); ok && results[i].Code == "" && !results[i].Duplicate {
@@ -69,24 +69,24 @@ func TermBase(r Reader) (uint64, error) {
 	return base, nil
 }
 
-// Fence is what a leader run of a term shows to CRMs. Terms alone would not do: the
-// cluster that a backup is restored into may count lower than the one that was backed
-// up, and CRMs that knew that one would refuse all calls.
+// Fence returns the number that the leader run of a term sends to CRMs. The term alone is not
+// enough: the cluster that a backup is restored into may have lower terms than the original
+// cluster, and CRMs that knew the original would refuse all calls.
 func Fence(r Reader, term uint64) (uint64, error) {
 	base, err := TermBase(r)
 	return base + term, err
 }
 
-// MaxSeenTerm is the newest term of a CRM that is believed. No cluster gets there, and
-// what is made of it can be written as JSON that others read.
+// MaxSeenTerm is the highest term that is accepted from a CRM. No cluster reaches it, and numbers
+// derived from it can still be read as JSON by other programs.
 const MaxSeenTerm = 1 << 52
 
-// FenceAbove is what to show to a CRM that has seen a term of another control plane: more
-// than that one may begin meanwhile, if it still runs.
+// FenceAbove returns the fence for a CRM that has seen a term of another control plane. It exceeds
+// any term that the other control plane may reach meanwhile, if it is still running.
 func FenceAbove(seen uint64) uint64 { return seen + stepAbove(seen) }
 
-// FenceBelow is the lowest term from which another control plane might come to reach this
-// one's: whoever has seen more is to be shown higher ones.
+// FenceBelow returns the lowest term from which another control plane could catch up with this
+// one's term. A CRM that has seen a higher term must be sent higher fences.
 func FenceBelow(term uint64) uint64 {
 	if most := stepAbove(term) / 2; term > most {
 		return term - most
@@ -94,8 +94,8 @@ func FenceBelow(term uint64) uint64 {
 	return 1
 }
 
-// stepAbove is more than the terms that a control plane begins after one: some count them,
-// others take the time in milliseconds.
+// stepAbove returns more than a control plane's term can grow after term. Some control planes count
+// terms, and others use the time in milliseconds.
 func stepAbove(term uint64) uint64 {
 	if term >= firstTime {
 		return timeStep
@@ -104,14 +104,14 @@ func stepAbove(term uint64) uint64 {
 }
 
 const (
-	// firstTime is where terms begin that are times: nobody counts so far.
+	// firstTime is the lowest term that is treated as a timestamp; no counter gets that high.
 	firstTime = 1 << 32
-	// timeStep is some years.
+	// timeStep is several years in milliseconds.
 	timeStep = 1 << 38
 )
 
-// Incarnation names a control plane for its CRMs: another installation is another one, and so
-// is what a restore made of it, which may count lower than what the CRMs have seen.
+// Incarnation identifies a control plane to its CRMs. Another installation has a different
+// incarnation. So does a restored one, whose terms may be lower than those that the CRMs have seen.
 func Incarnation(r Reader) (string, error) {
 	id, err := r.Get(ClusterIDKey)
 	if err != nil {
@@ -121,18 +121,18 @@ func Incarnation(r Reader) (string, error) {
 	return string(id) + "/" + restored.ID, err
 }
 
-// fenceStep is what a restore adds to the newest fence that the backup knows of: more
-// than the terms that the cluster which was backed up may begin meanwhile.
+// fenceStep is what a restore adds to the newest fence in the backup. It exceeds the number of
+// terms that the original cluster may start meanwhile.
 const fenceStep = 1 << 20
 
-// RestoredTermBase is the base after a restore into a cluster with the base own, of a
-// backup that was made in a term of a cluster with a base.
+// RestoredTermBase returns the term base after a restore. own is this cluster's base; base and term
+// are those of the cluster when the backup was taken.
 func RestoredTermBase(own, base, term uint64) uint64 {
 	return max(own, base+term+fenceStep)
 }
 
-// HoldsDocuments names something that a restore would lose, or "" when there is
-// nothing. Clusters of the nodes' configuration come back by themselves.
+// HoldsDocuments names something that a restore would lose, or "" if there is nothing. Clusters
+// from the nodes' configuration do not count, because they are recreated automatically.
 func HoldsDocuments(r Reader) (what string, err error) {
 	for _, prefix := range []string{PackagePrefix, DeploymentPrefix, UnitPrefix, RuntimeStatePrefix} {
 		err := ScanPrefix(r, []byte(prefix), func(key, _ []byte) (bool, error) {

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// RecordRuntimeStates stores the runtime states of units, and removes those of units that
-// went. What somebody else wrote under such a key stays as it is.
+// RecordRuntimeStates stores the runtime states of units, and removes those of deleted units. A
+// state that a client wrote under such a key is left unchanged.
 type RecordRuntimeStates struct {
 	Put    []RuntimeReport
 	Remove []string
@@ -17,15 +17,15 @@ type RecordRuntimeStates struct {
 
 func (RecordRuntimeStates) command() {}
 
-// RuntimeReport is the runtime state of a unit. It is in the project of its deployment, and
-// passed over when that has gone.
+// RuntimeReport is the runtime state of a unit. It belongs to the project of its deployment, and is
+// skipped if the deployment is gone.
 type RuntimeReport struct {
 	Key, Cluster, Deployment string
 	// Document is the user line (model.EncodeRuntimeState).
 	Document []byte
 }
 
-// NewRuntimeReport makes the report that stores s.
+// NewRuntimeReport creates the report that stores s.
 func NewRuntimeReport(s model.RuntimeState) (RuntimeReport, error) {
 	document, err := model.EncodeRuntimeState(s)
 	if err != nil {
@@ -37,8 +37,9 @@ func NewRuntimeReport(s model.RuntimeState) (RuntimeReport, error) {
 // reportedMark begins the observed members of a runtime state that the control plane wrote.
 const reportedMark = `"cluster":`
 
-// Observed are the members of the system line that tell of the cluster.
+// Observed returns the members of the system line that name the cluster.
 func (r RuntimeReport) Observed() []byte { return appendJSONText([]byte(reportedMark), r.Cluster) }
 
-// IsReported tells by the observed members of a runtime state whether the control plane wrote it.
+// IsReported reports whether the control plane wrote a runtime state, judging by its observed
+// members.
 func IsReported(observed []byte) bool { return bytes.HasPrefix(observed, []byte(reportedMark)) }

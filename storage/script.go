@@ -4,11 +4,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ScriptPrefix is of the scripts of classes. They are announced to no watcher.
+// ScriptPrefix is the prefix of the scripts of classes. They are never announced to watchers.
 const ScriptPrefix = "scripts/"
 
-// PutScript stores the source of a class and what was built of it, or removes that where
-// Document is empty. It is in the project of its package, also when that comes later.
+// PutScript stores the source of a class and its build output, or removes both if Document is
+// empty. The script belongs to the project of its package, even if the package is created later.
 type PutScript struct {
 	Package, Class string
 	// Document is the user line (model.EncodeScript).

@@ -7,15 +7,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Who changed a document last stands in its system line, right behind the stamp (and the mark
-// of a deletion).
+// The user who last changed a document is recorded in its system line, right after the stamp (and
+// the deletion mark).
 const (
 	byMark     = `"by":`
 	byNameMark = `"by_name":`
 )
 
-// SenderMembers are the members of a system line that tell who changed the document; none when
-// that is not known.
+// SenderMembers returns the members of a system line that record who changed the document, or none
+// if that is unknown.
 func SenderMembers(by model.ChangedBy) []byte {
 	if by.By == "" {
 		return nil
@@ -33,7 +33,7 @@ func appendJSONText(b []byte, text string) []byte {
 		if c := text[i]; c < ' ' || c > '~' || bytes.IndexByte([]byte(`"\<>&`), c) >= 0 {
 			quoted, err := json.Marshal(text)
 			if err != nil {
-				panic(err) // every text has a JSON form
+				panic(err) // every string can be encoded as JSON
 			}
 			return append(b, quoted...)
 		}
@@ -41,12 +41,12 @@ func appendJSONText(b []byte, text string) []byte {
 	return append(append(append(b, '"'), text...), '"')
 }
 
-// CutSender returns observed members without what SenderMembers put before them.
+// CutSender returns observed members without the leading members that SenderMembers produced.
 func CutSender(observed []byte) []byte {
 	return cutText(cutText(observed, byMark), byNameMark)
 }
 
-// cutText takes a leading member away that is a text.
+// cutText removes a leading member whose value is a string.
 func cutText(members []byte, name string) []byte {
 	value, there := bytes.CutPrefix(members, []byte(name))
 	if !there {

@@ -5,17 +5,18 @@ import (
 	"fmt"
 )
 
-// EventsSentKey holds how far events were sent to each webhook. It begins as EventSequenceKey
-// does, because releases that do not know it copy what begins so from a shared etcd, too.
+// EventsSentKey holds how far events were sent to each webhook. It has EventSequenceKey as a
+// prefix, because releases that do not know it still copy all keys with that prefix from a shared
+// etcd.
 var EventsSentKey = []byte("system/event_sequence_sent")
 
-// MaxSent is how many webhooks are remembered, besides those that the leader sends to.
+// MaxSent is how many webhooks are remembered in addition to those that the leader sends to.
 const MaxSent = 100
 
 // Sent is how far events were sent to a webhook.
 type Sent struct {
 	Webhook string
-	// Sequence is that of the newest event that need not be sent again, nor any before it.
+	// Sequence is the sequence up to which no event needs to be sent again.
 	Sequence uint64
 }
 

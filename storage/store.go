@@ -24,7 +24,7 @@ type ReadOptions struct {
 	MinIndex uint64
 }
 
-// ReadInfo tells how fresh a view was.
+// ReadInfo reports how fresh a view was.
 type ReadInfo struct {
 	// Index applied when the view was opened.
 	Index uint64
@@ -53,7 +53,7 @@ type Store interface {
 	// election and fences what a run proposes (Request.LeaderTerm). Lead
 	// returns when ctx ends.
 	Lead(ctx context.Context, run func(ctx context.Context, term uint64)) error
-	// Status describes this node, at once.
+	// Status describes this node, without blocking.
 	Status() Status
 }
 
@@ -78,8 +78,8 @@ type Status struct {
 	LeaderHTTPAddr string
 	CommitIndex    uint64
 	AppliedIndex   uint64
-	// Digest of all replicated keys at DigestIndex, in hexadecimal; "" where only the list of
-	// members tells it.
+	// Digest of all replicated keys at DigestIndex, in hexadecimal; "" if the driver reports it
+	// only in the member list.
 	Digest      string
 	DigestIndex uint64
 	LastContact time.Duration
@@ -89,7 +89,7 @@ type Status struct {
 	Reason string
 }
 
-// Member is one server of the cluster, as any node can tell.
+// Member is one server of the cluster, as any node can report it.
 type Member struct {
 	Name         string `json:"name"`
 	ID           string `json:"id"`
@@ -108,7 +108,7 @@ type Member struct {
 	LastContactMS int64  `json:"last_contact_ms"`
 	// Security is how the node talks to the others: accept, send, require, or "" for plain.
 	Security string `json:"security,omitempty"`
-	// GossipKeys are fingerprints of the keys that it has, the one that it sends with first.
+	// GossipKeys are the fingerprints of its keys, starting with the key that encrypts.
 	GossipKeys []string `json:"gossip_keys,omitempty"`
 	Error      string   `json:"error,omitempty"`
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What projects hold is counted with each change from the moment when there is one, all of them
-// and the default one too. Before, nothing is written: releases that do not count may be in the
-// cluster. The count of the default project is always there then, others only while they are not
+// Once a project exists, every change updates the usage of all projects, including the default one.
+// Until then nothing is written, because the cluster may include releases that do not count. From
+// then on the default project's count always exists; other counts exist only while they are not
 // zero.
 
-// usageRecords is the prefix of the counts, without AccessPrefix: like who may do what, they are
-// no part of the content that two clusters are compared by.
+// usageRecords is the prefix of the counts, without AccessPrefix. Like access records, they are not
+// part of the content by which two clusters are compared.
 const usageRecords = "usage/"
 
-// defaultUsageKey is looked at with every change, whether there are projects or not.
+// defaultUsageKey is read on every change, whether or not there are projects.
 var defaultUsageKey = []byte(AccessPrefix + usageRecords + model.DefaultProject)
 
 func usageKey(project string) []byte {
@@ -30,13 +30,13 @@ func usageKey(project string) []byte {
 	return []byte(AccessPrefix + usageRecords + project)
 }
 
-// CountsUsage tells whether it is counted what projects hold.
+// CountsUsage reports whether project usage is being counted.
 func CountsUsage(r Reader) (bool, error) {
 	value, err := r.Get(defaultUsageKey)
 	return value != nil, err
 }
 
-// ReadUsage is what a project holds, as far as it is counted; "" is the default one.
+// ReadUsage returns a project's counted usage; "" is the default project.
 func ReadUsage(r Reader, project string) (u model.ProjectUsage, err error) {
 	value, err := r.Get(usageKey(project))
 	if err != nil || value == nil {
@@ -48,7 +48,7 @@ func ReadUsage(r Reader, project string) (u model.ProjectUsage, err error) {
 	return u, nil
 }
 
-// PutUsage writes what a project holds.
+// PutUsage writes a project's usage.
 func PutUsage(tx Tx, project string, u model.ProjectUsage) error {
 	key := usageKey(project)
 	if u == (model.ProjectUsage{}) && !bytes.Equal(key, defaultUsageKey) {
@@ -61,7 +61,7 @@ func PutUsage(tx Tx, project string, u model.ProjectUsage) error {
 	return tx.Put(key, value)
 }
 
-// RecountUsage counts anew what projects hold.
+// RecountUsage recounts the usage of all projects.
 func RecountUsage(tx Tx) error {
 	found := map[string]model.ProjectUsage{"": {}}
 	for _, prefix := range []string{PackagePrefix, DeploymentPrefix, RuntimeStatePrefix} {
@@ -100,10 +100,10 @@ func RecountUsage(tx Tx) error {
 	return nil
 }
 
-// UsageOf is what a document adds to its project: itself, and the bytes that its user wrote; nil:
-// there is none. How a deployment is rolled out does not count, lest nobody could pause one in a
-// project that is full; nor does what the control plane says of its units. observed are the
-// members of the system line behind the project.
+// UsageOf returns what a document adds to its project's usage: one document, and the bytes that its
+// user wrote. nil means no document. A deployment's rollout settings do not count, so that a
+// rollout can be paused even in a full project. Nor does what the control plane reports about its
+// units. observed are the members of the system line after the project.
 func UsageOf(kind Kind, observed, user []byte) model.ProjectUsage {
 	u := model.ProjectUsage{Bytes: uint64(len(user))}
 	switch {
@@ -119,11 +119,11 @@ func UsageOf(kind Kind, observed, user []byte) model.ProjectUsage {
 	return u
 }
 
-// rolloutMark begins the member of a deployment that says how it is rolled out. Within a text of
-// JSON its quotes are escaped, and no other object has such a member.
+// rolloutMark begins a deployment's rollout member. It cannot match inside a JSON string, where its
+// quotes would be escaped, and no other object has such a member.
 const rolloutMark = `,"rollout":{`
 
-// rolloutOf is that member, as far as it is there.
+// rolloutOf returns that member, if present.
 func rolloutOf(user []byte) []byte {
 	at := bytes.Index(user, []byte(rolloutMark))
 	if at < 0 {
@@ -143,8 +143,8 @@ func rolloutOf(user []byte) []byte {
 	return nil
 }
 
-// LeftInProject names what keeps a project from being deleted; "": nothing. The records
-// in revoked don't count.
+// LeftInProject names something that keeps a project from being deleted, or "". The records in
+// revoked don't count.
 func LeftInProject(r Reader, project string, revoked ...string) (string, error) {
 	u, err := ReadUsage(r, project)
 	if err != nil {
