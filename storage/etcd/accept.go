@@ -15,33 +15,33 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Acceptance is what it means to take the keys in etcd as they are.
+// Acceptance describes the effect of accepting the keys in etcd as they are.
 type Acceptance struct {
 	Endpoints []string `json:"endpoints"`
 	Prefix    string   `json:"prefix"`
 	// Index of the newest entry.
 	Index uint64 `json:"index"`
-	// Fits: the keys are what the entries made of them, and there is nothing to accept.
-	// Otherwise Problem says why not.
+	// Fits is true if the keys match the committed entries, so there is nothing to accept.
+	// Otherwise Problem explains the mismatch.
 	Fits    bool   `json:"fits"`
 	Problem string `json:"problem,omitempty"`
-	// Differences are the keys that others changed, as far as it is known; Complete says
-	// that etcd still has all of what was there before.
+	// Differences lists the keys that other writers changed, as far as is known. Complete is true
+	// if etcd still has all of their previous values.
 	Differences []Difference `json:"differences"`
 	Complete    bool         `json:"complete"`
-	// Changes are what follows from that for other keys, and for documents of earlier
-	// package managers; of index keys only the number is told.
+	// Changes lists the resulting changes to other keys and to documents of legacy package
+	// managers. Index keys are only counted.
 	Changes   []KeyChange `json:"changes"`
 	IndexKeys int         `json:"index_keys"`
-	// ByThemselves: nodes take this over when they start, it needs no acceptance.
+	// ByThemselves is true if nodes adopt the changes at startup, without an explicit acceptance.
 	ByThemselves bool `json:"by_themselves"`
 	Done         bool `json:"done"`
 
-	// lost are documents of ours that are not there any more.
+	// lost lists our documents that no longer exist.
 	lost []KeyChange
 }
 
-// KeyChange is what becomes of a key, and why.
+// KeyChange describes what happens to a key, and why.
 type KeyChange struct {
 	Key string `json:"key"`
 	// Do is write, replace, remove or leave.
@@ -56,13 +56,13 @@ const (
 	doLeave   = "leave"
 )
 
-// ErrNodesRun tells that nodes hold the state, and that nothing must be accepted
-// behind their backs.
-var ErrNodesRun = errors.New("nodes are running, which put back what others change; stop them first")
+// ErrNodesRun means that nodes are running. They hold the state, so nothing may be accepted without
+// their knowledge.
+var ErrNodesRun = errors.New("nodes are running, and they revert outside changes; stop them first")
 
-// Accept looks whether the keys in etcd are what the entries made of them, and if not,
-// what a state would be that takes them as they are. With do, it is made: in one entry,
-// while no node runs. Deps needs only the machine.
+// Accept checks whether the keys in etcd match the committed entries. If not, it computes a state
+// that accepts the keys as they are. If do is true, it commits that state in one entry, provided
+// that no node is running. Deps needs only the machine.
 func Accept(ctx context.Context, cfg Config, deps Deps, do bool) (Acceptance, error) {
 	if err := cfg.Validate(); err != nil {
 		return Acceptance{}, err
@@ -94,13 +94,13 @@ func (s *Store) acceptOnce(ctx context.Context, do bool) (Acceptance, error) {
 		return p.report, err
 	}
 	if _, err := s.load(ctx); err != nil {
-		return p.report, fmt.Errorf("it was accepted, but does not fit: %w; look again", err)
+		return p.report, fmt.Errorf("it was accepted, but does not fit: %w; check again", err)
 	}
 	p.report.Done = true
 	return p.report, nil
 }
 
-// nodes are the names of those that are up.
+// nodes returns the names of the nodes that are up.
 func (l *loaded) nodes() []string {
 	var names []string
 	for key, kv := range l.register {
@@ -112,7 +112,7 @@ func (l *loaded) nodes() []string {
 	return names
 }
 
-// acceptance is an entry that makes a state of what was loaded.
+// acceptance is an entry that turns the loaded keys into a valid state.
 type acceptance struct {
 	loaded  *loaded
 	rebuilt *rebuild
@@ -126,9 +126,9 @@ func (s *Store) planAcceptance(ctx context.Context, l *loaded, cause error) (*ac
 	}}
 	var err error
 	if p.report.Differences, p.report.Complete, err = s.differences(ctx, l); err != nil {
-		return p, fmt.Errorf("look what differs: %w", err)
+		return p, fmt.Errorf("find the differences: %w", err)
 	}
-	// What a leader run of before still proposes is rejected.
+	// Start a new term, so that proposals from earlier leader runs are rejected.
 	h := head{
 		Index: l.newestIndex() + 1, Prev: l.content.head.Index, Term: l.content.head.Term + 1,
 		Node: s.cfg.Node.ID, Reviewed: l.content.head.Reviewed,
@@ -157,7 +157,7 @@ func (s *Store) planAcceptance(ctx context.Context, l *loaded, cause error) (*ac
 	return p, nil
 }
 
-// newestIndex is that of the newest entry of which there is a trace.
+// newestIndex returns the index of the newest entry that left a trace.
 func (l *loaded) newestIndex() uint64 {
 	newest := l.content.head.Index
 	_ = l.content.tree.Scan(nil, nil, func(key, value []byte) (bool, error) {
@@ -194,8 +194,8 @@ func (p *acceptance) describe() {
 	p.report.ByThemselves = p.explained()
 }
 
-// commitAcceptance commits the entry, on the condition that nobody made another one and
-// that no node is up.
+// commitAcceptance commits the entry, on the condition that no other entry was committed and no
+// node is up.
 func (s *Store) commitAcceptance(ctx context.Context, p *acceptance) error {
 	e := p.entry
 	if ops, bytes := e.size(s.keys); ops+1 > s.cfg.MaxOps || bytes > s.cfg.MaxBytes {
@@ -218,13 +218,13 @@ func (s *Store) commitAcceptance(ctx context.Context, p *acceptance) error {
 	}
 	if !resp.Succeeded {
 		s.dropParts(ctx, e)
-		return errors.New("a node started, or the keys were changed again, meanwhile")
+		return errors.New("a node started, or the keys changed again, in the meantime")
 	}
 	return nil
 }
 
-// putAside keeps what earlier package managers wrote over documents of ours, and what
-// cannot be taken over.
+// putAside saves values of legacy package managers that overwrote our documents and cannot be
+// adopted.
 func (s *Store) putAside(ctx context.Context, p *acceptance) error {
 	for _, c := range p.rebuilt.refused {
 		if !p.rebuilt.has([]byte(c.Key)) {

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// adoptable counts the documents that are still to be adopted before this node is ready.
-// The caller holds mu.
+// adoptable counts the documents that must be adopted before this node is ready. The caller holds
+// mu.
 func (s *Store) adoptable() int {
 	n := 0
 	now := time.Now()
@@ -24,23 +24,22 @@ func (s *Store) adoptable() int {
 	return n
 }
 
-// pending says that a document of an earlier package manager is still to be adopted.
-// The caller holds mu.
+// pending reports whether a legacy document is still waiting for adoption. The caller holds mu.
 func (s *Store) pending(key string) bool {
 	doc, there := s.legacy[key]
 	return there && doc.revision > s.current.Load().head.Reviewed && !same(s.refused[key], doc.value)
 }
 
-// adopterPause is how often it is tried again to take over what could not be.
+// adopterPause is the interval at which failed adoptions are retried.
 const adopterPause = 5 * time.Second
 
-// runAdopter adopts and repairs what comes up during a leader run.
+// runAdopter adopts and repairs outside writes as they occur during a leader run.
 func (s *Store) runAdopter(ctx context.Context, term uint64) {
 	defer s.taken.sum(s.logger)
 	for ctx.Err() == nil {
 		var again, quiet <-chan time.Time
 		if err := s.adopt(ctx, term); err != nil && ctx.Err() == nil {
-			s.logger.Debug("not all could be taken over yet", "err", err)
+			s.logger.Debug("the takeover is not complete yet", "err", err)
 			again = time.After(adopterPause)
 		}
 		if s.taken.some() {
@@ -56,7 +55,7 @@ func (s *Store) runAdopter(ctx context.Context, term uint64) {
 	}
 }
 
-// adopt takes over all that others left so far.
+// adopt adopts everything that other writers have left so far.
 func (s *Store) adopt(ctx context.Context, term uint64) error {
 	errs := []error{s.adoptRemovals(ctx, term)}
 	s.mu.Lock()
@@ -75,13 +74,13 @@ func (s *Store) adopt(ctx context.Context, term uint64) error {
 	return errors.Join(errs...)
 }
 
-// review tells the other nodes up to where documents were adopted, or cannot be.
+// review records for the other nodes up to which revision documents have been adopted or refused.
 func (s *Store) review(ctx context.Context, term uint64) error {
 	s.mu.Lock()
 	o := newOp(storage.Request{LeaderTerm: term})
 	for key, doc := range s.legacy {
 		if s.pending(key) {
-			// It came meanwhile, or could not be adopted yet.
+			// It arrived in the meantime, or could not be adopted yet.
 			s.mu.Unlock()
 			return nil
 		}
@@ -96,8 +95,8 @@ func (s *Store) review(ctx context.Context, term uint64) error {
 	return err
 }
 
-// committing is a way to have an op committed: through the queue, or at once by the
-// committer itself. A rejection is an error as well.
+// committing commits an op, either through the queue or directly from the committer. A rejection is
+// also returned as an error.
 type committing func(ctx context.Context, o *op) (storage.Result, error)
 
 func (s *Store) submitBounded(ctx context.Context, o *op) (storage.Result, error) {
@@ -110,7 +109,7 @@ func (s *Store) submitBounded(ctx context.Context, o *op) (storage.Result, error
 	return result, err
 }
 
-// commitNow commits an op ahead of those that the committer has at hand.
+// commitNow commits an op ahead of the committer's current batch.
 func (s *Store) commitNow(ctx context.Context, o *op) (storage.Result, error) {
 	for failures := 0; ; {
 		out, err := s.commitOnce(ctx, []*op{o})

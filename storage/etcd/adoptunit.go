@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// adoptUnits takes over units of deployments that are ours already: which the earlier
-// package manager made since, or an earlier release recorded.
+// adoptUnits adopts units of deployments that are already ours: units that the legacy package
+// manager has created since, or that an earlier release recorded.
 func (s *Store) adoptUnits(ctx context.Context, term uint64) error {
 	legacy, mappings := s.left()
 	tree := s.current.Load().tree
@@ -28,14 +28,14 @@ func (s *Store) adoptUnits(ctx context.Context, term uint64) error {
 	var errs []error
 	for _, deployment := range slices.Sorted(maps.Keys(units)) {
 		if _, waits := legacy[storage.DeploymentPrefix+deployment]; waits {
-			continue // its document brings them along
+			continue // they are adopted together with its document
 		}
 		err := s.adoptUnitsOf(ctx, term, deployment, units[deployment])
 		if errors.Is(err, errNoDocument) {
 			for cluster, id := range units[deployment] {
 				s.refuseMapping(mappingKey(deployment, cluster), id, err)
 			}
-			continue // a document that comes wakes the adopter
+			continue // the adopter is woken when a document arrives
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("take over units %s of %s: %w", model.NameList(slices.Sorted(maps.Values(units[deployment]))), deployment, err))
@@ -72,7 +72,7 @@ func (s *Store) adoptUnitsOf(ctx context.Context, term uint64, deployment string
 	if err != nil {
 		return err
 	}
-	// Somebody may change it meanwhile, and nobody but us wrote it.
+	// The document is ours, but it may change in the meantime.
 	command.Deployment.Mode, command.Deployment.IfMatch = storage.Update, storage.ResourceVersion(document)
 	o := newOp(storage.Request{Command: command, LeaderTerm: term})
 	s.takesOver(o, tree, deployment, ids)
@@ -83,13 +83,14 @@ func (s *Store) adoptUnitsOf(ctx context.Context, term uint64, deployment string
 	return nil
 }
 
-// takesOver makes an op that takes units over depend on their mappings, and on the records that r
-// held when it was made: the dispatcher may write them meanwhile. It begins the trial.
+// takesOver makes an op that adopts units conditional on their mappings, and on their records as r
+// held them when the op was created, because the dispatcher may write them in the meantime. The op
+// also starts the trial.
 func (s *Store) takesOver(o *op, r storage.Reader, deployment string, ids map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Etcd looks at so many keys at most. More clusters than that no earlier package
-	// manager drives.
+	// etcd limits the comparisons per transaction. No legacy package manager drives enough clusters
+	// to exceed this.
 	depend := func(key string, value []byte) {
 		if len(o.conditions) < s.cfg.MaxOps/2 {
 			o.conditions = append(o.conditions, holds(s.keys.of(key), value))
@@ -104,7 +105,7 @@ func (s *Store) takesOver(o *op, r storage.Reader, deployment string, ids map[st
 	if c, ok := o.proposal.Command.(storage.TakeOver); ok {
 		for _, u := range c.Units.Put {
 			key := storage.UnitKey(deployment, u.Cluster, u.ID)
-			value, _ := r.Get(key) // a tree in memory gives no error
+			value, _ := r.Get(key) // an in-memory tree never fails
 			depend(string(key), value)
 		}
 		for _, u := range c.Units.Remove {

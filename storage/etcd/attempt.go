@@ -12,21 +12,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// request is an entry as a transaction.
+// request is an entry in the form of an etcd transaction.
 type request struct {
 	conditions      []clientv3.Cmp
 	then, otherwise []clientv3.Op
 }
 
-// transact makes one attempt at a transaction. The client repeats it only when it
-// was never sent.
+// transact makes one attempt at a transaction. The client retries only if the request was never
+// sent.
 func (s *Store) transact(ctx context.Context, r request) (*clientv3.TxnResponse, error) {
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()
 	return s.client.Txn(ctx).If(r.conditions...).Then(r.then...).Else(r.otherwise...).Commit()
 }
 
-// commitOnce makes one entry of ops and tries to commit it.
+// commitOnce builds one entry from ops and tries to commit it.
 func (s *Store) commitOnce(ctx context.Context, ops []*op) (outcome, error) {
 	if lost := s.lost.Load(); lost != nil {
 		giveUp(ops, *lost, notProposed(*lost, "nothing is written: %v", *lost))
@@ -75,13 +75,13 @@ func (s *Store) commitOnce(ctx context.Context, ops []*op) (outcome, error) {
 	return s.succeed(ctx, ops, e, resp.Header.Revision)
 }
 
-// succeed shows and answers a committed entry.
+// succeed publishes a committed entry and answers its ops.
 func (s *Store) succeed(ctx context.Context, ops []*op, e *entry, revision int64) (outcome, error) {
 	s.endTurn()
 	e.next.revision = revision
 	if !s.publishOwn(e, ops) {
-		// The watch was faster, or the copy was loaded anew, perhaps without this
-		// entry: who is answered must find it here.
+		// The watch was faster, or the copy was reloaded, perhaps without this entry. A caller that
+		// gets a response must be able to read its write here.
 		if err := s.waitRevision(ctx, revision); err != nil {
 			for i, o := range ops {
 				o.try(e.results, i)
@@ -100,14 +100,14 @@ func (s *Store) succeed(ctx context.Context, ops []*op, e *entry, revision int64
 	return committed, nil
 }
 
-// propose runs the commands of ops on the copy. Without an entry, out says why: some
-// ops were answered, or they have to be fewer.
+// propose runs the commands of ops on the copy. If it returns no entry, out gives the reason: some
+// ops were answered, or the batch is too large.
 func (s *Store) propose(ops []*op) (e *entry, r request, out outcome) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.current.Load().head.Staged != "" {
-		// It came since this was looked after. An entry on top of it would leave it
-		// unsettled for ever.
+		// A staged entry has arrived since the last check. An entry on top of it would leave it
+		// unsettled forever.
 		return nil, request{}, answered
 	}
 	if s.holdBack(ops) {
@@ -122,7 +122,7 @@ func (s *Store) propose(ops []*op) (e *entry, r request, out outcome) {
 		return nil, request{}, answered
 	}
 	if ops[0].alone() && ops[0].proposal.Command != nil && e.results[0].Code != "" {
-		// What the command is to replace must stay, and so the leader.
+		// The command was rejected, so what it would replace must stay, and so must the leader.
 		s.machine.Undo()
 		ops[0].finish(e.results[0], nil)
 		return nil, request{}, answered
@@ -140,7 +140,7 @@ func (s *Store) propose(ops []*op) (e *entry, r request, out outcome) {
 		return nil, request{}, answered
 	}
 	if e.rewritten && len(ops) > 1 {
-		// A resource version is an index, and must name one content.
+		// A resource version is an entry's index, and must identify a single content.
 		s.machine.Undo()
 		return nil, request{}, overfull
 	}
@@ -151,7 +151,7 @@ func (s *Store) propose(ops []*op) (e *entry, r request, out outcome) {
 		}
 		followed := s.followed.Load()
 		if followed < e.base.revision {
-			// What others wrote before the newest entry may not have been seen yet.
+			// This node may not yet have seen what other writers wrote before the newest entry.
 			s.machine.Undo()
 			return nil, request{}, behind
 		}
@@ -174,8 +174,8 @@ func (s *Store) propose(ops []*op) (e *entry, r request, out outcome) {
 	return e, r, committed
 }
 
-// answerRepeats answers those ops of which the copy shows that they were committed
-// before, and says whether there were any.
+// answerRepeats answers the ops that, according to the copy, were already committed. It reports
+// whether there were any.
 func answerRepeats(ops []*op, e *entry) bool {
 	found := false
 	at := 0
@@ -193,7 +193,7 @@ func answerRepeats(ops []*op, e *entry) bool {
 	return found
 }
 
-// tooMuch splits ops, or answers the only one that does not fit by itself.
+// tooMuch splits the batch. If a single op is too large, it fails that op.
 func (s *Store) tooMuch(ops []*op, err error) outcome {
 	if len(ops) > 1 {
 		return overfull
@@ -204,19 +204,20 @@ func (s *Store) tooMuch(ops []*op, err error) outcome {
 	return answered
 }
 
-// build runs the commands on a version of their own.
+// build runs the commands on a private version of the state.
 func (s *Store) build(ops []*op) (*entry, error) {
 	base := s.current.Load()
 	h := head{Index: base.head.Index + 1, Prev: base.head.Index, Term: base.head.Term, Node: s.cfg.Node.ID, Reviewed: base.head.Reviewed, Removed: s.oldestRemoval()}
 	proposals := make([]storage.Proposal, 0, len(ops))
 	for _, o := range ops {
 		if o.candidacy > 0 {
-			// Larger than any before, at each attempt: nobody else began it.
+			// Each attempt uses a term larger than any before, so no other node can have started
+			// it.
 			h.Term = max(h.Term+1, o.candidacy)
 			o.term = h.Term
 		}
 		if o.restoring() {
-			// What a leader run of before still proposes is rejected.
+			// Start a new term, so that proposals from earlier leader runs are rejected.
 			h.Term++
 		}
 		h.Reviewed = max(h.Reviewed, o.reviewed)
@@ -224,7 +225,7 @@ func (s *Store) build(ops []*op) (*entry, error) {
 			proposals = append(proposals, o.proposal)
 		}
 	}
-	// A restore leaves out indexes that the backup knows.
+	// A restore skips the indexes that the backup has used.
 	h.Index = max(h.Index, storage.MinIndex(proposals))
 	r := newRecorder(base)
 	results, _, err := s.machine.Apply(r, h.Index, h.Term, proposals)
@@ -251,7 +252,7 @@ func (s *Store) build(ops []*op) (*entry, error) {
 	return e, err
 }
 
-// abandon takes back what the machine learnt from an entry, unless the follower has.
+// abandon undoes what the machine learned from an entry, unless the follower already has.
 func (s *Store) abandon(e *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -261,8 +262,8 @@ func (s *Store) abandon(e *entry) {
 	}
 }
 
-// publishOwn makes a committed entry the current version, unless the follower did
-// something since it was made, and says whether it did.
+// publishOwn makes a committed entry the current version, unless the follower has changed the copy
+// since the entry was built. It reports whether it published the entry.
 func (s *Store) publishOwn(e *entry, ops []*op) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

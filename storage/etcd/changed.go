@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// ErrChanged tells that the keys are not what the entries made of them, and that no
-// node can know what to make of it.
-var ErrChanged = errors.New("the keys in etcd were changed by something else than oprc-pm")
+// ErrChanged means that the keys do not match the committed entries, and that a node cannot resolve
+// this by itself.
+var ErrChanged = errors.New("the keys in etcd were changed by something other than oprc-pm")
 
-// maxNamed is how many keys an error names.
+// maxNamed is the maximum number of keys that an error lists.
 const maxNamed = 10
 
-// changedError names the keys that differ, as far as can be known.
+// changedError lists the keys that are known to differ.
 func changedError(cause error, r Acceptance) error {
 	var known []string
 	for _, d := range r.Differences {
@@ -30,7 +30,7 @@ func changedError(cause error, r Acceptance) error {
 		text = ": " + strings.Join(known, ", ") + "; "
 	}
 	if !r.Complete {
-		text += "more may differ, what was there before is compacted; "
+		text += "more may differ, because the earlier values are compacted; "
 	}
-	return fmt.Errorf(`%w%s"oprc-pm cluster accept-etcd" shows what taking it as it is would change, and does it with --yes`, cause, text)
+	return fmt.Errorf(`%w%s"oprc-pm cluster accept-etcd" shows what accepting the keys as they are would change, and does it with --yes`, cause, text)
 }

@@ -10,21 +10,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxBatch is how many commands share a transaction at most, if it has room.
+// maxBatch is the maximum number of commands in one transaction, if they fit.
 const maxBatch = 64
 
-// Pauses between attempts while etcd does not answer.
+// Backoff between attempts while etcd does not respond.
 const (
 	retryMin = 20 * time.Millisecond
 	retryMax = 2 * time.Second
 )
 
-// backOff is the pause after so many failures before the last one.
+// backOff returns the pause after a failure, given the number of failures before it.
 func backOff(failures int) time.Duration {
 	return wait.Jitter(min(retryMin<<min(failures, 10), retryMax), 0.3)
 }
 
-// repeated is the level of a message about a failure: a trouble that lasts is told once.
+// repeated returns the log level for a failure, so that a lasting problem is reported only once.
 func repeated(failures int) slog.Level {
 	if failures == 0 {
 		return slog.LevelWarn
@@ -32,12 +32,12 @@ func repeated(failures int) slog.Level {
 	return slog.LevelDebug
 }
 
-// maxAttempt bounds one request to etcd, if Config.RequestTimeout is not shorter.
-// The next attempt goes to another member.
+// maxAttempt is the timeout for one request to etcd, unless Config.RequestTimeout is shorter. The
+// next attempt goes to another member.
 const maxAttempt = 5 * time.Second
 
-// runCommitter commits what is queued, one transaction at a time, until the store
-// closes. What is under way then has an unknown outcome.
+// runCommitter commits queued ops, one transaction at a time, until the store closes. Ops in flight
+// at that point have an unknown outcome.
 func (s *Store) runCommitter(ctx context.Context) {
 	defer close(s.committed)
 	var first *op
@@ -56,8 +56,8 @@ func (s *Store) runCommitter(ctx context.Context) {
 	}
 }
 
-// collect takes what waits behind first, without waiting. next is an op that has to
-// stand alone.
+// collect batches first with the ops queued behind it, without blocking. next is an op that needs
+// its own transaction.
 func (s *Store) collect(first *op) (batch []*op, next *op) {
 	for o := first; ; {
 		if o.alone() && len(batch) > 0 {
@@ -77,8 +77,8 @@ func (s *Store) collect(first *op) (batch []*op, next *op) {
 	}
 }
 
-// commitAll commits the ops in order, in as few transactions as have room for them.
-// It returns when all are finished or nobody waits for them any more.
+// commitAll commits the ops in order, in as few transactions as possible. It returns when all ops
+// have finished or their callers have stopped waiting.
 func (s *Store) commitAll(ctx context.Context, ops []*op) {
 	defer s.giveTurnBack(ctx)
 	n, failures, conflicts := len(ops), 0, 0
@@ -105,15 +105,14 @@ func (s *Store) commitAll(ctx context.Context, ops []*op) {
 			s.takeTurn(ctx, conflicts)
 		case uncertain:
 			s.metrics.retries.Inc()
-			s.logger.Log(ctx, repeated(failures), "etcd committed nothing that it tells of; trying again", "err", err, "attempt", failures+1)
+			s.logger.Log(ctx, repeated(failures), "etcd did not confirm the commit; trying again", "err", err, "attempt", failures+1)
 			wait.For(ctx, backOff(failures))
 			failures++
 		}
 	}
 }
 
-// giveUp answers ops that are not tried again: with unsent those that were never
-// sent.
+// giveUp fails ops that will not be retried. Ops that were never sent get the error unsent.
 func giveUp(ops []*op, cause, unsent error) {
 	for _, o := range ops {
 		if o.sent {
@@ -124,27 +123,27 @@ func giveUp(ops []*op, cause, unsent error) {
 	}
 }
 
-// outcome is what an attempt came to.
+// outcome is the result of an attempt.
 type outcome uint8
 
 const (
-	// committed, and answered.
+	// committed: the ops were committed and answered.
 	committed outcome = iota
-	// answered: some of the ops, without a commit.
+	// answered: some of the ops were answered without a commit.
 	answered
-	// overfull: fewer ops may fit.
+	// overfull: the batch is too large, but fewer ops may fit.
 	overfull
-	// overtaken by another entry, which the copy shows by now.
+	// overtaken: another entry was committed first, and the copy now shows it.
 	overtaken
-	// uncertain: it may have been committed, or may be later; or it was not, and why
-	// not has to go away first.
+	// uncertain: the entry may have been committed, or may still be. Or it was not, and the cause
+	// must clear before a retry.
 	uncertain
 	// behind: the watch has to catch up first.
 	behind
 )
 
-// attempt bounds one request to etcd. A member without a leader answers at once, so
-// that the next attempt finds another one.
+// attempt returns the context for one request to etcd, with a timeout. A member without a leader
+// fails at once, so that the next attempt can try another member.
 func (s *Store) attempt(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(requireLeader(ctx), min(s.cfg.RequestTimeout, maxAttempt))
 }

@@ -14,74 +14,73 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Limits of an etcd server that was started with its defaults.
+// The default limits of an etcd server.
 const (
 	DefaultMaxOps   = 128
 	DefaultMaxBytes = 3 << 19 // 1.5 MiB
 )
 
-// Config says how to reach etcd, and who this node is.
+// Config describes the connection to etcd and this node's identity.
 type Config struct {
 	// Endpoints are tried in turn: HOST:PORT, or URLs.
 	Endpoints []string
-	// Prefix is what all keys begin with.
+	// Prefix is the prefix of all keys.
 	Prefix string
-	// Username and Password, both or none.
+	// Username and Password must both be set or both be empty.
 	Username, Password string
-	// TLS, when not nil, encrypts the connections. It is asked for the settings of each
-	// new one, so certificates can be renewed; what it returns is not modified.
+	// TLS, if not nil, encrypts the connections. It is called for each new connection, so that
+	// certificates can be renewed. Its result is not modified.
 	TLS func() (*tls.Config, error)
-	// RequestTimeout bounds one request to etcd, and the wait for the first
-	// connection.
+	// RequestTimeout limits one request to etcd, and the wait for the first connection.
 	RequestTimeout time.Duration
-	// SessionTTL, whole seconds, is after how long a node that is silent loses
-	// leadership.
+	// SessionTTL is how long a node can be silent before it loses leadership, in whole seconds.
 	SessionTTL time.Duration
 	// MaxOps and MaxBytes are the server's --max-txn-ops and --max-request-bytes.
 	MaxOps, MaxBytes int
-	// HistoryEvents and HistoryBytes bound the changes kept for watchers.
+	// HistoryEvents and HistoryBytes limit the changes kept for watchers.
 	HistoryEvents, HistoryBytes int
 	// QueueLength is how many commands may wait for the committer.
 	QueueLength int
-	// Node is how others see this one. Its ID is drawn when it is empty.
+	// Node describes this node to its peers. If its ID is empty, a random one is generated.
 	Node Node
 }
 
-// Node is an entry of the register of nodes.
+// Node is an entry in the register of nodes.
 type Node struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`
 	HTTPAddr string `json:"http_addr"`
 	Version  string `json:"version"`
-	// Format is the newest format of the state that the node reads; the store fills it
-	// in. Releases that read only the first tell none.
+	// Format is the newest state format that the node can read; the store fills it in. Releases
+	// that read only the first format omit it.
 	Format int `json:"format,omitempty"`
-	// NewFields: the node plans with the fields that are tagged since:"0.7". The store fills it in.
+	// NewFields is true if the node plans with the fields tagged since:"0.7". The store fills it
+	// in.
 	NewFields bool `json:"new_fields,omitempty"`
 }
 
-// Deps is what a store is given.
+// Deps holds the dependencies of a store.
 type Deps struct {
 	// Machine runs the commands; the store owns it from then on.
 	Machine Machine
 	Logger  *slog.Logger
 	// Metrics may be nil.
 	Metrics *metrics.Set
-	// Tracer makes the spans of commands that came of traced requests; nil: there are none.
+	// Tracer creates spans for the commands of traced requests. It may be nil.
 	Tracer *tracing.Tracer
 }
 
-// Machine is a storage.Machine that can also take back what it did, and learn what
-// other nodes did. It is called by one goroutine at a time.
+// Machine is a storage.Machine that can also undo its last Apply, and learn from the entries of
+// other nodes. It is called by one goroutine at a time.
 type Machine interface {
 	storage.Machine
-	// Undo forgets what the last Apply learnt, if that was not undone yet.
+	// Undo discards what the last Apply learned, unless that is already undone.
 	Undo()
-	// Absorb learns from the changes of one entry that another node made.
+	// Absorb learns from the changes of an entry that another node committed.
 	Absorb(changes []storage.Change) error
 }
 
-// DefaultConfig is for an etcd on this machine.
+// DefaultConfig returns the configuration for an etcd on this machine.
 func DefaultConfig() Config {
 	return Config{
 		Endpoints:      []string{"localhost:2379"},

@@ -13,15 +13,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What is written here is for an earlier package manager, or as if by it: nodes find it when
-// they start, or at once where they run.
+// The functions in this file write keys for a legacy package manager, or in the way that it would.
+// Running nodes see these keys at once; other nodes find them at startup.
 
-// MappingKey is where an earlier package manager keeps the id of a deployment's unit in a cluster.
+// MappingKey returns the key in which a legacy package manager stores the id of a deployment's unit
+// in a cluster.
 func MappingKey(deployment, cluster string) string { return mappingKey(deployment, cluster) }
 
-// CopyLegacy writes keys as an earlier package manager has them, without the prefix. One that is
-// there already stays: others tells of those that hold something else. Where nodes of ours have
-// been it writes nothing.
+// CopyLegacy writes keys, given without the prefix, in the form that a legacy package manager uses.
+// Existing keys are kept, and others lists those with a different value. It writes nothing to an
+// etcd that our nodes have already used.
 func CopyLegacy(ctx context.Context, cfg Config, documents map[string][]byte) (others []string, err error) {
 	err = withClient(ctx, cfg, func(s *Store) error {
 		for _, key := range slices.Sorted(maps.Keys(documents)) {
@@ -37,7 +38,7 @@ func CopyLegacy(ctx context.Context, cfg Config, documents map[string][]byte) (o
 				continue
 			}
 			if len(response.Responses[0].GetResponseRange().Kvs) > 0 {
-				return errors.New("nodes of this program have taken this etcd over: what they hold counts")
+				return errors.New("oprc-pm nodes have taken this etcd over: their state is authoritative")
 			}
 			if kvs := response.Responses[1].GetResponseRange().Kvs; len(kvs) == 0 || !bytes.Equal(kvs[0].Value, documents[key]) {
 				others = append(others, key)
@@ -48,10 +49,10 @@ func CopyLegacy(ctx context.Context, cfg Config, documents map[string][]byte) (o
 	return others, err
 }
 
-// Claim says that a deployment has a unit in a cluster where it has none that is known.
+// Claim records a deployment's unit in a cluster where the deployment has no known unit.
 func Claim(ctx context.Context, cfg Config, deployment, cluster, unit string) error {
 	if !storableUnit(cluster, unit) {
-		return fmt.Errorf("%q in cluster %q is no id of a unit", unit, cluster)
+		return fmt.Errorf("%q in cluster %q is not a valid unit id", unit, cluster)
 	}
 	return withClient(ctx, cfg, func(s *Store) error {
 		document, mapping := s.keys.of(storage.DeploymentPrefix+deployment), s.keys.of(mappingKey(deployment, cluster))
@@ -77,7 +78,7 @@ func (s *Store) decide(ctx context.Context, transaction clientv3.Op) (*clientv3.
 	return response.Txn(), nil
 }
 
-// withClient connects to etcd for a single purpose.
+// withClient connects to etcd for a single operation.
 func withClient(ctx context.Context, cfg Config, do func(*Store) error) error {
 	if err := cfg.Validate(); err != nil {
 		return err

@@ -1,17 +1,15 @@
-// Package etcd is the storage driver over a shared etcd: any number of nodes
-// without a disk of their own hold the same state, run the same commands by the
-// same rules and give the same answers as the other drivers.
+// Package etcd is the storage driver for a shared etcd. Any number of diskless nodes hold the same
+// state, run the same commands by the same rules, and return the same results as with the other
+// drivers.
 //
-// Every node keeps a copy of the state in memory, fed by one watch, so reads and
-// change streams cost etcd nothing. A write is an entry, as in a replicated log: the
-// node runs the commands that wait on its copy, and commits everything that they
-// changed as one etcd transaction under the condition that the head key is still
-// the one that the copy shows. Whoever comes second waits for the watch and runs its
-// commands again. See DESIGN.md.
+// Every node keeps a copy of the state in memory, updated by a single watch, so reads and change
+// streams put no load on etcd. A write is an entry, as in a replicated log. The node runs the
+// queued commands on its copy, and commits all their changes in one etcd transaction, on the
+// condition that the head key still matches the copy. A node that loses this race waits for the
+// watch and runs its commands again. See DESIGN.md.
 //
-// Goroutines: the committer (one transaction at a time), the follower (the watch),
-// the reader (read indexes), the session (lease, registration of the node), leadership
-// (the election, and adoption while this node leads), the observer (how etcd is).
-// Close ends and joins all. Store.mu guards the copy and the machine and is never held
-// over I/O.
+// Goroutines: the committer (one transaction at a time), the follower (the watch), the reader (read
+// indexes), the session (lease, registration of the node), leadership (the election, and adoption
+// while this node leads), the observer (etcd's health). Close stops them all and waits for them.
+// Store.mu guards the copy and the machine, and is never held during I/O.
 package etcd

@@ -16,28 +16,28 @@ type entry struct {
 	next    *version
 	changes []storage.Change
 	results []storage.Result
-	// rewritten says that one document was written more than once.
+	// rewritten is true if a document was written more than once.
 	rewritten bool
 	// parts are the encoded changes of an entry that is too large for one
 	// transaction.
 	parts []string
-	// remapped are mappings that change with it, unless it has parts.
+	// remapped are the mappings that change with the entry, unless it has parts.
 	remapped []remapping
-	// puttingBack is for a key that somebody else changed; needless says that there is nothing
-	// to change any more.
+	// puttingBack restores a key that another writer changed. needless is true if the key no longer
+	// needs it.
 	puttingBack []clientv3.Op
 	needless    bool
 }
 
-// recorder is the transaction that commands run on: it writes to a version of the
-// tree that is not published, keeps the digest and notes what changed.
+// recorder is the transaction that commands run on. It writes to an unpublished version of the
+// tree, updates the digest and records the changes.
 type recorder struct {
 	*memory.Tree
 	sums
 	changes []storage.Change
-	// rewritten says that a document was written again, with another content.
+	// rewritten is true if a document was written again with different content.
 	rewritten bool
-	// at is where the change of a key stands.
+	// at maps a key to the position of its change.
 	at map[string]int
 }
 
@@ -61,7 +61,7 @@ func (r *recorder) Delete(key []byte) error {
 	return r.Tree.Delete(key)
 }
 
-// write does what c says.
+// write applies c.
 func (r *recorder) write(c storage.Change) error {
 	if c.Value == nil {
 		return r.Delete(c.Key)
@@ -92,8 +92,8 @@ func (r *recorder) note(key, value []byte) error {
 	return nil
 }
 
-// effective are the changes that changed something, in the order of their first
-// writes: the same on every node.
+// effective returns the changes that had an effect, ordered by first write. The order is the same
+// on every node.
 func (r *recorder) effective() []storage.Change {
 	kept := r.changes[:0]
 	for _, c := range r.changes {
@@ -104,7 +104,7 @@ func (r *recorder) effective() []storage.Change {
 	return kept
 }
 
-// apply makes the version after base from what another node changed.
+// apply builds the version after base from another node's changes.
 func apply(base *version, h head, revision int64, changes []storage.Change) (*version, []storage.Change, error) {
 	r := newRecorder(base)
 	for _, c := range changes {
@@ -118,14 +118,14 @@ func apply(base *version, h head, revision int64, changes []storage.Change) (*ve
 	return &version{head: h, revision: revision, tree: r.Tree, sums: r.sums}, r.effective(), nil
 }
 
-// bytesPerOp is more than what a key's comparison and operation take in a request
-// besides the key and the values.
+// bytesPerOp is an upper bound for the size of a key's comparison and operation in a request, not
+// counting the key and the values.
 const bytesPerOp = 64
 
-// reservedOps are those of the head and of the node's turn.
+// reservedOps is the number of operations reserved for the head and the node's turn.
 const reservedOps = 2
 
-// size is how many operations and, at most, how many bytes the entry needs.
+// size returns the number of operations that the entry needs, and an upper bound for its bytes.
 func (e *entry) size(keys keySpace) (ops, bytes int) {
 	ops, bytes = reservedOps+len(e.changes)+len(e.remapped), 1024
 	for _, m := range e.remapped {
@@ -140,8 +140,8 @@ func (e *entry) size(keys keySpace) (ops, bytes int) {
 	return ops, bytes
 }
 
-// request is the entry for etcd, with more operations besides. seen tells what
-// somebody else made of a shared key.
+// request builds the etcd transaction for the entry, with additional operations. seen returns the
+// value that another writer gave a shared key.
 func (e *entry) request(keys keySpace, seen func(key []byte) (value []byte, known bool), more []clientv3.Op) request {
 	headKey := keys.of(headKey)
 	r := request{
@@ -150,8 +150,7 @@ func (e *entry) request(keys keySpace, seen func(key []byte) (value []byte, know
 		otherwise:  []clientv3.Op{clientv3.OpGet(headKey)},
 	}
 	if e.parts != nil {
-		// Whoever removes parts removes all of an entry at once; the first one was
-		// written first.
+		// An entry's parts are always removed all at once, and the first part was written first.
 		r.conditions = append(r.conditions, clientv3.Compare(clientv3.CreateRevision(e.partKey(keys, 0)), ">", 0))
 	}
 	changes, remapped := e.changes, e.remapped
@@ -177,7 +176,7 @@ func (e *entry) request(keys keySpace, seen func(key []byte) (value []byte, know
 	return r
 }
 
-// write is the operation that makes key hold value, or removes it: nil.
+// write returns the operation that sets key to value, or deletes it if value is nil.
 func write(key string, value []byte) clientv3.Op {
 	if value == nil {
 		return clientv3.OpDelete(key)
@@ -185,7 +184,7 @@ func write(key string, value []byte) clientv3.Op {
 	return clientv3.OpPut(key, string(value))
 }
 
-// holds is the condition that key has a value, or that it is absent: nil.
+// holds returns the condition that key has the value, or is absent if value is nil.
 func holds(key string, value []byte) clientv3.Cmp {
 	if value == nil {
 		return clientv3.Compare(clientv3.CreateRevision(key), "=", 0)

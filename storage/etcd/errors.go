@@ -27,28 +27,28 @@ func notProposed(cause error, format string, args ...any) error {
 func unknownOutcome(cause error) error {
 	return &model.Error{
 		Code:    model.CodeUnknownOutcome,
-		Message: "etcd did not say in time whether the write was committed; repeat it with the same Idempotency-Key",
+		Message: "etcd did not confirm in time whether the write was committed; repeat it with the same Idempotency-Key",
 		Err:     cause,
 	}
 }
 
-// verdict says what to do about an error of a transaction.
+// verdict classifies the error of a transaction.
 type verdict uint8
 
 const (
-	// maybe: nobody knows whether it was committed. The condition on the head makes
-	// it safe to try again.
+	// maybe: the transaction may or may not have been committed. The condition on the head makes a
+	// retry safe.
 	maybe verdict = iota
-	// tooLarge: etcd refuses the transaction for its size.
+	// tooLarge: etcd refuses the transaction because of its size.
 	tooLarge
-	// refused: etcd does not take it, and will not until somebody intervenes. It may
-	// have carried it out nevertheless.
+	// refused: etcd refuses the transaction until an operator intervenes. It may nevertheless have
+	// applied it.
 	refused
-	// unsent: nobody listens where etcd should be, so it never got the transaction.
+	// unsent: nothing listens at etcd's address, so etcd never received the transaction.
 	unsent
 )
 
-// refusals are errors that go away only when somebody intervenes.
+// refusals are errors that last until an operator intervenes.
 var refusals = []error{
 	rpctypes.ErrNoSpace, rpctypes.ErrCorrupt,
 	rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty, rpctypes.ErrAuthFailed, rpctypes.ErrUserNotFound,
@@ -60,7 +60,7 @@ func judge(err error) verdict {
 	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
 		return tooLarge
 	case strings.Contains(err.Error(), "message larger than max"):
-		// The limit of etcd's transport, somewhat above its own.
+		// This is the limit of etcd's transport, which is slightly above etcd's own.
 		return tooLarge
 	}
 	for _, refusal := range refusals {
@@ -74,7 +74,7 @@ func judge(err error) verdict {
 	return maybe
 }
 
-// refusedError tells what is in etcd's way.
+// refusedError explains why etcd refuses writes.
 func refusedError(err error) error {
 	return notProposed(err, "etcd refuses writes: %v", err)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// failed says what the error of a transaction means for its ops.
+// failed decides what a transaction's error means for its ops.
 func (s *Store) failed(ctx context.Context, ops []*op, e *entry, err error) (outcome, error) {
 	if ctx.Err() == nil {
 		s.trouble(err)
@@ -21,21 +21,22 @@ func (s *Store) failed(ctx context.Context, ops []*op, e *entry, err error) (out
 	case tooLarge:
 		return s.tooMuch(ops, err), err
 	case refused:
-		// etcd may say so of a transaction that it has carried out: that it has no
-		// space left, of the one that took the last. The head tells.
+		// etcd may return such an error for a transaction that it did apply: for example, it
+		// reports no space for the transaction that used up the space. Check the head.
 		if at, known := s.headRevision(ctx); known {
 			if at == e.base.revision {
 				giveUp(ops, err, refusedError(err))
 				return answered, err
 			}
-			// This entry, or another one. The copy will tell.
+			// The head is from this entry or from another. The copy will show which.
 			for i, o := range ops {
 				o.try(e.results, i)
 			}
 			return s.catchUpTo(ctx, e.base, at)
 		}
 	case unsent:
-		// Who has waited for long is told while that can still be said for certain.
+		// Fail the ops that have waited long now, while it is still certain that nothing was
+		// written.
 		now := time.Now()
 		for _, o := range ops {
 			if !o.sent && !o.patience.IsZero() && now.After(o.patience) {
@@ -51,7 +52,7 @@ func (s *Store) failed(ctx context.Context, ops []*op, e *entry, err error) (out
 	return uncertain, err
 }
 
-// headRevision asks etcd of which revision the head is; 0 without one.
+// headRevision reads the head's revision from etcd. It is 0 if there is no head.
 func (s *Store) headRevision(ctx context.Context) (revision int64, known bool) {
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()
@@ -65,9 +66,9 @@ func (s *Store) headRevision(ctx context.Context) (revision int64, known bool) {
 	return revision, true
 }
 
-var errForeign = errors.New("a document was written by somebody else, or the condition of a repair does not hold any more")
+var errForeign = errors.New("another writer changed a document, or the condition of a repair no longer holds")
 
-// catchUp waits until the copy shows the head that was in the way of ops on base.
+// catchUp waits until the copy shows the head that conflicted with the ops built on base.
 func (s *Store) catchUp(ctx context.Context, ops []*op, base *version, resp *clientv3.TxnResponse) (outcome, error) {
 	at := int64(0)
 	if kvs := resp.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 {
@@ -83,16 +84,16 @@ func (s *Store) catchUp(ctx context.Context, ops []*op, base *version, resp *cli
 	return uncertain, errForeign
 }
 
-// catchUpTo waits until the copy shows the head of a revision that is not that of base.
+// catchUpTo waits until the copy shows the head of the given revision, which differs from base's.
 func (s *Store) catchUpTo(ctx context.Context, base *version, revision int64) (outcome, error) {
 	if revision < base.revision {
-		s.demandReload(fmt.Errorf("the head in etcd is of revision %d, and was of %d", revision, base.revision))
+		s.demandReload(fmt.Errorf("the head in etcd is at revision %d, but was at %d", revision, base.revision))
 		return uncertain, errors.New("etcd went back in time")
 	}
 	return overtaken, s.waitRevision(ctx, revision)
 }
 
-// awaitWatch waits until the watch has brought the newest entry that the copy shows.
+// awaitWatch waits until the watch has delivered the newest entry that the copy shows.
 func (s *Store) awaitWatch(ctx context.Context) (outcome, error) {
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()

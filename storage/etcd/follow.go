@@ -16,10 +16,10 @@ import (
 
 var errWatchEnded = errors.New("the watch ended")
 
-// requireLeader makes members that know no leader refuse what is asked with ctx.
+// requireLeader makes members without a leader refuse the requests that use ctx.
 func requireLeader(ctx context.Context) context.Context { return clientv3.WithRequireLeader(ctx) }
 
-// runFollower keeps the copy up with etcd until the store closes.
+// runFollower keeps the copy in sync with etcd until the store closes.
 func (s *Store) runFollower(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; failures++ {
 		began := s.followed.Load()
@@ -31,7 +31,7 @@ func (s *Store) runFollower(ctx context.Context) {
 			failures = 0
 		}
 		s.trouble(err)
-		s.logger.Log(ctx, repeated(failures), "the watch on etcd ended; beginning again", "err", err, "revision", s.followed.Load())
+		s.logger.Log(ctx, repeated(failures), "the watch on etcd ended; restarting it", "err", err, "revision", s.followed.Load())
 		if errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, errDiverged) {
 			s.catchUpAnew(ctx)
 		} else {
@@ -41,7 +41,7 @@ func (s *Store) runFollower(ctx context.Context) {
 	}
 }
 
-// catchUpAnew loads the state again until that works.
+// catchUpAnew reloads the state, and retries until it succeeds.
 func (s *Store) catchUpAnew(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; failures++ {
 		err := s.reload(ctx)
@@ -50,16 +50,16 @@ func (s *Store) catchUpAnew(ctx context.Context) {
 		}
 		s.stuck.Store(&err)
 		if failures == 0 {
-			s.logger.Error("the state could not be loaded again; trying on", "err", err)
+			s.logger.Error("the state could not be loaded again; retrying", "err", err)
 		}
 		wait.For(ctx, backOff(failures+2))
 	}
 }
 
-// errDiverged tells that the copy cannot be continued.
-var errDiverged = errors.New("the copy of the state does not fit what came next")
+// errDiverged means that the next change cannot be applied to the copy.
+var errDiverged = errors.New("the copy of the state does not match the next change")
 
-// demandReload makes the follower load the state again.
+// demandReload makes the follower reload the state.
 func (s *Store) demandReload(why error) {
 	select {
 	case s.reloads <- why:
@@ -67,7 +67,7 @@ func (s *Store) demandReload(why error) {
 	}
 }
 
-// follow watches from the revision after the last one that was followed.
+// follow watches from the revision after the last one that was processed.
 func (s *Store) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(requireLeader(ctx))
 	defer cancel()
@@ -88,8 +88,8 @@ func (s *Store) follow(ctx context.Context) error {
 	}
 }
 
-// take takes in one message of the watch. All that one transaction changed is in one
-// message, since it was not asked for in fragments.
+// take processes one watch response. All changes of a transaction arrive in one response, because
+// the watch does not request fragments.
 func (s *Store) take(resp clientv3.WatchResponse) error {
 	if err := resp.Err(); err != nil {
 		return err
@@ -110,7 +110,7 @@ func (s *Store) take(resp clientv3.WatchResponse) error {
 	return nil
 }
 
-// sameRevision is how many events belong to the transaction of the first.
+// sameRevision counts the events that belong to the same transaction as the first.
 func sameRevision(events []*clientv3.Event) int {
 	n := 1
 	for n < len(events) && events[n].Kv.ModRevision == events[0].Kv.ModRevision {
@@ -119,7 +119,7 @@ func sameRevision(events []*clientv3.Event) int {
 	return n
 }
 
-// absorb takes in what one transaction changed.
+// absorb processes the changes of one transaction.
 func (s *Store) absorb(events []*clientv3.Event) error {
 	var h *head
 	var unstaged []string
@@ -182,14 +182,14 @@ func (s *Store) absorb(events []*clientv3.Event) error {
 	return s.advance(*h, events[0].Kv.ModRevision, changes)
 }
 
-// advance makes an entry current that this node or another one made.
+// advance makes an entry from any node the current version.
 func (s *Store) advance(h head, revision int64, changes []storage.Change) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	base := s.current.Load()
 	switch {
 	case revision <= base.revision:
-		// The committer was faster. What others wrote before is written over.
+		// The committer has already published it. It overwrites earlier outside writes.
 		s.writtenOver(h, changes)
 		return nil
 	case h.Index == base.head.Index && h.Digest == base.head.Digest:
@@ -217,7 +217,7 @@ func (s *Store) advance(h head, revision int64, changes []storage.Change) error 
 	return nil
 }
 
-// publish makes next the current version and tells watchers. The caller holds mu.
+// publish makes next the current version and notifies watchers. The caller holds mu.
 func (s *Store) publish(next *version, changes []storage.Change) {
 	events := make([]storage.Event, 0, len(changes))
 	before := s.current.Load().tree
@@ -232,7 +232,7 @@ func (s *Store) publish(next *version, changes []storage.Change) {
 			s.reconsider(string(name))
 		}
 		told, err := storage.EventsOf(next.head.Index, c, before, next.tree)
-		if err != nil { // a tree in memory gives none
+		if err != nil { // an in-memory tree never fails
 			s.logger.Error("a change is not announced", "key", string(c.Key), "err", err)
 		}
 		events = append(events, told...)
@@ -248,7 +248,7 @@ func (s *Store) publish(next *version, changes []storage.Change) {
 	s.announce()
 }
 
-// announce wakes those who wait for a version. The caller holds mu.
+// announce wakes the goroutines that wait for a version. The caller holds mu.
 func (s *Store) announce() {
 	close(s.advanced)
 	s.advanced = make(chan struct{})

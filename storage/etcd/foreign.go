@@ -10,10 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A change that is not an entry is put back by the leader to what the entries made,
-// unless it is a document of an earlier package manager: see legacy.go.
+// The leader reverts any change that is not part of an entry, unless it is a document from a legacy
+// package manager (see legacy.go).
 
-// noteForeign notes changes that came without an entry, in a transaction with others.
+// noteForeign records changes that arrived without an entry. others counts the other changes in
+// their transaction.
 func (s *Store) noteForeign(changes []storage.Change, revision int64, others int) {
 	if len(changes) == 0 {
 		return
@@ -43,8 +44,8 @@ func (s *Store) noteForeign(changes []storage.Change, revision int64, others int
 	s.wakeAdopter()
 }
 
-// present is the value of a key that is there: not nil, although etcd's client gives nil for an
-// empty one.
+// present returns the value of an existing key. The result is never nil, although etcd's client
+// returns nil for an empty value.
 func present(value []byte) []byte {
 	if value == nil {
 		return []byte{}
@@ -52,10 +53,10 @@ func present(value []byte) []byte {
 	return value
 }
 
-// same says that a key holds the same, or is absent: nil.
+// same reports whether two values are equal. nil stands for an absent key.
 func same(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
-// tellForeign tells that a key is to be put back.
+// tellForeign reports that a key will be restored.
 func (s *Store) tellForeign(key string, removed bool) {
 	s.metrics.foreign.Inc()
 	s.logger.Warn("somebody else changed a key in etcd; it is put back", "key", key, "removed", removed)
@@ -68,7 +69,7 @@ func (s *Store) wakeAdopter() {
 	}
 }
 
-// seen tells what somebody else made of a shared key. The caller holds mu.
+// seen returns the value that another writer gave a shared key. The caller holds mu.
 func (s *Store) seen(key []byte) (value []byte, known bool) {
 	if value, known = s.foreign[string(key)]; known {
 		return value, true
@@ -77,7 +78,8 @@ func (s *Store) seen(key []byte) (value []byte, known bool) {
 	return doc.value, known
 }
 
-// gone are the keys that changes remove although somebody else has. The caller holds mu.
+// gone returns the keys that changes delete but that another writer has already deleted. The caller
+// holds mu.
 func (s *Store) gone(changes []storage.Change) (keys []string) {
 	for _, c := range changes {
 		if c.Value != nil {
@@ -90,7 +92,7 @@ func (s *Store) gone(changes []storage.Change) (keys []string) {
 	return keys
 }
 
-// forgetOthers notes that a key is ours again. The caller holds mu.
+// forgetOthers records that a key holds our value again. The caller holds mu.
 func (s *Store) forgetOthers(key string) {
 	delete(s.foreign, key)
 	delete(s.legacy, key)
@@ -99,24 +101,25 @@ func (s *Store) forgetOthers(key string) {
 	delete(s.rejected, key)
 }
 
-// writtenOver notes that an entry was, or if it is staged will be, written over what
-// others wrote. The caller holds mu.
+// writtenOver records that an entry has overwritten outside writes, or will if it is staged. The
+// caller holds mu.
 func (s *Store) writtenOver(h head, changes []storage.Change) {
 	for _, c := range changes {
 		key := string(c.Key)
 		doc, left := s.legacy[key]
 		_, changed := s.foreign[key]
 		if h.Staged != "" && (left && doc.revision > h.Since || changed && shared(c.Key)) {
-			// It may be left there, see settle.go. If not, the watch will tell.
+			// Settling may leave the value in place, see settle.go. If it does not, the watch
+			// reports that.
 			continue
 		}
 		s.forgetOthers(key)
 	}
 }
 
-// puttingBack is the operation by which o puts a key back, if it does. It is made with the entry
-// that has it: what the key is to hold may have changed since somebody asked for it. Then it may
-// hold that already, and needless is true.
+// puttingBack returns the operation by which o restores a key, if any. It is built together with
+// its entry, because the correct value may have changed since the repair was requested. If the key
+// already has that value, needless is true.
 func (o *op) puttingBack(keys keySpace, base *version) (ops []clientv3.Op, needless bool, err error) {
 	if !o.putBack {
 		return nil, false, nil
@@ -128,7 +131,7 @@ func (o *op) puttingBack(keys keySpace, base *version) (ops []clientv3.Op, needl
 	return []clientv3.Op{write(keys.of(o.repairs[0]), ours)}, false, nil
 }
 
-// repair puts a key back to what the entries made of it.
+// repair restores a key to the value that the entries gave it.
 func (s *Store) repair(ctx context.Context, commit committing, key string, found []byte) error {
 	o := newOp(storage.Request{})
 	o.repairs, o.conditions = []string{key}, []clientv3.Cmp{holds(s.keys.of(key), found)}

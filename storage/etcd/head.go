@@ -9,47 +9,46 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// head is the value of the head key. Every entry replaces it, under the condition
-// that nobody else has: that is what puts entries in order.
+// head is the value of the head key. Every entry replaces it, on the condition that it has not
+// changed. This is what orders the entries.
 type head struct {
-	// Format of the state. A newer one than storage.EtcdFormat is refused.
+	// Format is the format of the state. A format newer than storage.EtcdFormat is refused.
 	Format int `json:"format"`
-	// Index of the entry, and of the one before: they count from 1, and a restore
-	// may leave numbers out.
+	// Index is the index of this entry, and Prev that of the previous one. They start at 1, and a
+	// restore may skip numbers.
 	Index uint64 `json:"index"`
 	Prev  uint64 `json:"prev"`
-	// Term is the newest in which a leader run began.
+	// Term is the term of the newest leader run.
 	Term uint64 `json:"term"`
 	// Digest of all keys of the state, as fsm computes it.
 	Digest string `json:"digest"`
-	// Own is the digest of the keys that nobody else writes (see shared), Documents
-	// how many there are of the others. Older releases leave both out.
+	// Own is the digest of the keys that only we write (see shared), and Documents is the number of
+	// the remaining keys. Older releases omit both.
 	Own       string `json:"own,omitempty"`
 	Documents int    `json:"documents,omitempty"`
-	// Node that made the entry.
+	// Node is the node that committed the entry.
 	Node string `json:"node"`
-	// Reviewed is the etcd revision up to which a leader has taken over what earlier
-	// package managers wrote. What is still there from before cannot be.
+	// Reviewed is the etcd revision up to which a leader has adopted the writes of legacy package
+	// managers. Any older ones that remain cannot be adopted.
 	Reviewed int64 `json:"reviewed,omitempty"`
-	// Removed is the revision of the first removal by somebody else that was not decided
-	// about when the entry was made, see removal.go.
+	// Removed is the revision of the first outside removal that was still undecided when the entry
+	// was built; see removal.go.
 	Removed int64 `json:"removed,omitempty"`
-	// Gone are the keys that the entry removes although somebody else had: etcd tells nobody
-	// that a key was removed which is not there.
+	// Gone lists the keys that the entry deletes but that another writer had already deleted. etcd
+	// sends no event for deleting a key that does not exist.
 	Gone []string `json:"gone,omitempty"`
-	// Staged, when not empty, is the name of an entry that is committed, but whose
-	// changes are still to be written to their keys from its Parts under staged/.
+	// Staged, if not empty, names an entry that is committed, but whose changes must still be
+	// copied from its Parts under staged/ to their keys.
 	Staged string `json:"staged,omitempty"`
 	Parts  int    `json:"parts,omitempty"`
-	// Since is the revision up to which it was known what others wrote, when the
-	// staged entry was made.
+	// Since is the revision up to which outside writes were known when the staged entry was built.
 	Since int64 `json:"since,omitempty"`
 }
 
 func (h head) encode() string {
 	b, err := json.Marshal(h)
 	if err != nil {
-		// Numbers and strings always have a JSON form.
+		// Numbers and strings can always be encoded as JSON.
 		panic(err)
 	}
 	return string(b)
@@ -83,10 +82,9 @@ func emptyVersion() *version {
 	return &version{head: head{Format: storage.FirstFormat}, tree: memory.NewTree()}
 }
 
-// sums are kept up with the pairs of a tree.
+// sums are updated together with the key-value pairs of a tree.
 type sums struct {
-	// digest is of all pairs, own of those that nobody else writes; documents counts
-	// the others.
+	// digest covers all pairs, and own the pairs that only we write. documents counts the rest.
 	digest, own storage.Digest
 	documents   int
 }
@@ -109,7 +107,7 @@ func (s *sums) remove(key, value []byte) {
 	}
 }
 
-// tell puts the sums into a head.
+// tell copies the sums into a head.
 func (s *sums) tell(h *head) {
 	h.Digest, h.Own, h.Documents = s.digest.String(), s.own.String(), s.documents
 }

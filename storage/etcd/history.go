@@ -11,17 +11,17 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Etcd keeps what keys held before, until it is compacted. That tells what stood where
-// somebody else wrote while no node of ours looked.
+// etcd keeps the previous values of keys until it is compacted. They show what another writer
+// overwrote while none of our nodes was watching.
 
-// findBefore looks for the documents of ours that others wrote over. The digest tells
-// whether they were found.
+// findBefore searches the history for our documents that other writers overwrote. The digest shows
+// whether all were found.
 func (s *Store) findBefore(ctx context.Context, l *loaded) error {
 	l.before = map[string][]byte{}
 	for key, doc := range l.legacy {
 		value, err := s.before(ctx, key, doc.revision)
 		if errors.Is(err, rpctypes.ErrCompacted) {
-			// A node that loads again may have it still.
+			// A node that is reloading may still have it.
 			value, err = s.current.Load().tree.Get([]byte(key))
 		}
 		if err != nil {
@@ -34,7 +34,7 @@ func (s *Store) findBefore(ctx context.Context, l *loaded) error {
 	return nil
 }
 
-// before is the last document of ours under a key before a revision, or nil.
+// before returns our last document under a key before a revision, or nil.
 func (s *Store) before(ctx context.Context, key string, revision int64) ([]byte, error) {
 	for {
 		request, cancel := s.attempt(ctx)
@@ -50,10 +50,10 @@ func (s *Store) before(ctx context.Context, key string, revision int64) ([]byte,
 	}
 }
 
-// Difference is a key that is not what the entries made of it.
+// Difference is a key that does not match the committed entries.
 type Difference struct {
 	Key string `json:"key"`
-	// What happened to it: changed, added or removed.
+	// What is changed, added or removed.
 	What string `json:"what"`
 }
 
@@ -65,9 +65,8 @@ const (
 	wasRemoved = "removed"
 )
 
-// differences are the keys that were changed after the newest entry, as far as etcd
-// tells; complete says that there are no others. Documents of earlier package managers
-// are none.
+// differences returns the keys that changed after the newest entry, as far as etcd's history shows.
+// complete is true if there are no others. Documents of legacy package managers do not count.
 func (s *Store) differences(ctx context.Context, l *loaded) (list []Difference, complete bool, err error) {
 	newest := l.content.revision
 	if newest == 0 {
@@ -90,7 +89,7 @@ func (s *Store) differences(ctx context.Context, l *loaded) (list []Difference, 
 		case at.made <= newest:
 			list = append(list, Difference{key, wasChanged})
 		default:
-			// Or removed and made again: what counts is that it is not ours.
+			// It may also have been deleted and recreated; either way, it is not ours.
 			list = append(list, Difference{key, wasAdded})
 		}
 	}
@@ -103,8 +102,8 @@ func (s *Store) differences(ctx context.Context, l *loaded) (list []Difference, 
 	return list, complete, nil
 }
 
-// keysSince are the keys of the state as they were at a revision, or at the oldest one
-// that etcd still knows; exact says that it is the former.
+// keysSince returns the keys of the state as of a revision. If that revision is compacted, it uses
+// the oldest one that etcd still has, and exact is false.
 func (s *Store) keysSince(ctx context.Context, revision int64) (keys map[string]struct{}, exact bool, err error) {
 	keys, err = s.keysAt(ctx, revision)
 	if !errors.Is(err, rpctypes.ErrCompacted) {
@@ -138,7 +137,7 @@ func (s *Store) keysAt(ctx context.Context, revision int64) (map[string]struct{}
 	}
 }
 
-// oldestRevision is the one up to which etcd is compacted.
+// oldestRevision returns the revision up to which etcd is compacted.
 func (s *Store) oldestRevision(ctx context.Context) (int64, error) {
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()
@@ -150,5 +149,5 @@ func (s *Store) oldestRevision(ctx context.Context) (int64, error) {
 			return 0, err
 		}
 	}
-	return 0, fmt.Errorf("ask etcd what it still knows: %w", context.Cause(ctx))
+	return 0, fmt.Errorf("find etcd's oldest revision: %w", context.Cause(ctx))
 }

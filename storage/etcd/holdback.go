@@ -5,9 +5,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// holdBack answers what the control plane writes about deployments whose removal is not decided
-// about, and says whether there was any: it would bring them back. A user who writes one wants
-// it. The caller holds mu.
+// holdBack answers, without committing them, the control plane's own writes about deployments whose
+// removal is still undecided, because they would recreate the deployments. It reports whether there
+// were any. A user's write goes through: that user wants the deployment. The caller holds mu.
 func (s *Store) holdBack(ops []*op) (found bool) {
 	for _, o := range ops {
 		key := reportedOn(o.proposal)
@@ -24,7 +24,8 @@ func (s *Store) holdBack(ops []*op) (found bool) {
 	return found
 }
 
-// reportedOn is the document of the deployment that the leader's dispatcher writes about.
+// reportedOn returns the key of the deployment that a proposal from the leader's dispatcher is
+// about.
 func reportedOn(p storage.Proposal) string {
 	switch c := p.Command.(type) {
 	case storage.RecordUnitStatus:

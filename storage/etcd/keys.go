@@ -7,20 +7,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The key space under Config.Prefix. What the commands write stands there under
-// the keys of the storage package, one etcd key each; that of packages and
-// deployments is where earlier package managers keep theirs. Besides:
+// The key space under Config.Prefix. Commands write under the keys of the storage package, one etcd
+// key each. Packages and deployments use the same keys as in legacy package managers. The other
+// keys are:
 //
 //	system/head                          the index of the state, see head
 //	nodes/ID                             a node that is up, on its lease
-//	election/LEASE                       a candidate, the oldest one leads
-//	turns/ID                             a node that asks others to let it commit, on its lease
+//	election/LEASE                       a candidate; the oldest one leads
+//	turns/ID                             a node that asks its peers to let it commit, on its lease
 //	staged/ENTRY/NUMBER                  a part of an entry too large for one transaction
-//	rejected/KEY                         what an earlier package manager wrote over KEY, and is not valid
-//	deployments/KEY/clusters/CLUSTER     a unit's id, for and by an earlier package manager, see mapping.go
-//	takeover/trial                       whether these are kept up
+//	rejected/KEY                         an invalid value that a legacy package manager wrote over KEY
+//	deployments/KEY/clusters/CLUSTER     a unit's id, shared with a legacy package manager, see mapping.go
+//	takeover/trial                       whether these mappings are maintained
 //
-// Keys that are none of these are nobody's business here.
+// All other keys are ignored.
 const (
 	headKey        = "system/head"
 	nodePrefix     = "nodes/"
@@ -32,8 +32,8 @@ const (
 	trialKey       = "takeover/trial"
 )
 
-// statePrefixes is where commands write. A command that wrote elsewhere would be
-// lost on every other node, so that is a fault.
+// statePrefixes are the prefixes that commands write under. A write elsewhere would be lost on
+// every other node, so it is a fault.
 var statePrefixes = []string{
 	storage.PackagePrefix, storage.DeploymentPrefix, storage.UnitPrefix, storage.RuntimeStatePrefix, storage.RequestPrefix,
 	storage.ClusterPrefix, storage.ClusterHealthPrefix, storage.RevisionPrefix, storage.StoredEventPrefix, "index/",
@@ -49,23 +49,24 @@ func newKeySpace(prefix string) keySpace {
 	return keySpace{prefix: "/" + strings.Trim(prefix, "/") + "/"}
 }
 
-// of is the etcd key of a key of the state.
+// of returns the etcd key for a key of the state.
 func (k keySpace) of(key string) string { return k.prefix + key }
 
-// strip is the key of the state behind an etcd key.
+// strip returns the key of the state for an etcd key.
 func (k keySpace) strip(key []byte) []byte { return key[len(k.prefix):] }
 
-// room says what a key, without the prefix, is for.
+// room classifies a key, without the prefix, by its purpose.
 type room uint8
 
 const (
-	// roomState is what the copies of all nodes hold.
+	// roomState is the state, which every node copies.
 	roomState room = iota
 	roomHead
 	// roomRegister is nodes, candidates and turns.
 	roomRegister
 	roomStaged
-	// roomMapping leads earlier package managers to units, roomTrial tells whether it does.
+	// roomMapping holds the mappings by which legacy package managers find units, and roomTrial
+	// records whether they are maintained.
 	roomMapping
 	roomTrial
 	// roomOther is not ours.
@@ -94,13 +95,13 @@ func roomOf(key []byte) room {
 	return roomOther
 }
 
-// shared says that earlier package managers write keys of this kind as well, so
-// that a write of ours must make sure that none came between.
+// shared reports whether legacy package managers also write keys of this kind. If so, our writes
+// must check that none of theirs came in between.
 func shared(key []byte) bool {
 	return bytes.HasPrefix(key, []byte(storage.PackagePrefix)) || bytes.HasPrefix(key, []byte(storage.DeploymentPrefix))
 }
 
-// legacyDocument says that a value is a document which this program did not write.
+// legacyDocument reports whether a value is a document that this program did not write.
 func legacyDocument(key, value []byte) bool {
 	if !shared(key) {
 		return false

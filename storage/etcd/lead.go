@@ -14,22 +14,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Leadership is an election: each candidate has a key on its lease, the oldest
-// leads. A lease proves nothing to others; what fences a deposed leader is the head:
-// a leader run begins with an entry that puts its term there, and from then on
-// commands of an older one are rejected. The term is the time in milliseconds, or one more
-// than the last term if that is larger. A count alone would run backwards when an older copy
-// of etcd is restored, and CRMs refuse terms that are older than what they have seen.
+// Leadership is decided by an election: each candidate has a key on its lease, and the oldest key
+// leads. A lease proves nothing to other nodes, so the head fences a deposed leader: a leader run
+// starts with an entry that writes its term to the head, and from then on commands from older terms
+// are rejected. The term is the time in milliseconds, or the last term plus one if that is larger.
+// A plain counter would go backwards when an older copy of etcd is restored, and CRMs refuse terms
+// older than those they have seen.
 
-// runLeadership stands for leadership until the store closes.
+// runLeadership campaigns for leadership until the store closes.
 func (s *Store) runLeadership(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; failures++ {
 		err := s.leadOnce(ctx)
 		if err == nil {
-			failures = -1 // the next one is the first again
+			failures = -1 // the next failure counts as the first
 			continue
 		}
-		s.logger.Log(ctx, repeated(failures), "the election was left", "err", err)
+		s.logger.Log(ctx, repeated(failures), "left the election", "err", err)
 		wait.For(ctx, backOff(failures))
 	}
 }
@@ -37,11 +37,11 @@ func (s *Store) runLeadership(ctx context.Context) {
 var (
 	errResigned = errors.New("leadership was handed over")
 	errDeposed  = errors.New("another candidate is first")
-	// errRestored ends a leader run: the state that it began with is gone.
+	// errRestored ends a leader run, because the state that it started with is gone.
 	errRestored = errors.New("the state was restored from a backup")
 )
 
-// leadOnce stands for leadership once, and leads as long as it lasts.
+// leadOnce campaigns once, and then leads until leadership ends.
 func (s *Store) leadOnce(ctx context.Context) error {
 	session, err := s.awaitSession(ctx)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Store) leadOnce(ctx context.Context) error {
 	defer stop(nil)
 	expired := context.AfterFunc(session.Ctx(), func() { stop(errSessionExpired) })
 	defer expired()
-	// A node without a state of its own has nothing to lead.
+	// A node that has lost its state must not lead.
 	if err := s.setDeposer(ctx, stop); err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (s *Store) leadOnce(ctx context.Context) error {
 	key := fmt.Sprintf("%s%x", electionPrefix, session.Lease())
 	revision, err := s.stand(ctx, session, key)
 	if err != nil {
-		// The key may have been made, or be made yet: etcd may get to the request after any that
-		// would remove it.
+		// The key may exist, or may still be created: etcd may process this request after any
+		// request that deletes the key.
 		s.endCandidacy(session)
 		return fmt.Errorf("stand for leadership: %w", err)
 	}
@@ -81,8 +81,7 @@ func (s *Store) leadOnce(ctx context.Context) error {
 	return nil
 }
 
-// setDeposer makes known how to end what leadOnce does. It waits while the state is
-// lost.
+// setDeposer registers the function that stops leadOnce. It blocks while the state is lost.
 func (s *Store) setDeposer(ctx context.Context, stop context.CancelCauseFunc) error {
 	for {
 		s.mu.Lock()
@@ -120,7 +119,7 @@ func (s *Store) stand(ctx context.Context, session *concurrency.Session, key str
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()
 	full := s.keys.of(key)
-	// It may be there, when an answer was lost.
+	// The key may already exist if a response was lost.
 	resp, err := s.client.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(full), "=", 0)).
 		Then(clientv3.OpPut(full, encodeNode(s.cfg.Node), clientv3.WithLease(session.Lease()))).
 		Else(clientv3.OpGet(full)).Commit()
@@ -136,8 +135,8 @@ func (s *Store) stand(ctx context.Context, session *concurrency.Session, key str
 	return resp.Responses[0].GetResponseRange().Kvs[0].CreateRevision, nil
 }
 
-// withdraw takes the candidate's key away, so that others need not wait for the
-// lease. When the store closes, the lease takes it along.
+// withdraw deletes the candidate's key, so that other nodes need not wait for the lease to expire.
+// When the store closes, the key is deleted with the lease.
 func (s *Store) withdraw(session *concurrency.Session, key string) {
 	if s.ctx.Err() != nil || session.Ctx().Err() != nil {
 		return
@@ -150,14 +149,14 @@ func (s *Store) withdraw(session *concurrency.Session, key string) {
 	}
 }
 
-// endCandidacy gives up the lease of a candidate's key of which nobody knows whether it is there.
-// It would keep all others from leading for as long as this node lives, and this node may have
-// nothing to lead. There is a new session soon.
+// endCandidacy gives up the lease of a candidate's key that may or may not exist. Such a key would
+// keep all other nodes from leading for as long as this node lives, and this node may be unable to
+// lead. A new session follows soon.
 func (s *Store) endCandidacy(session *concurrency.Session) { session.Orphan() }
 
 var errCandidacyGone = errors.New("the candidate's key was removed from etcd")
 
-// awaitElection waits until the candidate behind key, made at revision, is first.
+// awaitElection waits until the candidate with this key, created at revision, is first.
 func (s *Store) awaitElection(ctx context.Context, key string, revision int64) error {
 	for {
 		oldest, changed := s.register.leading()
@@ -175,7 +174,7 @@ func (s *Store) awaitElection(ctx context.Context, key string, revision int64) e
 	}
 }
 
-// establish puts a new term into the head.
+// establish writes a new term to the head.
 func (s *Store) establish(ctx context.Context, revision int64) (uint64, error) {
 	for failures := 0; ; failures++ {
 		o := newOp(storage.Request{Command: storage.Barrier{}})
@@ -192,14 +191,14 @@ func (s *Store) establish(ctx context.Context, revision int64) (uint64, error) {
 	}
 }
 
-// leadRun lets calls of Lead take part, adopts what others leave behind, and returns
-// when all have ended and leadership is over.
+// leadRun lets calls of Lead join the run, and adopts outside writes. It returns when leadership is
+// over and all those calls have returned.
 func (s *Store) leadRun(ctx context.Context, stop context.CancelCauseFunc, key string, term uint64) {
 	if err := s.adopt(ctx, term); err != nil {
-		s.logger.Warn("not all could be taken over yet", "err", err)
+		s.logger.Warn("the takeover is not complete yet", "err", err)
 	}
 	if err := s.sweep(ctx); err != nil {
-		s.logger.Warn("what unfinished entries left was not removed", "err", err)
+		s.logger.Warn("the leftovers of unfinished entries were not removed", "err", err)
 	}
 	run := s.runs.begin(ctx, term)
 	var adopter sync.WaitGroup
@@ -209,7 +208,7 @@ func (s *Store) leadRun(ctx context.Context, stop context.CancelCauseFunc, key s
 	adopter.Wait()
 }
 
-// awaitEnd returns when leadership is over, and stop was called.
+// awaitEnd returns when leadership is over and stop has been called.
 func (s *Store) awaitEnd(ctx context.Context, stop context.CancelCauseFunc, key string) {
 	for {
 		oldest, changed := s.register.leading()

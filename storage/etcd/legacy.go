@@ -17,17 +17,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Earlier package managers put documents under the same keys, without the line that
-// the store owns, and a unit's id under deployments/KEY/clusters/CLUSTER. The leader
-// adopts both, on the condition that they still are what was read: a package by the same
-// command that a client would send, a deployment together with its units, see takeover.go.
+// Legacy package managers store documents under the same keys as we do, but without the line that
+// the store owns. They store a unit's id under deployments/KEY/clusters/CLUSTER. The leader adopts
+// both, on the condition that they have not changed since they were read. It adopts a package with
+// the same command that a client would send, and a deployment together with its units; see
+// takeover.go.
 
 // legacyDoc is a document in etcd that this program did not write.
 type legacyDoc struct {
 	value []byte
-	// revision wrote it, made made its key: only known when it was loaded.
+	// revision is the revision that wrote the document, and made the one that created its key. made
+	// is known only if the document was loaded.
 	revision, made int64
-	// updated is when it says that it was written last.
+	// updated is the time of the last write, according to the document.
 	updated time.Time
 }
 
@@ -35,19 +37,19 @@ func newLegacyDoc(value []byte, revision, made int64) legacyDoc {
 	var times struct {
 		UpdatedAt time.Time `json:"updated_at"`
 	}
-	// What cannot be read was written at no time, and is refused.
+	// An unreadable document gets the zero time, and is refused.
 	_ = json.Unmarshal(value, &times)
 	return legacyDoc{value: present(value), revision: revision, made: made, updated: times.UpdatedAt}
 }
 
-// writtenWithin tells whether the document was written so recently.
+// writtenWithin reports whether the document was written less than limit ago.
 func (d legacyDoc) writtenWithin(limit time.Duration, now time.Time) bool {
 	age := now.Sub(d.updated)
 	return -limit < age && age < limit
 }
 
-// overwritesLegacy returns the documents that e changes, that somebody else wrote, and that are
-// still to be taken over. That comes first, or their write would be lost.
+// overwritesLegacy returns the documents that e changes but that another writer wrote and that
+// still await adoption. They must be adopted first, or the other write would be lost.
 func (s *Store) overwritesLegacy(e *entry, ops []*op) (keys []string) {
 	if ops[0].repairing() {
 		return nil
@@ -62,20 +64,20 @@ func (s *Store) overwritesLegacy(e *entry, ops []*op) (keys []string) {
 	return keys
 }
 
-// adoption is a document to be taken over, or why it cannot be.
+// adoption is a document to adopt, or the reason why it cannot be adopted.
 type adoption struct {
 	key string
 	doc legacyDoc
 	err error
-	// command makes the command for it, in a state that has all that come before it.
+	// command builds the adoption's command, from a state that includes all earlier adoptions.
 	command func(r storage.Reader) (storage.Command, error)
-	// deployment is the one that is taken over, ids are its units by cluster.
+	// deployment is the deployment to adopt, and ids are its units by cluster.
 	deployment model.Deployment
 	ids        map[string]string
 }
 
-// adoptions orders documents: packages, each after those that it depends on, then
-// deployments, with their units. What cannot be read comes first.
+// adoptions sorts documents for adoption: first unreadable ones, then packages, each after its
+// dependencies, then deployments with their units.
 func adoptions(legacy map[string]legacyDoc, units unitsLeft, now time.Time) []adoption {
 	var unread, list, deployments []adoption
 	var packages []model.Package
@@ -116,7 +118,7 @@ func adoptions(legacy map[string]legacyDoc, units unitsLeft, now time.Time) []ad
 func legacyPackage(key string, value []byte) (model.Package, error) {
 	p, _, err := model.DecodePackage(value, model.JSON)
 	if model.Unrunnable(err) != nil {
-		err = nil // it is stored, and stays what it is
+		err = nil // already stored, so keep it as it is
 	}
 	if err == nil && storage.PackagePrefix+p.Name != key {
 		err = fmt.Errorf("it is named %q", p.Name)
@@ -135,8 +137,8 @@ func legacyDeployment(key string, value []byte) (model.Deployment, error) {
 	return d, err
 }
 
-// adoptDocuments takes over the documents that others left so far. Term, when not 0, is
-// that of the leader run. Only those that are needed now do not wait for their units.
+// adoptDocuments adopts the documents that other writers have left so far. term, if not 0, is the
+// term of the leader run. A document waits for its units unless it is needed now.
 func (s *Store) adoptDocuments(ctx context.Context, term uint64, commit committing, needed ...string) error {
 	legacy, mappings := s.left()
 	if len(legacy) == 0 {
@@ -147,7 +149,7 @@ func (s *Store) adoptDocuments(ctx context.Context, term uint64, commit committi
 		return err
 	}
 	if term == 0 {
-		defer s.taken.sum(s.logger) // no adopter may run on this node
+		defer s.taken.sum(s.logger) // this node may have no adopter running
 	}
 	now := time.Now().UTC()
 	var errs []error
@@ -166,7 +168,7 @@ func (s *Store) adoptDocuments(ctx context.Context, term uint64, commit committi
 	return errors.Join(errs...)
 }
 
-// left are the documents that can be taken over, and all mappings.
+// left returns the documents that can be adopted, and all mappings.
 func (s *Store) left() (map[string]legacyDoc, map[string]mapping) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,7 +181,7 @@ func (s *Store) left() (map[string]legacyDoc, map[string]mapping) {
 	return legacy, maps.Clone(s.mappings)
 }
 
-// adoptDocument stores a document in place of the one that was found.
+// adoptDocument replaces the legacy document with our version of it.
 func (s *Store) adoptDocument(ctx context.Context, commit committing, a adoption, term uint64) error {
 	key, found := a.key, a.doc
 	tree := s.current.Load().tree
@@ -188,7 +190,7 @@ func (s *Store) adoptDocument(ctx context.Context, commit committing, a adoption
 		return fmt.Errorf("take over %q: %w", key, err)
 	}
 	o := newOp(storage.Request{Command: command, LeaderTerm: term})
-	// They may write again meanwhile: what was not read must not be written over.
+	// The other writer may write again in the meantime. Do not overwrite a value that was not read.
 	o.repairs, o.conditions = []string{key}, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(s.keys.of(key)), "=", found.revision)}
 	s.takesOver(o, tree, a.deployment.Key, a.ids)
 	if ours, err := tree.Get([]byte(key)); ours == nil {
@@ -199,7 +201,7 @@ func (s *Store) adoptDocument(ctx context.Context, commit committing, a adoption
 	result, err := commit(ctx, o)
 	switch {
 	case err == nil && result.ResourceVersion != result.Index:
-		// The same document is there already, but etcd still has the other bytes.
+		// The state already has the same document, but etcd still holds the legacy bytes.
 		return s.repair(ctx, commit, key, found.value)
 	case err == nil:
 		s.metrics.adopted.Inc()
@@ -211,7 +213,7 @@ func (s *Store) adoptDocument(ctx context.Context, commit committing, a adoption
 	return fmt.Errorf("take over %q: %w", key, err)
 }
 
-// writtenAt is when a document says that it was made, or else last changed, or now.
+// writtenAt returns the document's creation time, or else its last update time, or else now.
 func writtenAt(document []byte, now time.Time) time.Time {
 	var times struct {
 		CreatedAt time.Time `json:"created_at"`
@@ -231,8 +233,9 @@ func writtenAt(document []byte, now time.Time) time.Time {
 	return now
 }
 
-// reject leaves a document where it is, and says why. But where it stands over one of
-// ours, that is put back, or it would be lost with the last copy: theirs is put aside.
+// reject leaves a document in place and reports why. If it overwrote one of ours, however, ours is
+// restored, because it would otherwise be lost with the last copy. The legacy document is then put
+// aside.
 func (s *Store) reject(ctx context.Context, commit committing, key string, doc legacyDoc, why error) error {
 	ours, err := s.current.Load().tree.Get([]byte(key))
 	if err != nil {
@@ -252,22 +255,23 @@ func (s *Store) reject(ctx context.Context, commit committing, key string, doc l
 		return fmt.Errorf("put aside %q: %w", key, err)
 	}
 	s.notePutAside(key, why)
-	s.logger.Error("what an earlier package manager wrote cannot be taken over; it is put aside, and what was there put back",
+	s.logger.Error("a value from an earlier package manager cannot be taken over; it is put aside, and the previous value is put back",
 		"key", key, "aside", s.keys.of(rejectedPrefix+key), "err", why)
 	return nil
 }
 
-// refuse leaves a document or a unit where it is, and says why. It is not part of the state.
+// refuse leaves a document or a unit in place and reports why. It does not become part of the
+// state.
 func (s *Store) refuse(key string, value []byte, why error) {
 	s.mu.Lock()
 	s.refused[key] = value
 	s.mu.Unlock()
 	s.noteRejected(key, why)
-	s.logger.Error("what an earlier package manager wrote cannot be taken over; it is left where it is", "key", key, "err", why)
+	s.logger.Error("a value from an earlier package manager cannot be taken over; it is left where it is", "key", key, "err", why)
 }
 
-// reconsider has documents tried once more that were refused and name a package: that is another one
-// now. The caller holds mu.
+// reconsider schedules a retry of the refused documents that mention a package, because that
+// package has changed. The caller holds mu.
 func (s *Store) reconsider(name string) {
 	for key, value := range s.refused {
 		if _, left := s.legacy[key]; left && bytes.Contains(value, []byte(`"`+name+`"`)) {
@@ -277,14 +281,15 @@ func (s *Store) reconsider(name string) {
 	}
 }
 
-// noteRejected remembers for Details why something was not taken over.
+// noteRejected records, for Details, why a key was not adopted.
 func (s *Store) noteRejected(key string, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.rejected[key] = why.Error()
 }
 
-// notePutAside is noteRejected for what stays rejected although the key is ours again.
+// notePutAside is like noteRejected, for a value that stays rejected although the key holds ours
+// again.
 func (s *Store) notePutAside(key string, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

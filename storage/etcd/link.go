@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// link is a connection to a member of etcd. Whoever was answered on it, or was not, finds it
-// by its local address, which the transport tells.
+// link is a connection to a member of etcd. After a request, answered or not, the caller finds the
+// link through the local address that the transport reports.
 type link struct {
 	net.Conn
-	// raw is the connection below TLS: closing that waits for nobody.
+	// raw is the connection below TLS. Closing it never blocks.
 	raw  net.Conn
 	made time.Time
-	// filled is when data came last, as the time since made.
+	// filled is when data last arrived, as the time since made.
 	filled atomic.Int64
 }
 
@@ -28,8 +28,7 @@ type linkAddr struct {
 	link *link
 }
 
-// dataSize is more than the transport reads at once when the other end only keeps up the
-// connection.
+// dataSize is larger than any single read while the peer only sends keepalives.
 const dataSize = 1024
 
 // LocalAddr implements net.Conn.
@@ -44,23 +43,23 @@ func (l *link) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// broughtSince says whether data came after a time.
+// broughtSince reports whether data arrived after t.
 func (l *link) broughtSince(t time.Time) bool {
 	return l.made.Add(time.Duration(l.filled.Load())).After(t)
 }
 
-// cut ends the connection under those who use it.
+// cut closes the connection even while it is in use.
 func (l *link) cut() { _ = l.raw.Close() } // it may be closed already
 
-// handshake secures each connection with the settings of the moment, and makes a link of
-// it. What is embedded is for a connection without TLS, or describes one with it.
+// handshake secures each connection with the current TLS settings, and wraps it in a link. The
+// embedded credentials handle connections without TLS, and only describe those with TLS.
 type handshake struct {
 	credentials.TransportCredentials
 	settings func() (*tls.Config, error) // nil: without TLS
 }
 
-// newHandshake follows the client of etcd: the first endpoint decides for all, and
-// https:// needs no settings.
+// newHandshake behaves like etcd's client: the first endpoint decides for all, and https:// needs
+// no settings.
 func newHandshake(cfg Config) (*handshake, error) {
 	first, settings := cfg.Endpoints[0], cfg.TLS
 	switch {

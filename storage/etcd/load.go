@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// One request of a load asks for firstPage keys at first, then for as many as are
-// likely to fill pageBytes.
+// The first request of a load asks for firstPage keys. Later ones ask for as many as are likely to
+// fill pageBytes.
 const (
 	firstPage = 100
 	maxPage   = 5000
@@ -21,33 +21,33 @@ const (
 
 // loaded is everything under the prefix at one revision.
 type loaded struct {
-	// version is the state: what its keys hold, with a staged entry applied.
+	// version is the state: the values of its keys, with any staged entry applied.
 	version *version
-	// content is what the keys of the state hold, without documents that others wrote.
+	// content is the values of the state's keys, without documents from other writers.
 	content  *version
 	revision int64
-	// legacy documents are of an earlier package manager. before are documents of ours
-	// that it wrote over, as far as etcd still knew them.
+	// legacy holds the documents of a legacy package manager. before holds our documents that it
+	// overwrote, as far as etcd still had them.
 	legacy map[string]legacyDoc
 	before map[string][]byte
-	// removed are those of before that are not there any more.
+	// removed marks the documents in before that no longer exist.
 	removed map[string]removal
-	// mappings, and whether they are kept up.
+	// The mappings, and whether they are maintained.
 	mappings map[string]mapping
 	trial    string
 	// staged are the parts of staged entries, by key.
 	staged   map[string][]byte
 	register map[string]*mvccpb.KeyValue
-	// written are the revisions that made and last wrote each key of the state, empty
-	// are keys without a value.
+	// written holds the revisions that created and last wrote each key of the state. empty lists
+	// the keys without a value.
 	written map[string]keyRevisions
 	empty   []string
 }
 
 type keyRevisions struct{ made, last int64 }
 
-// load reads everything at one revision, in pages. What it returns with ErrChanged is
-// complete, and no state.
+// load reads everything at one revision, in pages. With ErrChanged, the result is complete, but is
+// not a valid state.
 func (s *Store) load(ctx context.Context) (*loaded, error) {
 	l := &loaded{
 		content: emptyVersion(), legacy: map[string]legacyDoc{}, mappings: map[string]mapping{},
@@ -76,7 +76,7 @@ func (s *Store) load(ctx context.Context) (*loaded, error) {
 	if fits := l.fit(); !errors.Is(fits, ErrChanged) {
 		return l, fits
 	}
-	// That is not all, and what was removed counts as removed.
+	// That does not explain all differences, so treat the removed documents as removed.
 	maps.DeleteFunc(l.before, func(key string, _ []byte) bool { return l.removed[key].revision > 0 })
 	l.removed = nil
 	return l, l.fit()
@@ -90,7 +90,7 @@ func (s *Store) loadAll(ctx context.Context, l *loaded) error {
 			return err
 		}
 		if l.revision == 0 {
-			// The other pages are of the revision of the first.
+			// Read the remaining pages at the revision of the first.
 			l.revision = page.Header.Revision
 		}
 		size := 0
@@ -123,7 +123,7 @@ func (s *Store) loadPage(ctx context.Context, from, end string, revision int64, 
 	return resp, nil
 }
 
-// take sorts one pair into its room.
+// take files one pair according to its room.
 func (l *loaded) take(keys keySpace, kv *mvccpb.KeyValue) error {
 	key := keys.strip(kv.Key)
 	switch roomOf(key) {
@@ -157,7 +157,7 @@ func (l *loaded) take(keys keySpace, kv *mvccpb.KeyValue) error {
 	return nil
 }
 
-// fit makes the state of what was loaded, and compares it with what the head says.
+// fit builds the state from the loaded keys, and checks it against the head.
 func (l *loaded) fit() error {
 	v := *l.content
 	v.tree = v.tree.Copy()
@@ -175,7 +175,7 @@ func (l *loaded) fit() error {
 	case v.revision == 0 && v.tree.Len()+len(l.empty) > 0:
 		return fmt.Errorf("%w: there are %d keys, but no %s", ErrChanged, v.tree.Len()+len(l.empty), headKey)
 	case v.revision > 0 && (v.digest.String() != v.head.Digest || len(l.empty) > 0):
-		return fmt.Errorf("%w: the digest of what is there is %s, and was %s at index %d", ErrChanged, v.digest, v.head.Digest, v.head.Index)
+		return fmt.Errorf("%w: the digest of the keys is %s, but was %s at index %d", ErrChanged, v.digest, v.head.Digest, v.head.Index)
 	}
 	return nil
 }

@@ -11,39 +11,39 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// logins sends etcd one login at a time. Checking a password takes etcd a lot of work, by design,
-// and it does that to the end also when nobody waits any more. The client logs in for each stream
-// that it opens, and again soon when there is no answer. So an etcd that is too slow once, as it is
-// when all nodes come back together, would do nothing else from then on.
+// logins sends etcd one login at a time. Checking a password is expensive by design, and etcd
+// finishes the check even if the caller has given up. The client logs in for each stream that it
+// opens, and soon retries if there is no response. So once etcd is too slow, as it is when all
+// nodes come back together, it would do nothing but logins from then on.
 type logins struct {
 	mu sync.Mutex // guards the fields below
-	// last is the newest login, under way or over; nil: there was none.
+	// last is the newest login, in progress or finished, or nil.
 	last *login
-	// late counts those that took too long since one ended.
+	// late counts the logins that have timed out since one last completed.
 	late int
 }
 
-// login is one that any number of callers wait for.
+// login is a login attempt that any number of callers wait for.
 type login struct {
 	done chan struct{}
-	// What follows is set when done closes.
+	// The following fields are set before done is closed.
 	answer *pb.AuthenticateResponse
 	err    error
 	ended  time.Time
-	// taken: somebody has the answer, and a further caller needs another one, since etcd may
-	// have forgotten it. logins.mu guards it.
+	// taken is true once a caller has the response. Later callers need a new login, because etcd
+	// may have forgotten this one. logins.mu guards it.
 	taken bool
 }
 
 const (
-	// loginPatience is the most that one login may take, and loginKeeps how long its answer waits
-	// for a caller who comes again.
+	// loginPatience is the longest that a login may take. loginKeeps is how long its response is
+	// kept for a caller that retries.
 	loginPatience = time.Minute
 	loginKeeps    = 30 * time.Second
 )
 
-// do answers with the login under way, with one that ended after its callers had left, or with a
-// new one. That outlives ctx.
+// do returns the result of the login in progress, of one that finished after its callers had left,
+// or of a new one. The login outlives ctx.
 func (l *logins) do(ctx context.Context, ask func(context.Context) (*pb.AuthenticateResponse, error)) (*pb.AuthenticateResponse, error) {
 	one := l.join(ctx, ask)
 	select {
@@ -65,10 +65,10 @@ func (l *logins) join(ctx context.Context, ask func(context.Context) (*pb.Authen
 	}
 	one := &login{done: make(chan struct{})}
 	l.last = one
-	// The first gets less time than other requests: nobody knows yet which members work, and the
-	// next one asks another.
+	// The first login gets less time than other requests, because it is not yet known which members
+	// work, and the next login goes to another member.
 	patience := min(connectTimeout<<min(l.late, 10), loginPatience)
-	go func() { // ends with the connection, if not before
+	go func() { // ends when the connection closes, at the latest
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 		defer cancel()
 		answer, err := ask(ctx)
@@ -85,8 +85,7 @@ func (l *logins) join(ctx context.Context, ask func(context.Context) (*pb.Authen
 	return one
 }
 
-// serves reports whether a caller who comes now gets this one's answer. The caller holds
-// logins.mu.
+// serves reports whether a new caller gets this login's response. The caller holds logins.mu.
 func (l *login) serves() bool {
 	select {
 	case <-l.done:
@@ -96,8 +95,8 @@ func (l *login) serves() bool {
 	}
 }
 
-// invoke makes a request fail while no member can be reached, with the reason, where the client
-// would wait and then tell only that time was over.
+// invoke makes a request fail with the reason while no member is reachable. The client would
+// otherwise wait and then report only a timeout.
 func (l *logins) invoke(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	into, login := reply.(*pb.AuthenticateResponse)
 	if !login {
@@ -105,7 +104,7 @@ func (l *logins) invoke(ctx context.Context, method string, req, reply any, cc *
 	}
 	answer, err := l.do(ctx, func(ctx context.Context) (*pb.AuthenticateResponse, error) {
 		answer := new(pb.AuthenticateResponse)
-		// Options may point to what belongs to a caller who has left.
+		// The options may point to data of a caller that has already returned.
 		err := invoke(ctx, method, req, answer, cc, grpc.WaitForReady(false))
 		return answer, err
 	})

@@ -16,24 +16,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An earlier package manager finds what a deployment runs in a cluster by its mapping: the
-// unit's id under deployments/KEY/clusters/CLUSTER. Without it, it deletes the deployment
-// and leaves the unit. So from the first takeover on, while it is on trial whether the
-// earlier one comes back, mappings are written with the records that they follow from:
-// in the same transaction.
+// A legacy package manager finds a deployment's unit in a cluster through its mapping: the unit's
+// id under deployments/KEY/clusters/CLUSTER. Without the mapping, it would delete the deployment
+// and leave the unit running. The first takeover therefore starts a trial, during which the legacy
+// package manager may come back. During the trial, mappings are written in the same transaction as
+// the records that they derive from.
 //
-// Mappings are no part of the state: it can always be told what they must be. What else
-// somebody writes there names a unit that is to be taken over.
+// Mappings are not part of the state, because they can always be derived from it. Any other value
+// written there names a unit to adopt.
 
-// mapping is a unit's id as etcd holds it, and the revision that wrote it. gone stands for
-// one that this node removed, until the watch tells so.
+// mapping is a unit's id as stored in etcd, and the revision that wrote it. gone marks a mapping
+// that this node deleted, until the watch confirms that.
 type mapping struct {
 	id       string
 	gone     bool
 	revision int64
 }
 
-// Values of trialKey. Without the key nothing was ever taken over.
+// Values of trialKey. If the key is absent, nothing has ever been adopted.
 const (
 	trialOn   = "on"
 	trialOver = "over"
@@ -48,13 +48,13 @@ func splitMapping(key string) (deployment, cluster string) {
 	return deployment, cluster
 }
 
-// mappingOf is the mapping that belongs to a unit's record.
+// mappingOf returns the key of the mapping for a unit's record.
 func mappingOf(unitKey []byte) string {
 	parts := strings.Split(string(unitKey[len(storage.UnitPrefix):]), "/")
 	return mappingKey(parts[0], parts[1])
 }
 
-// unitsAt are the records of the units that a mapping is about.
+// unitsAt returns the records of the units that a mapping refers to.
 func unitsAt(r storage.Reader, key string) ([]model.UnitStatus, error) {
 	deployment, cluster := splitMapping(key)
 	var units []model.UnitStatus
@@ -66,11 +66,11 @@ func unitsAt(r storage.Reader, key string) ([]model.UnitStatus, error) {
 	return units, err
 }
 
-// crmID is the id by which the cluster knows a unit, or will.
+// crmID returns the id that a unit has, or will have, in its cluster.
 func crmID(u model.UnitStatus) string { return cmp.Or(u.CRMID, u.ID) }
 
-// mapped is what a mapping must hold; empty: it must not be there. Of several units it is
-// the one that serves, or is the most likely to.
+// mapped returns the correct value of a mapping, or "" if the mapping must not exist. Of several
+// units, it picks the one that is serving, or is most likely to.
 func mapped(r storage.Reader, key string) (id string, err error) {
 	units, err := unitsAt(r, key)
 	best := 0
@@ -91,16 +91,16 @@ func mapped(r storage.Reader, key string) (id string, err error) {
 	return id, err
 }
 
-// recorded tells whether there is a record of the unit that a mapping names.
+// recorded reports whether the unit that a mapping names has a record.
 func recorded(r storage.Reader, key, id string) (bool, error) {
 	units, err := unitsAt(r, key)
 	return slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.ID == id || u.CRMID == id }), err
 }
 
-// remapping is a change of a mapping that goes along with an entry.
+// remapping is a change to a mapping that is committed with an entry.
 type remapping struct {
 	key, id string
-	// before is what etcd holds; nil: nothing.
+	// before is the current value in etcd, or nil.
 	before []byte
 }
 
@@ -111,9 +111,9 @@ func (m remapping) value() []byte {
 	return []byte(m.id)
 }
 
-// remap works out which mappings change with an entry, and with those that somebody asked
-// for. What names a unit without a record is left: that unit is to be taken over. The caller
-// holds mu.
+// remap computes the mapping changes for an entry, including those of the mappings in asked. A
+// mapping that names a unit without a record is left alone, because that unit is to be adopted. The
+// caller holds mu.
 func (s *Store) remap(e *entry, asked []string) ([]remapping, error) {
 	if s.trial != trialOn {
 		return nil, nil
@@ -151,15 +151,15 @@ func (s *Store) remap(e *entry, asked []string) ([]remapping, error) {
 	return changes, nil
 }
 
-// remapped notes what an entry of this node made of mappings. The caller holds mu.
+// remapped records the mapping changes of an entry from this node. The caller holds mu.
 func (s *Store) remapped(e *entry) {
 	for _, m := range e.remapped {
 		s.mappings[m.key] = mapping{id: m.id, gone: m.id == "", revision: e.next.revision}
 	}
 }
 
-// noteMapping notes what the watch tells of a mapping. This node may know of later writes
-// of its own already.
+// noteMapping records a watch event about a mapping. This node may already know of its own later
+// writes.
 func (s *Store) noteMapping(key string, value []byte, deleted bool, revision int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,12 +179,12 @@ func (s *Store) noteTrial(value string) {
 	s.trial = value
 }
 
-// maxRemapped is how many mappings are put right by one entry.
+// maxRemapped is the maximum number of mappings that one entry corrects.
 const maxRemapped = 40
 
-// keepMappings puts mappings right that do not follow from the records: those of units
-// that were recorded before the trial began, and what somebody removed. Without a trial
-// it begins one if there are mappings.
+// keepMappings corrects the mappings that do not match the records: those of units recorded before
+// the trial began, and those that were deleted from outside. If there are mappings but no trial, it
+// starts one.
 func (s *Store) keepMappings(ctx context.Context) error {
 	tree := s.current.Load().tree
 	s.mu.Lock()
@@ -210,7 +210,7 @@ func (s *Store) keepMappings(ctx context.Context) error {
 		}
 		last = key
 		if deployment, _ := splitMapping(key); removed[storage.DeploymentPrefix+deployment].revision > 0 {
-			return true, nil // it is about to be deleted, or comes back first
+			return true, nil // it will be deleted or restored first
 		}
 		id, err := mapped(tree, key)
 		if m, there := known[key]; err == nil && (!there || m.gone || m.id != id) {
@@ -235,7 +235,7 @@ func (s *Store) keepMappings(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropMappings removes the mappings that nobody needs any more: the trial is over.
+// dropMappings deletes the mappings once the trial is over and they are no longer needed.
 func (s *Store) dropMappings(ctx context.Context, tree storage.Reader, known map[string]mapping) error {
 	for keys := range slices.Chunk(slices.Sorted(maps.Keys(known)), maxRemapped) {
 		o := newOp(storage.Request{})
@@ -260,8 +260,8 @@ func (s *Store) dropMappings(ctx context.Context, tree storage.Reader, known map
 	return nil
 }
 
-// settleMappings are the operations that put mappings right after a staged entry: they had
-// no room in the transaction that committed it. What others wrote since stays.
+// settleMappings returns the operations that correct the mappings after a staged entry. They did
+// not fit in the transaction that committed it. Later outside writes are kept.
 func (s *Store) settleMappings(v *version) ([]clientv3.Op, error) {
 	s.mu.Lock()
 	trial := s.trial

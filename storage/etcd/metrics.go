@@ -57,7 +57,7 @@ func newStoreMetrics(set *metrics.Set, s *Store) *storeMetrics {
 	return m
 }
 
-// tellServer makes the metrics of an etcd server, as it was found last.
+// tellServer registers the metrics of an etcd server, which show its last observed status.
 func (s *Store) tellServer(set *metrics.Set, endpoint string) {
 	for name, value := range map[string]func(Server) int64{
 		"oprc_etcd_server_reachable": func(found Server) int64 {
@@ -83,7 +83,7 @@ func (s *Store) tellServer(set *metrics.Set, endpoint string) {
 	}
 }
 
-// unregister makes room for the next store on the same set.
+// unregister removes the metrics, so that another store can use the same set.
 func (m *storeMetrics) unregister() {
 	for _, name := range m.own {
 		m.set.UnregisterMetric(name)

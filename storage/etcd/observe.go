@@ -10,26 +10,26 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Details is what a node knows of itself and of etcd.
+// Details is what a node knows about itself and etcd.
 type Details struct {
 	AppliedIndex  uint64 `json:"applied_index"`
 	Digest        string `json:"digest"`
 	DigestIndex   uint64 `json:"digest_index"`
 	LastContactMS int64  `json:"last_contact_ms"`
-	// Etcd are the servers behind the endpoints, as they were asked last.
+	// Etcd is the last observed status of the servers behind the endpoints.
 	Etcd []Server `json:"etcd"`
-	// Rejected is what this node found written by an earlier package manager, and could
-	// not take over: at most maxRejected of them.
+	// Rejected lists up to maxRejected keys from a legacy package manager that this node could not
+	// adopt.
 	Rejected []Rejected `json:"rejected,omitempty"`
 }
 
-// Rejected is a key that somebody else wrote, and why that is not taken over.
+// Rejected is a key from another writer, and the reason why it was not adopted.
 type Rejected struct {
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
 }
 
-// maxRejected is how many rejections Details tells of.
+// maxRejected is the maximum number of rejections in Details.
 const maxRejected = 20
 
 // Server is an etcd server behind an endpoint.
@@ -38,21 +38,20 @@ type Server struct {
 	Reachable bool   `json:"reachable"`
 	Version   string `json:"version,omitempty"`
 	Leader    bool   `json:"leader,omitempty"`
-	// DBSizeBytes is the size of its database, of which DBInUseBytes are used, and
-	// DBQuotaBytes the most that it may have.
+	// DBSizeBytes is the size of its database, DBInUseBytes the part in use, and DBQuotaBytes the
+	// limit.
 	DBSizeBytes  int64 `json:"db_size_bytes,omitempty"`
 	DBInUseBytes int64 `json:"db_in_use_bytes,omitempty"`
 	DBQuotaBytes int64 `json:"db_quota_bytes,omitempty"`
-	// Alarms are what it says is wrong, as NOSPACE.
+	// Alarms are the server's active alarms, such as NOSPACE.
 	Alarms []string `json:"alarms,omitempty"`
 	Error  string   `json:"error,omitempty"`
 }
 
-// observeTimeout bounds one look at a server.
+// observeTimeout is the timeout for checking one server.
 const observeTimeout = 2 * time.Second
 
-// runObserver looks at all servers now and then, so that asking for Details asks
-// nobody.
+// runObserver checks all servers periodically, so that Details needs no requests.
 func (s *Store) runObserver(ctx context.Context) {
 	for ctx.Err() == nil {
 		servers := make([]Server, len(s.cfg.Endpoints))
@@ -79,7 +78,7 @@ func (s *Store) observe(ctx context.Context, endpoint string) Server {
 	}
 }
 
-// Details tells of this node and of etcd, at once.
+// Details describes this node and etcd, without blocking.
 func (s *Store) Details() any {
 	st := s.Status()
 	d := Details{AppliedIndex: st.AppliedIndex, Digest: st.Digest, DigestIndex: st.DigestIndex, LastContactMS: st.LastContact.Milliseconds()}

@@ -11,13 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What others did while no node of ours ran is found when the first one starts. If etcd
-// still has the documents of ours that an earlier package manager wrote over, the node
-// starts with them, and the leader takes the others over as if all had been seen. If
-// not, but nothing else can have been changed, the documents are taken over before the
-// node starts. In every other case it does not start: see accept.go.
+// Changes that other writers made while none of our nodes was running are found when the first node
+// starts. If etcd still has our documents that a legacy package manager overwrote, the node starts
+// with them, and the leader adopts the legacy documents as if it had seen every write. If etcd no
+// longer has them, but nothing else can have changed, the documents are adopted before the node
+// starts. In all other cases the node does not start; see accept.go.
 
-// loadFirst loads the state for a node that starts.
+// loadFirst loads the state when a node starts.
 func (s *Store) loadFirst(ctx context.Context) (*loaded, error) {
 	waiting, cancel := context.WithTimeout(ctx, s.cfg.RequestTimeout)
 	defer cancel()
@@ -37,16 +37,15 @@ func (s *Store) loadFirst(ctx context.Context) (*loaded, error) {
 				continue
 			}
 		}
-		// Those that run know what was there, and are about to put it back.
+		// The running nodes know the previous values, and are about to restore them.
 		if !wait.For(waiting, backOff(failures+3)) {
 			return nil, fmt.Errorf("%w; and nobody put it back (running nodes: %s)", err, orNobody(nodes))
 		}
 	}
 }
 
-// takeOver makes a state of what was loaded, if documents of an earlier package manager
-// explain all that differs. It may find that another node was faster: taken is false
-// then.
+// takeOver turns the loaded keys into a valid state, if documents of a legacy package manager
+// explain all differences. taken is false if another node got there first.
 func (s *Store) takeOver(ctx context.Context, l *loaded, cause error) (taken bool, err error) {
 	p, err := s.planAcceptance(ctx, l, cause)
 	if err != nil {
@@ -56,7 +55,7 @@ func (s *Store) takeOver(ctx context.Context, l *loaded, cause error) (taken boo
 		return false, changedError(cause, p.report)
 	}
 	if err := s.commitAcceptance(ctx, p); err != nil {
-		s.logger.Warn("what was written while no node ran is not taken over yet", "err", err)
+		s.logger.Warn("writes made while no node was running are not taken over yet", "err", err)
 		return false, nil
 	}
 	var replaced []string
@@ -67,15 +66,14 @@ func (s *Store) takeOver(ctx context.Context, l *loaded, cause error) (taken boo
 		}
 	}
 	if len(replaced) > 0 {
-		s.logger.Warn("documents of an earlier package manager were taken over; what they replaced is not known any more",
+		s.logger.Warn("documents of an earlier package manager were taken over; the values that they replaced are no longer known",
 			"documents", len(replaced), "keys", model.NameList(replaced))
 	}
 	return true, nil
 }
 
-// explained says that documents of earlier package managers explain all that differs:
-// everything else is certainly what the entries made of it, and of the documents that
-// were there before, none is gone.
+// explained reports whether documents of legacy package managers explain all differences: all other
+// keys certainly match the committed entries, and no document has disappeared.
 func (p *acceptance) explained() bool {
 	l := p.loaded
 	h := l.version.head
@@ -97,7 +95,7 @@ func (p *acceptance) explained() bool {
 		}
 		return true, nil
 	})
-	// Documents that no index tells of are only counted.
+	// Documents that appear in no index can only be counted.
 	known := l.version.documents
 	for key, doc := range l.legacy {
 		_, before := l.before[key]
@@ -112,16 +110,16 @@ func (p *acceptance) explained() bool {
 			}
 		}
 		if len(p.report.lost) == 0 {
-			p.report.lost = append(p.report.lost, KeyChange{Key: storage.PackagePrefix, Why: fmt.Sprintf("holds %d documents less than it did", h.Documents-known)})
+			p.report.lost = append(p.report.lost, KeyChange{Key: storage.PackagePrefix, Why: fmt.Sprintf("holds %d fewer documents than before", h.Documents-known)})
 		}
 	}
 	return len(p.report.lost) == 0
 }
 
-// lostDocument says why a document of ours is not there any more.
+// lostDocument explains why one of our documents no longer exists.
 func lostDocument(key, refused string) KeyChange {
 	if refused != "" {
-		return KeyChange{Key: key, Why: "was replaced by what cannot be taken over: " + refused}
+		return KeyChange{Key: key, Why: "was replaced by a value that cannot be taken over: " + refused}
 	}
 	return KeyChange{Key: key, Why: "was removed"}
 }

@@ -18,36 +18,34 @@ import (
 
 // op is a command on its way through the committer.
 type op struct {
-	// proposal always has a request id: that makes trying again safe. Its command is
-	// nil in a repair.
+	// proposal always has a request id, which makes retries safe. In a repair, its command is nil.
 	proposal storage.Proposal
-	// candidacy, when not 0, begins a leader run: it is the least that its term may be.
-	// The committer sets term to the run's.
+	// candidacy, if not 0, starts a leader run and is the minimum for its term. The committer sets
+	// term to the run's actual term.
 	candidacy, term uint64
-	// A repair has operations on keys that somebody else wrote, as well: they, and
-	// under which conditions, go into the op's transaction, which is its own.
+	// A repair also has operations on keys that another writer wrote. These operations and their
+	// conditions go into the op's transaction, which it shares with no other op.
 	extra      []clientv3.Op
 	conditions []clientv3.Cmp
-	// repairs are the keys, without the prefix. putBack says that the only one gets what the
-	// entries made of it, in place of found.
+	// repairs are the keys, without the prefix. If putBack is true, there is only one key, and its
+	// value found is replaced by the value from the entries.
 	repairs []string
 	putBack bool
 	found   []byte
-	// reviewed goes into the head, see there.
+	// reviewed is written to head.Reviewed.
 	reviewed int64
-	// remap are mappings to be put right, begins says that the trial begins.
+	// remap lists the mappings to correct. begins is true if the op starts the trial.
 	remap  []string
 	begins bool
 
 	state atomic.Int32
-	// left: the caller does not wait any more.
+	// left is true if the caller has stopped waiting.
 	left atomic.Bool
-	// tried: an attempt was, or may have been, committed, which the copy will show.
-	// sent: it may be committed later still. repeated: the client had sent the same
-	// request before. finished: done is closed. All are the committer's.
+	// Only the committer uses these. tried: an attempt was or may have been committed, and the copy
+	// will show which. sent: an attempt may still be committed later. repeated: the client has sent
+	// the same request before. finished: done is closed.
 	tried, sent, repeated, finished bool
-	// patience is how long the op waits for an etcd that does not listen: half of the time
-	// that its caller has.
+	// patience is the deadline for waiting while etcd is not listening: half of the caller's time.
 	patience time.Time
 	// result and err are set before done is closed.
 	result storage.Result
@@ -72,41 +70,41 @@ func newOp(req storage.Request) *op {
 
 func newRequestID() string { return rand.Text() }
 
-// alone says that the op does not share a transaction.
+// alone reports whether the op needs its own transaction.
 func (o *op) alone() bool { return o.repairing() || o.restoring() }
 
-// repairing says that the op is about what others wrote.
+// repairing reports whether the op handles an outside write.
 func (o *op) repairing() bool {
 	return len(o.repairs) > 0 || len(o.conditions) > 0 || o.reviewed > 0 || len(o.remap) > 0 || o.begins
 }
 
-// beginTrial makes the op begin to keep mappings up, if that is not so already.
+// beginTrial makes the op start maintaining the mappings, unless that has already started.
 func (o *op) beginTrial(keys keySpace) {
 	o.begins = true
 	o.extra = append(o.extra, clientv3.OpPut(keys.of(trialKey), trialOn))
 }
 
-// restoring says that the op replaces the state by that of a backup.
+// restoring reports whether the op replaces the state with a backup.
 func (o *op) restoring() bool {
 	_, restores := o.proposal.Command.(storage.CommitRestore)
 	return restores
 }
 
-// try notes an attempt of which it is not known what came of it. The op's result in it
-// is the one at i, if it has a command.
+// try records an attempt whose outcome is unknown. If the op has a command, its result in that
+// attempt is results[i].
 func (o *op) try(results []storage.Result, i int) {
 	if !o.tried && o.proposal.Command != nil {
 		o.repeated = results[i].Duplicate
 	}
 	o.tried = true
 	if o.candidacy > 0 {
-		// The next attempt is another term, and no repetition.
+		// The next attempt is for a new term, so it is not a duplicate.
 		o.proposal.ID = newRequestID()
 	}
 }
 
 func (o *op) finish(result storage.Result, err error) {
-	// A repetition of ours is no repetition of the client's.
+	// Our own retry must not be reported to the client as a duplicate.
 	if o.tried && !o.repeated {
 		result.Duplicate = false
 	}
@@ -133,7 +131,7 @@ func (s *Store) Apply(ctx context.Context, req storage.Request) (storage.Result,
 	return result, result.Err()
 }
 
-// Understood refuses a command after which some node could not read the state.
+// Understood refuses a command that would make the state unreadable for some node.
 func (s *Store) Understood(command storage.Command) error {
 	switch c := command.(type) {
 	case storage.RaiseFormat:
@@ -153,18 +151,19 @@ func (s *Store) Understood(command storage.Command) error {
 	return nil
 }
 
-// readByAll refuses a format that some node which is up could not read. One that is down
-// is refused by its own program when it starts.
+// readByAll refuses a format that some running node cannot read. A node that is down checks the
+// format itself when it starts.
 func (s *Store) readByAll(format int) error {
-	return s.noneLacks(func(n Node) bool { return n.Format < format }, "the state would have a newer format than it reads")
+	return s.noneLacks(func(n Node) bool { return n.Format < format }, "the state would have a newer format than it can read")
 }
 
-// KnowNewFields says which node that is up would plan a document without its new fields.
+// KnowNewFields returns an error that names the running nodes that would ignore a document's new
+// fields when planning.
 func (s *Store) KnowNewFields() error {
 	return s.noneLacks(func(n Node) bool { return !n.NewFields }, "it would plan without this field")
 }
 
-// noneLacks names the nodes that are up and lack something.
+// noneLacks returns an error that names the running nodes for which lacks is true.
 func (s *Store) noneLacks(lacks func(Node) bool, why string) error {
 	var behind []string
 	for _, n := range s.register.all() {
@@ -178,7 +177,7 @@ func (s *Store) noneLacks(lacks func(Node) bool, why string) error {
 	return model.Errorf(model.CodeFailedPrecondition, "%s must be upgraded or stopped: %s; nothing was changed", strings.Join(behind, ", "), why)
 }
 
-// bounded gives ctx a deadline when it has none.
+// bounded gives ctx a deadline if it has none.
 func (s *Store) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
@@ -186,7 +185,7 @@ func (s *Store) bounded(ctx context.Context) (context.Context, context.CancelFun
 	return context.WithTimeout(ctx, s.cfg.RequestTimeout)
 }
 
-// submit queues the op and waits for its end.
+// submit queues the op and waits for it to finish.
 func (s *Store) submit(ctx context.Context, o *op) (storage.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return storage.Result{}, notProposed(err, "the request ended before it was proposed")
@@ -202,7 +201,7 @@ func (s *Store) submit(ctx context.Context, o *op) (storage.Result, error) {
 	select {
 	case s.queue <- o:
 	case <-ctx.Done():
-		return storage.Result{}, notProposed(context.Cause(ctx), "too many writes wait for etcd")
+		return storage.Result{}, notProposed(context.Cause(ctx), "too many writes are waiting for etcd")
 	case <-s.ctx.Done():
 		return storage.Result{}, closedError()
 	}
@@ -211,7 +210,7 @@ func (s *Store) submit(ctx context.Context, o *op) (storage.Result, error) {
 		return o.result, o.err
 	case <-ctx.Done():
 	case <-s.committed:
-		// The committer has ended and finishes nothing any more.
+		// The committer has stopped and will finish no more ops.
 		select {
 		case <-o.done:
 			return o.result, o.err

@@ -6,10 +6,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// putAgain are the documents that users put as they are already. An earlier package manager may
-// have written or removed one just before: the user's wish is the newer one. So they are written
-// again, on the condition that nothing is there that this node does not know of. Where nobody else
-// writes, that is left out. The caller holds mu.
+// putAgain handles documents that users put unchanged. A legacy package manager may have just
+// written or deleted such a document, and the user's write is the newer one. So the documents are
+// written again, on the condition that etcd holds nothing that this node has not seen. This is
+// skipped if there is no other writer. The caller holds mu.
 func (s *Store) putAgain(r *recorder, proposals []storage.Proposal, results []storage.Result) []storage.Change {
 	var again []storage.Change
 	written := map[string]bool{}
@@ -32,7 +32,7 @@ func (s *Store) putAgain(r *recorder, proposals []storage.Proposal, results []st
 	return again
 }
 
-// documentsPut are the keys of the documents that a command puts.
+// documentsPut returns the keys of the documents that a command puts.
 func documentsPut(command storage.Command) (keys [][]byte) {
 	switch c := command.(type) {
 	case storage.PutPackage:

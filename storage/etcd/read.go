@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A read index is the index of the head, read from etcd with a quorum's word: a copy
-// that has got that far shows every write acknowledged before. Readers that come
-// while a read of the head is under way share the next one.
+// A read index is the index of the head, read from etcd with a quorum read. A copy that has reached
+// this index shows every write that was acknowledged before. Readers that arrive during a read of
+// the head share the next one.
 
-// readRound is one read of the head for all who joined it.
+// readRound is one read of the head, shared by all readers that joined it.
 type readRound struct {
 	done  chan struct{}
 	index uint64
@@ -44,7 +44,7 @@ func (r *readRounds) join() *readRound {
 	return round
 }
 
-// begin closes the round to newcomers.
+// begin closes the round to new readers.
 func (r *readRounds) begin() *readRound {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,7 +53,7 @@ func (r *readRounds) begin() *readRound {
 	return round
 }
 
-// runReader makes rounds until the store closes.
+// runReader runs rounds until the store closes.
 func (s *Store) runReader(ctx context.Context) {
 	for {
 		select {
@@ -70,8 +70,8 @@ func (s *Store) runReader(ctx context.Context) {
 	}
 }
 
-// readHead asks etcd for the head's index, until it answers or Config.RequestTimeout
-// is over.
+// readHead reads the head's index from etcd, and retries until it succeeds or Config.RequestTimeout
+// expires.
 func (s *Store) readHead(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.RequestTimeout)
 	defer cancel()
@@ -95,18 +95,18 @@ func (s *Store) readHead(ctx context.Context) (uint64, error) {
 	}
 }
 
-// follows says whether a head that etcd has at revision can be what v was or became.
+// follows checks that a head in etcd at revision can be an earlier or a later state of v.
 func follows(h head, revision int64, v *version) error {
 	switch {
 	case revision < v.revision:
-		return fmt.Errorf("the head in etcd is of revision %d, and was of %d", revision, v.revision)
+		return fmt.Errorf("the head in etcd is at revision %d, but was at %d", revision, v.revision)
 	case revision == v.revision && h.Digest != v.head.Digest:
-		return errors.New("the head in etcd is another one of the same revision")
+		return errors.New("the head in etcd has the same revision but a different value")
 	}
 	return nil
 }
 
-// readHeadOnce makes one attempt. Without a head, its revision is 0.
+// readHeadOnce makes one attempt. If there is no head, the revision is 0.
 func (s *Store) readHeadOnce(ctx context.Context) (head, int64, error) {
 	request, cancel := s.attempt(ctx)
 	defer cancel()
@@ -125,8 +125,8 @@ func (s *Store) readHeadOnce(ctx context.Context) (head, int64, error) {
 	return h, resp.Kvs[0].ModRevision, err
 }
 
-// View implements storage.Store. A lease is no cheaper than a linearizable read
-// here, so it is one.
+// View implements storage.Store. A lease read is no cheaper than a linearizable read here, so it is
+// served as one.
 func (s *Store) View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	if s.ctx.Err() != nil {
 		return storage.ReadInfo{}, closedError()

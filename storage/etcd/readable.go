@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// readable says why a value is not what its key calls for, by prefix.
+// readable maps a key prefix to a function that checks whether a value is valid for such a key.
 var readable = map[string]func(key, name string, value []byte) error{
 	storage.PackagePrefix: document(func(value []byte) (string, error) {
 		p, err := model.ParsePackage(value)
@@ -44,7 +44,7 @@ var readable = map[string]func(key, name string, value []byte) error{
 	},
 }
 
-// document checks what all documents have.
+// document returns the check that is common to all documents.
 func document(parse func(value []byte) (string, error)) func(key, name string, value []byte) error {
 	return func(_, name string, value []byte) error {
 		own, err := parse(value)

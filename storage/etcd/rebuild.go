@@ -14,26 +14,25 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// A rebuild makes a state that keeps all rules of what etcd holds, whoever wrote it.
-// Documents count; what follows from them (index keys) is made anew, what belongs to
-// nothing any more goes, and documents of earlier package managers are taken over by
-// the commands that a leader would use. A deployment that units are recorded for is
-// known by its newest revision: if its document is gone, it ends as a deleted one does,
-// and its units with it.
+// A rebuild turns the contents of etcd, regardless of who wrote them, into a state that satisfies
+// all rules. Documents are authoritative. Derived keys (index keys) are regenerated, orphaned keys
+// are deleted, and documents of legacy package managers are adopted with the commands that a leader
+// would use. A deployment with recorded units is recovered from its newest revision: if its
+// document is gone, it is treated as deleted, and its units are deleted too.
 
-// rebuild is a state in the making.
+// rebuild is a state under construction.
 type rebuild struct {
 	tree *memory.Tree
-	// why says of keys why they are changed.
+	// why holds the reason for each changed key.
 	why map[string]string
-	// wanting are deployments of which only units and revisions are there, by key.
+	// wanting marks, by key, the deployments of which only units and revisions remain.
 	wanting map[string]bool
-	// refused are documents that cannot be taken over.
+	// refused lists the documents that cannot be adopted.
 	refused []KeyChange
 }
 
-// rebuilt makes a state of what l holds, as the entry of h. The machine is left loaded
-// with something else.
+// rebuilt builds a state from the contents of l, as the entry of h. Afterwards the machine no
+// longer holds its previous state.
 func rebuilt(l *loaded, machine Machine, h head, now time.Time) (*rebuild, error) {
 	b := &rebuild{tree: l.version.tree.Copy(), why: map[string]string{}, wanting: map[string]bool{}}
 	for _, step := range []func() error{
@@ -98,9 +97,9 @@ func (b *rebuild) dropUnreadable() error {
 	return nil
 }
 
-// restoreOwners puts a document in the place of each deployment that only has units
-// and revisions: as its newest revision wanted it. One without a revision gets a
-// stand-in, if an earlier package manager left a document that takes its place.
+// restoreOwners recreates the document of each deployment of which only units and revisions remain,
+// from its newest revision. A deployment without a revision gets a placeholder, if a legacy package
+// manager left a document that will replace it.
 func (b *rebuild) restoreOwners(legacy map[string]legacyDoc, index uint64) error {
 	generations := map[string]uint64{}
 	newest := map[string]model.Revision{}
@@ -148,8 +147,8 @@ func (b *rebuild) restoreOwners(legacy map[string]legacyDoc, index uint64) error
 	return nil
 }
 
-// dropOrphans removes what belongs to a deployment or a cluster that is not there. Units
-// that were taken over run in their cluster whether it is registered or not.
+// dropOrphans deletes the keys that belong to a missing deployment or cluster. Adopted units are
+// kept, because they run in their cluster whether or not it is registered.
 func (b *rebuild) dropOrphans(mappings map[string]mapping) error {
 	owned := func(prefix string, owner func(name string) []byte) error {
 		return b.each(prefix, func(key, name string, _ []byte) error {
@@ -169,7 +168,7 @@ func (b *rebuild) dropOrphans(mappings map[string]mapping) error {
 		if _, mapped := mappings[mappingKey(first, cluster)]; mapped {
 			return storage.DeploymentKey(first)
 		}
-		// When the trial is over, only the record says so.
+		// After the trial, only the record shows that the unit was adopted.
 		value, _ := b.tree.Get([]byte(storage.UnitPrefix + name))
 		if u, err := model.ParseUnit(value); err == nil && (u.Adoption != "" || u.StandsFor != "") {
 			return storage.DeploymentKey(first)
@@ -181,8 +180,8 @@ func (b *rebuild) dropOrphans(mappings map[string]mapping) error {
 		owned(storage.ClusterHealthPrefix, func(name string) []byte { return storage.ClusterKey(name) }))
 }
 
-// system makes the keys of the store itself readable. The cluster's id is minted by the
-// first node when there is none.
+// system makes the store's own keys readable. If the cluster id is missing, the first node
+// generates one.
 func (b *rebuild) system() error {
 	var newest uint64
 	err := b.each(storage.StoredEventPrefix, func(_, _ string, value []byte) error {
@@ -212,7 +211,7 @@ func (b *rebuild) system() error {
 	return nil
 }
 
-// usage counts anew what projects hold, where that is counted.
+// usage recounts the usage of projects, if usage is tracked.
 func (b *rebuild) usage() error {
 	counts, err := storage.CountsUsage(b.tree)
 	if err != nil || !counts {
@@ -221,7 +220,7 @@ func (b *rebuild) usage() error {
 	return storage.RecountUsage(b.tree)
 }
 
-// requests forgets which requests were answered, when that cannot be read.
+// requests drops the records of answered requests if they are unreadable.
 func (b *rebuild) requests(machine Machine) error {
 	err := machine.Load(b.tree)
 	if err == nil {
@@ -237,8 +236,8 @@ func (b *rebuild) requests(machine Machine) error {
 	return machine.Load(b.tree)
 }
 
-// adopt takes over the documents of earlier package managers, and deletes deployments
-// of which nothing but units is left.
+// adopt adopts the documents of legacy package managers, and deletes deployments of which only
+// units remain.
 func (b *rebuild) adopt(l *loaded, machine Machine, h head, now time.Time) error {
 	r := newRecorder(&version{tree: b.tree})
 	units, _, err := findUnits(b.tree, l.mappings)
@@ -281,13 +280,13 @@ func (b *rebuild) adopt(l *loaded, machine Machine, h head, now time.Time) error
 	return nil
 }
 
-// changesTo are the changes that make what l holds into the tree. What cannot be taken
-// over and has nothing of ours under it is left alone.
+// changesTo returns the changes that turn the contents of l into the tree. A value that cannot be
+// adopted is left alone unless it overwrote one of ours.
 func (b *rebuild) changesTo(l *loaded) ([]storage.Change, error) {
 	var changes []storage.Change
 	held := func(key []byte) []byte {
 		if doc, legacy := l.legacy[string(key)]; legacy {
-			// Not nil, also when it is empty: the key is there.
+			// Non-nil even if empty, because the key exists.
 			return append([]byte{}, doc.value...)
 		}
 		value, _ := l.content.tree.Get(key)

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// register is who is up, who leads and who asked for a turn, as the watch tells it.
+// register tracks, from the watch, which nodes are up, which one leads, and which asked for a turn.
 type register struct {
 	mu sync.Mutex // guards the fields below
 	// nodes, candidates and turns are by key.
@@ -21,12 +21,12 @@ type register struct {
 	changed chan struct{}
 }
 
-// member is a node behind a key of the register, and the revision that made the key.
-// Of candidates, and of turns, the oldest is first.
+// member is the node behind a key of the register, and the revision that created the key. Among
+// candidates and among turns, the oldest is first.
 type member struct {
 	key      string
 	revision int64
-	// touched is the revision that wrote the key last.
+	// touched is the revision that last wrote the key.
 	touched int64
 	node    Node
 }
@@ -41,10 +41,10 @@ func (r *register) clear() {
 	r.nodes, r.candidates, r.turns = map[string]member{}, map[string]member{}, map[string]member{}
 }
 
-// decodeNode reads a node, as far as it can be read: another release may say more.
+// decodeNode decodes as much of a node as it can. Another release may add fields.
 func decodeNode(value []byte) Node {
 	var n Node
-	// What cannot be read stays empty, and the key still counts.
+	// Unreadable fields stay empty, and the key still counts.
 	_ = json.Unmarshal(value, &n)
 	return n
 }
@@ -53,13 +53,13 @@ func encodeNode(n Node) string {
 	n.Format, n.NewFields = storage.EtcdFormat, true
 	b, err := json.Marshal(n)
 	if err != nil {
-		// Texts always have a JSON form.
+		// Strings can always be encoded as JSON.
 		panic(err)
 	}
 	return string(b)
 }
 
-// of is the part of the register that a key belongs to.
+// of returns the part of the register that a key belongs to.
 func (r *register) of(key string) map[string]member {
 	switch {
 	case strings.HasPrefix(key, nodePrefix):
@@ -70,7 +70,7 @@ func (r *register) of(key string) map[string]member {
 	return r.turns
 }
 
-// note takes in a change of one key.
+// note applies a change of one key.
 func (r *register) note(key string, kv *mvccpb.KeyValue, deleted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,7 +93,7 @@ func (r *register) announce() {
 	r.changed = make(chan struct{})
 }
 
-// replace takes in what was loaded.
+// replace replaces the register with the loaded keys.
 func (r *register) replace(kvs map[string]*mvccpb.KeyValue) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,7 +104,7 @@ func (r *register) replace(kvs map[string]*mvccpb.KeyValue) {
 	r.announce()
 }
 
-// first is the oldest of some members; one without revision when there is none.
+// first returns the oldest member, or one without a revision if there is none.
 func first(members map[string]member) member {
 	var oldest member
 	for _, m := range members {
@@ -115,14 +115,14 @@ func first(members map[string]member) member {
 	return oldest
 }
 
-// leading returns the first candidate, and what announces that something changed.
+// leading returns the first candidate, and a channel that is closed on the next change.
 func (r *register) leading() (member, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return first(r.candidates), r.changed
 }
 
-// stands says whether key is a candidate's.
+// stands reports whether key belongs to a candidate.
 func (r *register) stands(key string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,21 +130,21 @@ func (r *register) stands(key string) bool {
 	return known
 }
 
-// turn returns who goes first, and what announces that something changed.
+// turn returns the node that goes first, and a channel that is closed on the next change.
 func (r *register) turn() (member, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return first(r.turns), r.changed
 }
 
-// rivals is how many candidates there are besides the leader.
+// rivals counts the candidates other than the leader.
 func (r *register) rivals() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return max(0, len(r.candidates)-1)
 }
 
-// all are the nodes that are up, by name.
+// all returns the nodes that are up, sorted by name.
 func (r *register) all() []Node {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// index makes the index keys those that the documents ask for.
+// index brings the index keys in line with the documents.
 func (b *rebuild) index() error {
 	wanted := map[string]bool{}
 	want := func(index storage.Index, term, name string) { wanted[string(index.Key(term, name))] = true }
@@ -35,7 +35,7 @@ func (b *rebuild) index() error {
 	return nil
 }
 
-// indexTerms tell which index keys a document has, by prefix.
+// indexTerms maps a key prefix to a function that computes a document's index keys.
 var indexTerms = map[string]func(name string, value []byte, want func(index storage.Index, term, name string)) error{
 	storage.PackagePrefix: func(name string, value []byte, want func(storage.Index, string, string)) error {
 		p, err := model.ParsePackage(value)
@@ -70,8 +70,9 @@ var indexTerms = map[string]func(name string, value []byte, want func(index stor
 	},
 }
 
-// named is the document of which an index key tells that it is there, when earlier
-// package managers write such; empty otherwise. (The other end of a key may be gone.)
+// named returns the key of the document whose existence an index key proves, if legacy package
+// managers write that kind of document, and otherwise "". (The other document that the index key
+// refers to may be gone.)
 func named(key string) string {
 	_, name, _ := strings.Cut(key, "\x00")
 	switch {

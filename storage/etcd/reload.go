@@ -10,24 +10,24 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What a node finds when it must load the state again is usually what came after its
-// copy. But somebody may have removed the keys, or restored a backup of etcd, or put
-// another state there. A copy never becomes something else under its readers:
+// When a node has to reload the state, it usually finds a successor of its copy. But the keys may
+// have been deleted, a backup of etcd may have been restored, or another state may have been
+// written. A copy never turns into a different state under its readers:
 //
-//   - Nothing there, or the state of another cluster: the copy is kept, for stale
-//     reads and for a backup. The node is not ready and writes nothing until its state
-//     is back; a restart makes it take what is there.
-//   - An older state of the same cluster: the node stops with a fault. Indexes would run
-//     backwards under watchers; started anew, it takes the older state.
+//   - No state, or the state of another control plane: the node keeps its copy, for
+//     stale reads and for a backup. It is not ready and writes nothing until its state
+//     is back. After a restart, it uses whatever etcd holds.
+//   - An older state of the same control plane: the node stops with a fault, because
+//     watchers would see indexes go backwards. After a restart, it uses the older state.
 
 var (
 	errHeadGone     = errors.New("the state was removed from etcd")
 	errOtherCluster = errors.New("etcd holds the state of another cluster")
-	errOlder        = errors.New("etcd holds an older state than this node has seen; it must be started anew")
+	errOlder        = errors.New("etcd holds an older state than this node has seen; the node must be restarted")
 )
 
-// reload replaces the copy by what etcd holds. Watchers that missed something are
-// told to read again.
+// reload replaces the copy with the state in etcd. Watchers that missed changes are told to read
+// again.
 func (s *Store) reload(ctx context.Context) error {
 	if err := s.peek(ctx); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Store) reload(ctx context.Context) error {
 	return nil
 }
 
-// peek looks whether it is worth loading.
+// peek checks whether a load is worthwhile.
 func (s *Store) peek(ctx context.Context) error {
 	ctx, cancel := s.attempt(ctx)
 	defer cancel()
@@ -84,8 +84,7 @@ func (s *Store) peek(ctx context.Context) error {
 	return s.continues(h, revision, id)
 }
 
-// continues says whether a head that was found in etcd, with the id of its cluster, can
-// be what became of the copy.
+// continues checks that a head found in etcd, with its cluster id, can be a successor of the copy.
 func (s *Store) continues(h head, revision int64, id string) error {
 	v := s.current.Load()
 	own, err := v.tree.Get(storage.ClusterIDKey)
@@ -104,7 +103,7 @@ func (s *Store) continues(h head, revision int64, id string) error {
 	return nil
 }
 
-// install takes over what was loaded. The caller holds mu, or nobody else is there.
+// install makes the loaded state current. The caller holds mu, or no other goroutine is running.
 func (s *Store) install(l *loaded) {
 	s.current.Store(l.version)
 	s.legacy, s.foreign, s.removals = l.legacy, map[string][]byte{}, map[string]removal{}
@@ -119,7 +118,7 @@ func (s *Store) install(l *loaded) {
 	s.stuck.Store(nil)
 }
 
-// lose notes that the state is not in etcd any more, ends leadership, and returns why.
+// lose records that the state is no longer in etcd, ends leadership, and returns why.
 func (s *Store) lose(why error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +129,7 @@ func (s *Store) lose(why error) error {
 	return why
 }
 
-// stop notes that this node cannot go on.
+// stop records that this node cannot continue.
 func (s *Store) stop(why error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,10 +143,10 @@ func (s *Store) stop(why error) error {
 	return why
 }
 
-// Done is closed when the store cannot go on; Err says why.
+// Done is closed when the store cannot continue; Err returns the reason.
 func (s *Store) Done() <-chan struct{} { return s.faulted }
 
-// Err is why the store cannot go on, or nil.
+// Err returns the reason why the store cannot continue, or nil.
 func (s *Store) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,34 +15,34 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A document of ours that vanishes from etcd is put back, unless an earlier package manager
-// deleted it while a takeover is on trial. That shows in the order: it removes the document
-// of a deployment, and nothing else with it, then the mappings of its units. What it ended in
-// clusters by then is ended once more by the dispatcher, to be sure. A deployment without
-// units has no mappings. Of packages it removes the document alone, whoever uses them: here
-// only those go that nobody uses.
+// If one of our documents vanishes from etcd, it is restored, unless a legacy package manager
+// deleted it during the takeover trial. Such a deletion is recognized by its order: the legacy
+// package manager first deletes the deployment's document, alone in a transaction, and then the
+// mappings of its units. To be safe, the dispatcher deletes those units from their clusters again.
+// A deployment without units has no mappings. For a package, the legacy package manager deletes
+// just the document, even if the package is in use; here only unused packages are deleted.
 //
-// Several documents in one transaction are a person's work, and so is one whose units stay
-// mapped: both come back.
+// If one transaction deletes several documents, or a deleted document's units stay mapped, a person
+// did it, and the documents are restored.
 
-// removal is what is known of a document that somebody else removed.
+// removal describes a document that another writer removed.
 type removal struct {
-	// revision removed it.
+	// revision is the revision that removed it.
 	revision int64
-	// seen is when this node learnt of it.
+	// seen is when this node learned of it.
 	seen time.Time
-	// unmapped: the last mapping of its units went afterwards.
+	// unmapped is true if the last mapping of its units was removed afterwards.
 	unmapped bool
 }
 
-// removalPause is how long it is waited for what shows that a removal is a deletion.
+// removalPause is how long to wait for evidence that a removal is an intended deletion.
 const removalPause = 5 * time.Second
 
-// over says that the time to wait is.
+// over reports whether the wait has expired.
 func (r removal) over(now time.Time) bool { return now.Sub(r.seen) >= removalPause }
 
-// noteRemoval notes that a transaction removed a document of ours and nothing else, and says
-// whether an earlier package manager may have meant it. The caller holds mu.
+// noteRemoval records that a transaction removed one of our documents and nothing else. It reports
+// whether this may be a deletion by a legacy package manager. The caller holds mu.
 func (s *Store) noteRemoval(key string, revision int64, others int) bool {
 	if s.trial != trialOn || others > 0 || !shared([]byte(key)) {
 		return false
@@ -51,8 +51,8 @@ func (s *Store) noteRemoval(key string, revision int64, others int) bool {
 	return true
 }
 
-// noteUnmapped notes that a mapping is gone. When the trial is over, it is the leader that removes
-// them all. The caller holds mu.
+// noteUnmapped records that a mapping is gone. After the trial, the leader itself removes all
+// mappings. The caller holds mu.
 func (s *Store) noteUnmapped(mapping string) {
 	if s.trial != trialOn {
 		return
@@ -75,15 +75,14 @@ func isMapped(mappings map[string]mapping, deployment string) bool {
 	return false
 }
 
-// removing are the documents that somebody removed and that are not decided about.
+// removing returns the removed documents that are still undecided.
 func (s *Store) removing() map[string]removal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.removals)
 }
 
-// oldestRemoval is the revision of the first removal that is not decided about, or 0. The
-// caller holds mu.
+// oldestRemoval returns the revision of the first undecided removal, or 0. The caller holds mu.
 func (s *Store) oldestRemoval() int64 {
 	var oldest int64
 	for _, r := range s.removals {
@@ -94,7 +93,7 @@ func (s *Store) oldestRemoval() int64 {
 	return oldest
 }
 
-// meant says whether the removal of a document is a deletion, as the state shows.
+// meant reports whether, given the state, the removal of a document is an intended deletion.
 func (r removal) meant(tree storage.Reader, key string) (bool, error) {
 	if name, ok := strings.CutPrefix(key, storage.PackagePrefix); ok {
 		used, err := packageInUse(tree, name)
@@ -107,7 +106,7 @@ func (r removal) meant(tree storage.Reader, key string) (bool, error) {
 	return !runs, err
 }
 
-// hasUnits says whether units are recorded of what a document stands for: none of a package.
+// hasUnits reports whether a document has recorded units. A package has none.
 func hasUnits(tree storage.Reader, key string) (found bool, err error) {
 	deployment, ok := strings.CutPrefix(key, storage.DeploymentPrefix)
 	if !ok {
@@ -120,7 +119,7 @@ func hasUnits(tree storage.Reader, key string) (found bool, err error) {
 	return found, err
 }
 
-// packageInUse says whether another package depends on one, or a deployment that is not
+// packageInUse reports whether another package depends on the package, or a deployment that is not
 // being deleted belongs to it.
 func packageInUse(tree storage.Reader, name string) (used bool, err error) {
 	err = storage.ByDependency.Scan(tree, name, "", func(string) (bool, error) {
@@ -142,10 +141,10 @@ func packageInUse(tree storage.Reader, name string) (used bool, err error) {
 	return used, err
 }
 
-var errRemovedJustNow = errors.New("it was removed a moment ago, and it does not show yet whether it was deleted")
+var errRemovedJustNow = errors.New("it was removed a moment ago, and it is not clear yet whether that was an intended deletion")
 
-// adoptRemovals deletes what an earlier package manager deleted: deployments first, then the
-// packages that nothing uses any more. What it did not mean is left to be put back.
+// adoptRemovals deletes what a legacy package manager deleted: first deployments, then the packages
+// that are no longer in use. Unintended removals are left to be restored.
 func (s *Store) adoptRemovals(ctx context.Context, term uint64) error {
 	open := s.removing()
 	var errs []error
@@ -171,7 +170,7 @@ func (s *Store) adoptRemovals(ctx context.Context, term uint64) error {
 	return errors.Join(errs...)
 }
 
-// adoptRemoval deletes a document that was removed from etcd, if that was meant.
+// adoptRemoval deletes a document that was removed from etcd, if the removal was intended.
 func (s *Store) adoptRemoval(ctx context.Context, term uint64, key string, r removal) (done bool, err error) {
 	tree := s.current.Load().tree
 	meant, err := r.meant(tree, key)
@@ -184,17 +183,17 @@ func (s *Store) adoptRemoval(ctx context.Context, term uint64, key string, r rem
 	}
 	if strings.HasPrefix(key, storage.DeploymentPrefix) {
 		if d, err := model.ParseDeployment(document); err == nil && d.DeletionRequestedAt != nil {
-			// It ends already. Until it has, its document says so.
+			// It is already being deleted, and keeps its document until that is done.
 			return s.dismissRemoval(key, r), nil
 		}
 	}
 	o := newOp(storage.Request{Command: deletionOf(key, storage.ResourceVersion(document)), LeaderTerm: term})
-	// Somebody may write it, or begin to use it, meanwhile.
+	// It may be written, or come into use, in the meantime.
 	o.conditions = []clientv3.Cmp{absent(s.keys.of(key))}
 	if _, err := s.submitBounded(ctx, o); err != nil {
 		return false, err
 	}
-	s.logger.Info("an earlier package manager deleted a document, and so it is deleted", "key", key)
+	s.logger.Info("an earlier package manager deleted a document, so it is deleted here too", "key", key)
 	return true, nil
 }
 
@@ -205,8 +204,8 @@ func deletionOf(key string, version uint64) storage.Command {
 	return storage.DeleteDeployment{Key: strings.TrimPrefix(key, storage.DeploymentPrefix), IfMatch: version}
 }
 
-// dismissRemoval decides that a document is to be put back, unless more is known of its removal by
-// now than r: etcd may have been slow meanwhile.
+// dismissRemoval decides that a document is to be restored, unless there is newer information about
+// its removal than r. That can happen if etcd was slow.
 func (s *Store) dismissRemoval(key string, r removal) (done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

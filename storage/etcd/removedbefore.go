@@ -14,14 +14,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What was removed while no node ran is found in etcd's history.
+// Removals made while no node was running are found in etcd's history.
 
-// removedSince is how many revisions before the newest entry removals are looked for: the
-// node that made it may not have seen them yet.
+// removedSince is how many revisions before the newest entry the search for removals starts. The
+// node that committed the entry may not have seen them yet.
 const removedSince = 100
 
-// findRemoved looks in etcd's history for documents of ours that somebody removed, each by
-// itself, and that no node decided about. The digest tells whether that is all.
+// findRemoved searches etcd's history for our documents that were removed individually and that no
+// node has decided about. The digest shows whether they explain all differences.
 func (s *Store) findRemoved(ctx context.Context, l *loaded) error {
 	l.removed = map[string]removal{}
 	if l.trial != trialOn || l.content.revision == 0 {
@@ -65,8 +65,7 @@ func (s *Store) findRemoved(ctx context.Context, l *loaded) error {
 	return nil
 }
 
-// madeByEntry says whether a revision is that of an entry, or belongs to one that was being
-// settled.
+// madeByEntry reports whether a revision committed an entry, or was part of settling one.
 func (s *Store) madeByEntry(ctx context.Context, revision int64) (bool, error) {
 	request, cancel := s.attempt(ctx)
 	defer cancel()
@@ -78,13 +77,14 @@ func (s *Store) madeByEntry(ctx context.Context, revision int64) (bool, error) {
 	return resp.Kvs[0].ModRevision == revision || h.Staged != "", err
 }
 
-// lastRemoval is the newest transaction that removed a key, and how many others it removed.
+// lastRemoval is the newest transaction that removed a key, and the number of other keys that it
+// removed.
 type lastRemoval struct {
 	revision int64
 	others   int
 }
 
-// removalsSince are the keys that were removed between two revisions.
+// removalsSince returns the keys that were removed between two revisions.
 func (s *Store) removalsSince(ctx context.Context, from, to int64) (map[string]lastRemoval, error) {
 	removed := map[string]lastRemoval{}
 	err := s.replay(ctx, s.keys.prefix, from, to, func(events []*clientv3.Event) error {
@@ -96,7 +96,7 @@ func (s *Store) removalsSince(ctx context.Context, from, to int64) (map[string]l
 	if err != nil || len(removed) == 0 {
 		return removed, err
 	}
-	// An entry may have removed them after somebody else did.
+	// An entry may have removed them after another writer did.
 	return removed, s.replay(ctx, s.keys.of(headKey), from, to, func(events []*clientv3.Event) error {
 		h, err := decodeHead(events[0].Kv.Value)
 		for _, key := range h.Gone {
@@ -117,7 +117,7 @@ func (s *Store) replay(ctx context.Context, key string, from, to int64, take fun
 		select {
 		case resp, open := <-watch:
 			if !open {
-				return fmt.Errorf("look what was removed: %w", errors.Join(errWatchEnded, context.Cause(ctx)))
+				return fmt.Errorf("find removed keys: %w", errors.Join(errWatchEnded, context.Cause(ctx)))
 			}
 			if err := resp.Err(); err != nil {
 				return err
@@ -134,8 +134,8 @@ func (s *Store) replay(ctx context.Context, key string, from, to int64, take fun
 			}
 		case <-time.After(retryMin):
 		}
-		// The answer says that nothing is left. While etcd still looks through its history it gives
-		// none, and perhaps there is nothing else to wait for: so it is asked again.
+		// A progress response means that no events are left. etcd sends none while it is still
+		// replaying its history, and no other event may come, so ask again.
 		if err := s.client.RequestProgress(ctx); err != nil {
 			return err
 		}

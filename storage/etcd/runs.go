@@ -7,16 +7,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// leaderRun is a time in which this node leads.
+// leaderRun is a period in which this node leads.
 type leaderRun struct {
 	term uint64
 	ctx  context.Context
-	// calls are those of Lead that take part; nobody joins any more once closed.
+	// calls tracks the calls of Lead that have joined the run. None can join once closed is set.
 	calls  sync.WaitGroup
 	closed bool
 }
 
-// leaderRuns is the present run, and how to wait for the next.
+// leaderRuns holds the current run, and a way to wait for the next.
 type leaderRuns struct {
 	mu      sync.Mutex // guards the fields below
 	current *leaderRun
@@ -34,7 +34,7 @@ func (l *leaderRuns) begin(ctx context.Context, term uint64) *leaderRun {
 	return l.current
 }
 
-// end closes the run to newcomers and waits for the calls in it.
+// end closes the run to new calls, and waits for those that have joined.
 func (l *leaderRuns) end(run *leaderRun) {
 	l.mu.Lock()
 	run.closed = true
@@ -45,8 +45,8 @@ func (l *leaderRuns) end(run *leaderRun) {
 	l.current = nil
 }
 
-// join enters the present run if it is another than last, or returns what announces
-// the next one.
+// join joins the current run if it differs from last. Otherwise it returns a channel that announces
+// the next run.
 func (l *leaderRuns) join(last *leaderRun) (*leaderRun, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *Store) Lead(ctx context.Context, run func(ctx context.Context, term uin
 	}
 }
 
-// takePart calls run with a context that ends with the caller's and with the leader run.
+// takePart calls run with a context that ends when the caller's context or the leader run ends.
 func takePart(ctx context.Context, current *leaderRun, run func(ctx context.Context, term uint64)) {
 	defer current.calls.Done()
 	both, end := context.WithCancelCause(current.ctx)

@@ -11,12 +11,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// closeTimeout bounds what is courtesy towards others when this node stops.
+// closeTimeout limits the optional cleanup that this node does for its peers when it stops.
 const closeTimeout = time.Second
 
-// runSession keeps a lease while etcd can be reached, and this node on the register
-// with it, until ctx ends: that is after leadership, so that no other node is elected
-// while a run of this one is still ending in good order.
+// runSession holds a lease while etcd is reachable, which keeps this node in the register, until
+// ctx ends. ctx ends after leadership does, so that no other node is elected while this node's run
+// is still shutting down.
 func (s *Store) runSession(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; failures++ {
 		err := s.holdSession(ctx)
@@ -55,18 +55,17 @@ func (s *Store) holdSession(ctx context.Context) error {
 	return s.watchSession(ctx, session)
 }
 
-// giveBack ends a session, so that others need not wait for the lease to expire.
+// giveBack ends a session, so that other nodes need not wait for the lease to expire.
 func (s *Store) giveBack(session *concurrency.Session) {
 	session.Orphan()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	if _, err := s.client.Revoke(ctx, session.Lease()); err != nil {
-		s.logger.Debug("the lease was not given back", "err", err)
+		s.logger.Debug("the lease was not revoked", "err", err)
 	}
 }
 
-// watchSession asks etcd for the head now and then, so that an idle node knows
-// whether it could.
+// watchSession reads the head periodically, so that an idle node knows whether etcd is reachable.
 func (s *Store) watchSession(ctx context.Context, session *concurrency.Session) error {
 	ticker := time.NewTicker(s.cfg.SessionTTL / 3)
 	defer ticker.Stop()
@@ -92,7 +91,7 @@ func (s *Store) setSession(session *concurrency.Session) {
 	s.sessionChanged = make(chan struct{})
 }
 
-// sessionNow returns the session, or nil, and what announces another one.
+// sessionNow returns the session, or nil, and a channel that is closed when it changes.
 func (s *Store) sessionNow() (*concurrency.Session, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

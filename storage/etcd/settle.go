@@ -10,28 +10,27 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// To settle a staged entry is to write its changes to their keys, in several
-// transactions, each on the condition that the head still is that entry, and at last the
-// head without its name. All of that may be done twice, by several nodes at once, and be
-// given up at any point.
+// Settling a staged entry means writing its changes to their keys, in several transactions, each on
+// the condition that the head is still that entry. The last transaction rewrites the head without
+// the entry's name. Every step may be repeated, run by several nodes at once, or abandoned at any
+// point.
 //
-// The transaction that commits such an entry is too small to look at each key that
-// earlier package managers share. So the entry says up to which revision its node knew
-// what they wrote, and what is newer is not written over: not known means not seen, and
-// what is not seen must be taken over. The copies keep what they noted about others'
-// changes until the watch tells that the keys were settled.
+// The transaction that commits a staged entry is too small to compare every key that is shared with
+// legacy package managers. So the entry records the revision up to which its node knew their
+// writes, and newer values are not overwritten: they have not been seen yet, and must be adopted.
+// Each copy keeps its records of outside changes until the watch shows that the keys were settled.
 
-// settle writes the changes of the staged entry that v shows to their keys, before
-// ops can be committed.
+// settle writes the changes of v's staged entry to their keys. This must happen before ops can be
+// committed.
 func (s *Store) settle(ctx context.Context, ops []*op, v *version) (outcome, error) {
 	settled := *v
 	settled.head.Staged, settled.head.Parts, settled.head.Since, settled.unsettled = "", 0, 0, nil
 	for maxOps := s.cfg.MaxOps; ; maxOps /= 2 {
 		out, err := s.settleIn(ctx, ops, v, &settled, maxOps)
 		if err != nil && judge(err) == tooLarge && maxOps > 1 {
-			// etcd takes less than this node was told; the entry is committed and
-			// must not be in everybody's way for that.
-			s.logger.Warn("etcd takes fewer operations or bytes than configured", "err", err, "max_txn_ops", maxOps)
+			// etcd's limits are lower than the configured ones. The entry is already committed, and
+			// must not block all writes because of that.
+			s.logger.Warn("etcd accepts fewer operations or bytes than configured", "err", err, "max_txn_ops", maxOps)
 			continue
 		}
 		if out != committed {
@@ -72,7 +71,7 @@ func (s *Store) settleIn(ctx context.Context, ops []*op, v, settled *version, ma
 		}
 		s.heard()
 		if !resp.Succeeded {
-			// Somebody else was faster.
+			// Another node was faster.
 			return s.catchUp(ctx, ops, v, resp)
 		}
 		settled.revision = resp.Header.Revision
@@ -83,9 +82,9 @@ func (s *Store) settleIn(ctx context.Context, ops []*op, v, settled *version, ma
 	return committed, nil
 }
 
-// settleBatches are the operations for the changes of v, as one transaction each can
-// take. One that looks before it writes is a transaction within, for which etcd wants
-// room for one operation more. Mappings come last.
+// settleBatches returns the operations for the changes of v, in batches that each fit in a
+// transaction. A conditional write is a nested transaction, for which etcd requires room for one
+// extra operation. Mappings come last.
 func (s *Store) settleBatches(v *version, mappings []clientv3.Op, maxOps int) [][]clientv3.Op {
 	var batches [][]clientv3.Op
 	var batch []clientv3.Op
@@ -105,9 +104,9 @@ func (s *Store) settleBatches(v *version, mappings []clientv3.Op, maxOps int) []
 	return slices.AppendSeq(batches, slices.Chunk(mappings, max(1, maxOps/2)))
 }
 
-// settleOne writes one change to its key. A shared key that was written after the entry
-// was made was settled before, or holds what an earlier package manager wrote and
-// nobody has seen yet: that stays, and is taken over.
+// settleOne writes one change to its key. If a shared key was written after the entry was built, it
+// has either been settled already or holds an unseen write of a legacy package manager. That value
+// is kept and later adopted.
 func (s *Store) settleOne(v *version, c storage.Change) clientv3.Op {
 	full := s.keys.of(string(c.Key))
 	op := write(full, c.Value)
@@ -117,11 +116,11 @@ func (s *Store) settleOne(v *version, c storage.Change) clientv3.Op {
 	return clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(full), "<", v.since()+1)}, []clientv3.Op{op}, nil)
 }
 
-// since is the revision up to which all was known that others wrote, when the staged
-// entry was made.
+// since returns the revision up to which all outside writes were known when the staged entry was
+// built.
 func (v *version) since() int64 {
 	if v.head.Since == 0 {
-		// A release made it that did not note that.
+		// The entry is from a release that did not record this.
 		return v.revision
 	}
 	return v.head.Since

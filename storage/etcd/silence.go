@@ -14,27 +14,27 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// A member of etcd may hang: it keeps its connections and takes new ones, and answers
-// nothing. Each third request would wait there, and so would the watch and the lease if they
-// go through it. The transport's own pings notice that after 13 seconds, or never: a member
-// that waits for its disk still answers them. So the sentry asks every member something that
-// only a working one can answer. One that stays silent gets no requests until it answers
-// again, and its connection is closed, so that what waited there goes on through the others.
+// A member of etcd may hang: it keeps its connections and accepts new ones, but never responds.
+// Every third request would then block on it, and so would the watch and the lease if they use it.
+// The transport's own pings notice this after 13 seconds, or never, because a member that is
+// waiting for its disk still answers pings. So the sentry sends every member a request that only a
+// working member can answer. A silent member gets no requests until it responds again, and its
+// connection is closed, so that blocked requests continue through the other members.
 
 const (
-	// askEvery is the pause between rounds of questions, silentAfter how long an answer may
-	// take. A write that hangs is repeated elsewhere after both, and a lease has to last
-	// longer.
+	// askEvery is the pause between rounds of probes, and silentAfter is a probe's timeout. A
+	// hanging write is retried elsewhere after the sum of both, so a lease must last longer than
+	// that.
 	askEvery    = 500 * time.Millisecond
 	silentAfter = 2 * time.Second
-	// connectPause is the pause while nobody is connected. Nothing is sent then.
+	// connectPause is the pause while no member is connected. Nothing is sent then.
 	connectPause = 100 * time.Millisecond
 )
 
-// reply is what became of a question.
+// reply is the outcome of a question.
 type reply struct {
 	from *endpoint
-	// silent is the connection on which no answer came in time, or nil.
+	// silent is the connection that timed out, or nil.
 	silent *link
 }
 
@@ -42,9 +42,9 @@ type reply struct {
 type sentry struct {
 	store *Store
 	kv    pb.KVClient
-	// left are the addresses of members that were left for others.
+	// left holds the addresses of the members that are being avoided.
 	left map[string]bool
-	// unanswered counts the rounds since one worked.
+	// unanswered counts the rounds since a member last worked.
 	unanswered int
 }
 
@@ -59,7 +59,7 @@ func (s *Store) runSentry(ctx context.Context) {
 	}
 }
 
-// judge leaves those that are silent for those that work, and returns when to ask again.
+// judge switches from silent members to working ones, and returns the time until the next round.
 func (y *sentry) judge(replies []reply) time.Duration {
 	var silent []reply
 	works := false
@@ -84,38 +84,38 @@ func (y *sentry) judge(replies []reply) time.Duration {
 	case len(silent) > 0:
 		y.unanswered++
 		y.connectAnew(silent)
-		return 0 // the wait for an answer was pause enough
+		return 0 // waiting for the response was a long enough pause
 	case len(replies) == 0:
 		return connectPause
 	}
 	return wait.Jitter(askEvery, 0.2)
 }
 
-// leave makes all that waits for a silent member go on elsewhere. When it is connected again it
-// gets no requests, and can stay so.
+// leave moves all requests that are blocked on a silent member to other members. Once reconnected,
+// the member gets no requests, so its new connection can stay open.
 func (y *sentry) leave(r reply) {
 	if !r.from.used.Swap(false) {
 		return
 	}
 	y.left[r.from.addr] = true
-	y.store.logger.Warn("a member of etcd does not answer; going on through the others", "member", r.from.addr)
+	y.store.logger.Warn("a member of etcd does not answer; using the other members", "member", r.from.addr)
 	r.silent.cut()
 }
 
-// connectAnew looks for another way to etcd when nobody answers: behind one address there
-// may be several members. But an etcd that is slow must get the time to answer, so that is
-// tried after two rounds, four, eight and so on.
+// connectAnew reconnects when no member responds, because there may be several members behind one
+// address. A slow etcd needs time to respond, however, so this happens only after two rounds, then
+// four, eight and so on.
 func (y *sentry) connectAnew(silent []reply) {
 	if n := y.unanswered; n < 2 || n&(n-1) != 0 {
 		return
 	}
 	for _, r := range silent {
-		y.store.logger.Debug("etcd does not answer; connecting anew", "member", r.from.addr)
+		y.store.logger.Debug("etcd does not answer; reconnecting", "member", r.from.addr)
 		r.silent.cut()
 	}
 }
 
-// askAll asks each member that is connected, all at once.
+// askAll probes all connected members concurrently.
 func (y *sentry) askAll(ctx context.Context) []reply {
 	var (
 		round   round
@@ -139,8 +139,8 @@ func (y *sentry) askAll(ctx context.Context) []reply {
 	return replies
 }
 
-// ask makes one linearizable read, which a member answers only when its Raft works. It notes
-// whether the member does, and returns the connection if nothing came on it in time.
+// ask makes one linearizable read, which a member answers only if its Raft works. It records
+// whether the member responded, and returns the connection if nothing arrived on it in time.
 func (y *sentry) ask(ctx context.Context, q *question) (silent *link) {
 	ctx, cancel := context.WithTimeout(context.WithValue(requireLeader(ctx), questionKey{}, q), silentAfter)
 	defer cancel()
@@ -157,7 +157,7 @@ func (y *sentry) ask(ctx context.Context, q *question) (silent *link) {
 	}
 	at, connected := from.LocalAddr.(linkAddr)
 	if !connected || at.link.broughtSince(asked) {
-		return nil // much that was asked for before may be on its way, and the answer behind it
+		return nil // the response may be queued behind large responses to earlier requests
 	}
 	q.to.works.Store(false)
 	return at.link

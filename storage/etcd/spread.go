@@ -11,19 +11,19 @@ import (
 	"google.golang.org/grpc/resolver"
 )
 
-// Requests are spread over all members that work. The transport's own way to spread them goes
-// by who is connected, and a member that hangs stays connected. Whether one works is asked by
-// the sentry, see silence.go.
+// Requests are spread over all working members. The transport's own balancer uses every connected
+// member, and a member that hangs stays connected. The sentry checks which members work; see
+// silence.go.
 
 const (
 	spreadName   = "working_members"
 	spreadConfig = `{"loadBalancingConfig": [{"` + spreadName + `": {}}]}`
 )
 
-// The transport knows ways to spread requests by their names only.
+// The transport selects balancers by registered name only.
 func init() { balancer.Register(spreadBuilder{}) }
 
-// spreadBuilder makes a spread for each client.
+// spreadBuilder creates a spread for each client.
 type spreadBuilder struct{}
 
 // Name implements balancer.Builder.
@@ -37,8 +37,8 @@ func (spreadBuilder) Build(cc balancer.ClientConn, opts balancer.BuildOptions) b
 // spread keeps a connection to each endpoint.
 type spread struct{ balancer.Balancer }
 
-// UpdateClientConnState implements balancer.Balancer. What is embedded wants addresses, and the
-// client of etcd tells endpoints.
+// UpdateClientConnState implements balancer.Balancer. The embedded balancer expects addresses, but
+// etcd's client provides endpoints.
 func (s *spread) UpdateClientConnState(state balancer.ClientConnState) error {
 	var addresses []resolver.Address
 	for _, e := range state.ResolverState.Endpoints {
@@ -52,13 +52,13 @@ func (s *spread) UpdateClientConnState(state balancer.ClientConnState) error {
 type endpoint struct {
 	conn balancer.SubConn
 	addr string
-	// works: it answered the last question.
+	// works is true if it answered the last question.
 	works atomic.Bool
-	// used: requests were sent to it.
+	// used is true if requests were sent to it.
 	used atomic.Bool
 }
 
-// endpoints are those that are connected. One goroutine at a time calls Build.
+// endpoints holds the connected endpoints. Build is called by one goroutine at a time.
 type endpoints struct {
 	ready []*endpoint
 	turn  atomic.Uint32
@@ -80,7 +80,7 @@ func (e *endpoints) Build(info base.PickerBuildInfo) balancer.Picker {
 	return &picker{endpoints: ready, turn: &e.turn}
 }
 
-// picker says where a request goes.
+// picker chooses the member for a request.
 type picker struct {
 	endpoints []*endpoint
 	turn      *atomic.Uint32
@@ -101,8 +101,8 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	return balancer.PickResult{SubConn: e.conn}, nil
 }
 
-// next is the member whose turn it is: one that works, if any does, or else one that was not
-// tried yet.
+// next returns the next member in rotation: a working one if there is any, and otherwise one that
+// has not been tried yet.
 func (p *picker) next() *endpoint {
 	turn, working := int(p.turn.Add(1)), 0
 	for _, e := range p.endpoints {
@@ -136,13 +136,14 @@ type round struct {
 	asked []*endpoint
 }
 
-// question goes to a member that was not asked in its round yet, and stays with it.
+// question is a probe. It goes to a member that has not been asked in this round, and sticks to
+// that member.
 type question struct {
 	round *round
 	to    *endpoint // nil until one is found
 }
 
-// questionKey finds the question in the context of a request.
+// questionKey is the context key for a request's question.
 type questionKey struct{}
 
 var errNobodyToAsk = errors.New("all members that are connected were asked")

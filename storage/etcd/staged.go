@@ -16,24 +16,23 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An entry that needs more operations or bytes than one etcd transaction takes is
-// staged. Its changes are written first, in parts, under a name of their own, where
-// they mean nothing. Then a small transaction commits it: the head says that the
-// entry of this name is the newest, on the condition that its parts are there.
-// From that moment every copy shows it, and a node that loads the state applies the
-// parts to what the keys hold. Before the next entry, whoever wants to make one
-// settles this: see settle.go.
+// An entry that needs more operations or bytes than one etcd transaction allows is staged. Its
+// changes are first written in parts, under a unique name, where they have no effect. A small
+// transaction then commits the entry: it writes the name to the head, on the condition that the
+// parts exist. From then on every copy shows the entry, and a node that loads the state applies the
+// parts on top of the keys. Any node that wants to commit the next entry must settle this one
+// first; see settle.go.
 
 // partOverhead is room for the key of a part and its request.
 const partOverhead = 16 << 10
 
 func (s *Store) partBytes() int { return s.cfg.MaxBytes - partOverhead }
 
-// maxParts bounds the size of an entry: far above what etcd has room for.
+// maxParts limits the size of an entry. The limit is far above etcd's capacity.
 const maxParts = 4096
 
-// stage encodes the changes into parts of at most size bytes. Everything that others
-// wrote up to the revision since is known.
+// stage encodes the changes into parts of at most size bytes. All outside writes up to the revision
+// since must be known.
 func (e *entry) stage(size int, since int64) error {
 	var parts []string
 	var part []byte
@@ -72,7 +71,7 @@ func appendChange(b []byte, c storage.Change) []byte {
 
 var errBadPart = errors.New("a part of a staged entry is malformed")
 
-// decodeChanges decodes what appendChange encoded. The result shares b.
+// decodeChanges decodes what appendChange encoded. The result shares memory with b.
 func decodeChanges(b []byte) ([]storage.Change, error) {
 	take := func() ([]byte, bool) {
 		n, used := binary.Uvarint(b)
@@ -127,8 +126,8 @@ func (s *Store) putParts(ctx context.Context, e *entry) error {
 	return nil
 }
 
-// dropParts removes the parts of an entry that etcd has refused to commit. (Those of
-// an entry of which nobody knows must stay: see sweep.)
+// dropParts deletes the parts of an entry that etcd refused to commit. (The parts of an entry with
+// an unknown outcome must stay; see sweep.)
 func (s *Store) dropParts(ctx context.Context, e *entry) {
 	if e.parts == nil {
 		return
@@ -157,8 +156,8 @@ func (h head) unstage(parts map[string][]byte) ([]storage.Change, error) {
 	return changes, nil
 }
 
-// unstage applies a staged entry to what was loaded: its keys may have been written
-// all, in part or not at all.
+// unstage applies a staged entry to the loaded keys. All, some or none of its changes may already
+// have been written.
 func (l *loaded) unstage() error {
 	if l.version.head.Staged == "" {
 		return nil
@@ -173,7 +172,7 @@ func (l *loaded) unstage() error {
 			return err
 		}
 		if doc, there := l.legacy[string(c.Key)]; there && doc.revision <= l.version.since() {
-			// Settling writes over it.
+			// Settling will overwrite it.
 			delete(l.legacy, string(c.Key))
 		}
 	}
@@ -181,8 +180,7 @@ func (l *loaded) unstage() error {
 	return nil
 }
 
-// republish makes a head current that says something else about the same entry. The
-// caller holds mu.
+// republish makes an updated head of the same entry current. The caller holds mu.
 func (s *Store) republish(v *version, h head, revision int64) {
 	next := *v
 	next.head, next.revision = h, revision
@@ -193,9 +191,9 @@ func (s *Store) republish(v *version, h head, revision int64) {
 	s.announce()
 }
 
-// sweep removes parts that no head names and that were there before the present
-// leader run began: their node gave up or died before it committed them. One that is
-// still at it finds its parts missing, and stages anew.
+// sweep deletes parts that no head refers to and that predate the current leader run: their node
+// gave up or died before committing them. A node that is still working on them finds them missing
+// and stages them again.
 func (s *Store) sweep(ctx context.Context) error {
 	request, cancel := s.attempt(ctx)
 	defer cancel()
@@ -216,7 +214,7 @@ func (s *Store) sweep(ctx context.Context) error {
 	return nil
 }
 
-// sweepEntry removes the parts of one entry, unless the head names it by then.
+// sweepEntry deletes the parts of one entry, unless the head refers to it by then.
 func (s *Store) sweepEntry(ctx context.Context, name string) error {
 	for ctx.Err() == nil {
 		v := s.current.Load()

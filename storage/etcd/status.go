@@ -7,19 +7,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// heard notes that etcd answered.
+// heard records that etcd responded.
 func (s *Store) heard() {
 	s.contact.Store(int64(time.Since(s.epoch)))
 	s.lastTrouble.Store(nil)
 }
 
-// trouble notes why etcd is of no use at present.
+// trouble records why etcd is currently unusable.
 func (s *Store) trouble(err error) {
 	text := err.Error()
 	s.lastTrouble.Store(&text)
 }
 
-// lastContact is the time since etcd answered; negative before it ever did.
+// lastContact returns the time since etcd last responded, or a negative value if it never has.
 func (s *Store) lastContact() time.Duration {
 	at := s.contact.Load()
 	if at < 0 {
@@ -28,7 +28,7 @@ func (s *Store) lastContact() time.Duration {
 	return time.Since(s.epoch) - time.Duration(at)
 }
 
-// contactReason says what is known about the way to etcd.
+// contactReason describes the state of the connection to etcd.
 func (s *Store) contactReason() string {
 	since := s.lastContact().Round(time.Millisecond)
 	if text := s.lastTrouble.Load(); text != nil {
@@ -58,7 +58,7 @@ func (s *Store) Status() storage.Status {
 	return status
 }
 
-// notReady says why this node should get no requests; empty when it should.
+// notReady returns the reason why this node should get no requests, or "" if it is ready.
 func (s *Store) notReady() string {
 	s.mu.Lock()
 	legacy := s.adoptable()
@@ -70,7 +70,7 @@ func (s *Store) notReady() string {
 	case lost != nil:
 		return (*lost).Error()
 	case stuck != nil:
-		return "the copy of the state cannot be kept up: " + (*stuck).Error()
+		return "the copy of the state cannot be kept up to date: " + (*stuck).Error()
 	case s.lastContact() > 2*s.cfg.SessionTTL:
 		return "no contact with etcd: " + s.contactReason()
 	case legacy > 0:
@@ -79,7 +79,7 @@ func (s *Store) notReady() string {
 	return ""
 }
 
-// Nodes are the nodes that are up, as etcd's leases tell, and the leader's id.
+// Nodes returns the nodes that are up, according to etcd's leases, and the leader's id.
 func (s *Store) Nodes() (nodes []Node, leaderID string) {
 	leader, _ := s.register.leading()
 	return s.register.all(), leader.node.ID

@@ -38,26 +38,26 @@ type Store struct {
 	history  *storage.History
 	current  atomic.Pointer[version]
 
-	// mu guards the fields below and the machine, and makes versions follow each
-	// other. It is never held over I/O.
+	// mu guards the fields below and the machine, and serializes new versions. It is never held
+	// during I/O.
 	mu sync.Mutex
-	// speculative is the entry that the machine knows of and etcd does not yet.
+	// speculative is the entry that the machine has applied but etcd has not yet committed.
 	speculative *entry
 	// advanced is closed and replaced when current changes.
 	advanced chan struct{}
-	// legacy are documents that an earlier package manager left or wrote, by key, until
-	// they are adopted. foreign is what somebody else did to keys that are ours, by key:
-	// the value, nil when removed. refused are values that cannot be adopted.
+	// legacy holds, by key, the documents of a legacy package manager until they are adopted.
+	// foreign holds, by key, outside changes to our keys: the new value, or nil for a removal.
+	// refused holds the values that cannot be adopted.
 	legacy           map[string]legacyDoc
 	foreign, refused map[string][]byte
-	// removals are those in foreign that may have been meant, by key.
+	// removals holds, by key, the removals in foreign that may have been intended.
 	removals map[string]removal
-	// mappings are all that there are, by key; trial is the value of trialKey.
+	// mappings holds all mappings by key. trial is the value of trialKey.
 	mappings map[string]mapping
 	trial    string
-	// rejected says of keys why what others wrote there was not taken over.
+	// rejected holds, by key, the reason why an outside write was not adopted.
 	rejected map[string]string
-	// aside says the same of keys that were put back, of maxRejected at most.
+	// aside is the same for up to maxRejected keys that were restored.
 	aside map[string]string
 	// lease is the session of this node, or nil; sessionChanged is closed and replaced
 	// when it changes.
@@ -66,38 +66,39 @@ type Store struct {
 
 	// deposer ends this node's candidacy or leader run, when there is one.
 	deposer context.CancelCauseFunc
-	// fault is why the store cannot go on; faulted is closed then.
+	// fault is the reason why the store cannot continue. faulted is closed when it is set.
 	fault   error
 	faulted chan struct{}
 
-	// followed is the revision up to which the watch was followed, staged are the
-	// parts of staged entries by key; the follower writes both.
+	// followed is the revision up to which the watch has been processed. staged holds the parts of
+	// staged entries by key. The follower writes both.
 	followed atomic.Int64
 	staged   map[string][]byte
-	// reloads asks the follower to load the state again, and says why.
+	// reloads asks the follower to reload the state, and carries the reason.
 	reloads chan error
 	// work wakes the leader's adopter.
 	work chan struct{}
 	runs *leaderRuns
-	// leading is the term of the present leader run, or 0.
+	// leading is the term of the current leader run, or 0.
 	leading atomic.Uint64
-	// resign asks the present leader run to end.
+	// resign asks the current leader run to end.
 	resign chan struct{}
 	turn   turn
-	// lost is why the state is not in etcd any more, stuck why the watch does not
-	// get on; nil while all is well.
+	// lost is the reason why the state is no longer in etcd, and stuck the reason why the watch
+	// makes no progress. Both are normally nil.
 	lost, stuck atomic.Pointer[error]
-	// contact is when etcd answered last, in nanoseconds since epoch.
+	// contact is when etcd last responded, in nanoseconds since epoch.
 	contact atomic.Int64
 	epoch   time.Time
-	// taken is what was taken over from an earlier package manager lately.
+	// taken counts what was recently adopted from a legacy package manager.
 	taken tally
-	// servers is what was seen of etcd's servers last.
+	// servers is the last observed status of etcd's servers.
 	servers atomic.Pointer[[]Server]
-	// lastTrouble is the newest error of etcd since it answered last.
+	// lastTrouble is the newest error since etcd last responded.
 	lastTrouble atomic.Pointer[string]
 
-	// ctx ends first when the store closes, with all in running; then the session.
+	// When the store closes, ctx ends first, which stops all goroutines in running. The session
+	// ends after that.
 	ctx        context.Context
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
@@ -107,9 +108,9 @@ type Store struct {
 	closeOnce  sync.Once
 	closeErr   error
 
-	// When tests have set them: stagedParts is called when the parts of an entry are
-	// written, settling after each transaction that settles one, answer changes what
-	// etcd answered to a transaction that commits, stood what it answered to a candidate.
+	// Test hooks. stagedParts is called after the parts of an entry are written, and settling after
+	// each transaction that settles an entry. answer changes etcd's response to a commit, and stood
+	// its response to a candidate.
 	stagedParts func()
 	settling    func()
 	answer      func(error) error
@@ -119,17 +120,18 @@ type Store struct {
 var _ storage.Store = (*Store)(nil)
 
 const (
-	// keepAlive is how often the transport tries a silent connection. It takes no less, and
-	// etcd closes connections that are tried twice as often. See silence.go.
+	// keepAlive is the interval at which the transport pings a silent connection. The transport
+	// allows no shorter interval, and etcd closes connections that ping twice as often. See
+	// silence.go.
 	keepAlive = 10 * time.Second
-	// connectTimeout bounds the way to a usable connection, and how long the other end
-	// may take to confirm what was sent.
+	// connectTimeout limits the time to establish a usable connection, and the time that the peer
+	// may take to acknowledge data.
 	connectTimeout = 3 * time.Second
 )
 
-// Open connects to etcd, takes a copy of the state and keeps it up. On an etcd that
-// has no state yet it makes an empty one; documents of an earlier package manager
-// are adopted by the first leader. ctx bounds only the opening.
+// Open connects to etcd, loads a copy of the state and keeps it in sync. If etcd has no state yet,
+// Open creates an empty one; the first leader adopts any documents of a legacy package manager. ctx
+// applies only to opening.
 func Open(ctx context.Context, cfg Config, deps Deps) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -146,7 +148,7 @@ func Open(ctx context.Context, cfg Config, deps Deps) (*Store, error) {
 	return s, nil
 }
 
-// start starts the goroutines that Close ends.
+// start starts the goroutines that Close stops.
 func (s *Store) start() {
 	for _, run := range []func(context.Context){s.runCommitter, s.runFollower, s.runReader, s.runLeadership, s.runObserver} {
 		s.running.Go(func() { run(s.ctx) })
@@ -177,7 +179,7 @@ func newStore(cfg Config, deps Deps) *Store {
 	return s
 }
 
-// connect makes the client and loads the state.
+// connect creates the client and loads the state.
 func (s *Store) connect(ctx context.Context) error {
 	if err := s.dial(ctx); err != nil {
 		return err
@@ -196,8 +198,8 @@ func (s *Store) connect(ctx context.Context) error {
 	return nil
 }
 
-// dial makes the client. Etcd has to answer within the time for one request; how long
-// a load takes depends on what is there.
+// dial creates the client. etcd must respond within the timeout for one request; a load has no such
+// limit, because its duration depends on the data.
 func (s *Store) dial(ctx context.Context) error {
 	secured, err := newHandshake(s.cfg)
 	if err != nil {
@@ -209,7 +211,7 @@ func (s *Store) dial(ctx context.Context) error {
 		DialKeepAliveTime: keepAlive, DialKeepAliveTimeout: connectTimeout,
 		// The transport must not be stricter than etcd is.
 		MaxCallSendMsgSize: s.cfg.MaxBytes + 1<<20,
-		// Attempts are repeated here, where it is known why the last one failed.
+		// This package retries by itself, because it knows why the last attempt failed.
 		MaxUnaryRetries: 2,
 		DialOptions: []grpc.DialOption{
 			grpc.WithTransportCredentials(secured), grpc.WithChainUnaryInterceptor(new(logins).invoke), grpc.WithConnectParams(reconnect),
@@ -227,14 +229,14 @@ func (s *Store) dial(ctx context.Context) error {
 	return nil
 }
 
-// reconnect is how often a member is tried that cannot be reached. The default of the
-// transport would let a node stay away for two minutes after etcd is back.
+// reconnect sets the backoff for an unreachable member. With the transport's default, a node could
+// stay disconnected for two minutes after etcd is back.
 var reconnect = grpc.ConnectParams{
 	Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.3, MaxDelay: retryMax},
 	MinConnectTimeout: connectTimeout,
 }
 
-// reach waits until etcd answers. What is not a matter of time fails at once.
+// reach waits until etcd responds. It fails at once on errors that waiting cannot fix.
 func (s *Store) reach(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.RequestTimeout)
 	defer cancel()
@@ -253,8 +255,7 @@ func (s *Store) reach(ctx context.Context) error {
 	}
 }
 
-// found mints the cluster's id where there is no state yet. Of several nodes that do,
-// one wins.
+// found generates the cluster id if there is no state yet. If several nodes try, one wins.
 func (s *Store) found(ctx context.Context) error {
 	if id, _ := s.current.Load().tree.Get(storage.ClusterIDKey); id != nil {
 		return nil
@@ -265,10 +266,10 @@ func (s *Store) found(ctx context.Context) error {
 	defer cancel()
 	result, err := s.submit(bounded, o)
 	if err != nil {
-		return fmt.Errorf("make an empty state: %w", err)
+		return fmt.Errorf("create an empty state: %w", err)
 	}
 	if result.Outcome == storage.Created {
-		s.logger.Info("made an empty state in etcd", "prefix", s.cfg.Prefix)
+		s.logger.Info("created an empty state in etcd", "prefix", s.cfg.Prefix)
 	}
 	return nil
 }
@@ -278,8 +279,8 @@ func (s *Store) Watch(_ context.Context, opts storage.WatchOptions) (storage.Wat
 	return s.history.Watch(opts)
 }
 
-// Close ends the leader run, watchers and waiters, takes this node off the register
-// and disconnects. It may be called more than once.
+// Close stops the leader run, watchers and waiters, removes this node from the register, and
+// disconnects. It may be called more than once.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		s.cancel()

@@ -13,17 +13,17 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Survey is what nodes would make of an etcd if they were started.
+// Survey describes what nodes would do with the contents of an etcd if they were started.
 type Survey struct {
 	Endpoints []string
 	Prefix    string
-	// Trial: an earlier package manager could come back, since it finds all units.
+	// Trial is true if a legacy package manager could come back, because it would find all units.
 	Trial bool
 	// Deployments with their units, sorted by key.
 	Deployments []SurveyedDeployment
-	// Refused are documents and mappings that cannot be taken over.
+	// Refused lists the documents and mappings that cannot be adopted.
 	Refused []Rejected
-	// Problem is why nodes would not start; empty: they would.
+	// Problem is the reason why nodes would not start, or empty if they would.
 	Problem string
 }
 
@@ -31,9 +31,10 @@ type Survey struct {
 type SurveyedDeployment struct {
 	model.Deployment
 	Units []model.UnitStatus
-	// Waits: the earlier package manager is just bringing it up.
+	// Waits is true if the legacy package manager is still starting the deployment.
 	Waits bool
-	// Deleted: the earlier package manager deleted it. Its units are ended.
+	// Deleted is true if the legacy package manager deleted the deployment. Its units will be
+	// deleted.
 	Deleted bool
 }
 
@@ -77,7 +78,7 @@ func (s *Store) look(ctx context.Context) (Survey, error) {
 	return survey, errors.Join(survey.addUnits(b, s.machine, l.mappings, now), survey.read(b.tree, l, now))
 }
 
-// addUnits takes over what is left when all documents are.
+// addUnits adopts the units that remain after all documents have been adopted.
 func (v *Survey) addUnits(b *rebuild, machine Machine, mappings map[string]mapping, now time.Time) error {
 	units, refused, err := findUnits(b.tree, mappings)
 	if err != nil {
@@ -149,8 +150,8 @@ func (v *Survey) read(r storage.Reader, l *loaded, now time.Time) error {
 	})
 }
 
-// FinishTrial says that no earlier package manager comes back. The nodes then remove what
-// they kept for it.
+// FinishTrial declares that no legacy package manager will come back. The nodes then delete the
+// keys that they kept for it.
 func FinishTrial(ctx context.Context, cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return err

@@ -12,11 +12,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A deployment that an earlier package manager left is taken over together with its units:
-// before the dispatcher of a leader run begins, and later by one command. What the units
-// run is not known here. They stand for those that the dispatcher plans first.
+// A deployment from a legacy package manager is adopted together with its units: before the
+// dispatcher of a leader run starts, or later in a single command. What the units run is not known
+// here. They stand in for the first units that the dispatcher plans.
 
-// unitsLeft are the ids of units that are to be taken over, by deployment and cluster.
+// unitsLeft holds the ids of the units to adopt, by deployment and cluster.
 type unitsLeft map[string]map[string]string
 
 func (l unitsLeft) add(key, id string) {
@@ -27,9 +27,9 @@ func (l unitsLeft) add(key, id string) {
 	l[deployment][cluster] = id
 }
 
-// findUnits finds the units to be taken over: those of which there is a mapping and no
-// record, and those that an earlier release recorded without saying what they stand for.
-// refused are mappings that name no unit.
+// findUnits finds the units to adopt: those with a mapping but no record, and those that an earlier
+// release recorded without noting what they stand in for. refused holds the mappings that are not
+// valid unit ids.
 func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, refused map[string]error, err error) {
 	left, refused = unitsLeft{}, map[string]error{}
 	err = storage.ScanPrefix(r, []byte(storage.UnitPrefix), func(key, value []byte) (bool, error) {
@@ -47,7 +47,7 @@ func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, r
 			continue
 		}
 		if _, cluster := splitMapping(key); !storableUnit(cluster, m.id) {
-			refused[key] = fmt.Errorf("%.40q in cluster %q is no id of a unit", m.id, cluster)
+			refused[key] = fmt.Errorf("%.40q in cluster %q is not a valid unit id", m.id, cluster)
 			continue
 		}
 		var known bool
@@ -58,20 +58,20 @@ func findUnits(r storage.Reader, mappings map[string]mapping) (left unitsLeft, r
 	return left, refused, err
 }
 
-// nameless tells that a release recorded a unit which did not know Adoption.
+// nameless reports whether a unit was recorded by a release that had no Adoption field.
 func nameless(u model.UnitStatus) bool {
 	return u.Adoption == "" && u.StandsFor == "" && u.CRMID == u.ID && u.Message == model.AdoptedMessage && u.Phase != model.UnitDeleting
 }
 
-// maxUnitID is more than any package manager's ids are long.
+// maxUnitID is longer than the ids of any package manager.
 const maxUnitID = 253
 
 func storableUnit(cluster, id string) bool {
 	return id != "" && cluster != "" && len(id) <= maxUnitID && !strings.ContainsAny(id+cluster, "/\x00")
 }
 
-// takeOverCommand makes the command that takes over a deployment with the units that were
-// left. r is the state that it is made for.
+// takeOverCommand builds the command that adopts a deployment and its remaining units. r is the
+// state that the command will run on.
 func takeOverCommand(r storage.Reader, d model.Deployment, ids map[string]string, now time.Time) (c storage.TakeOver, err error) {
 	stored, err := r.Get(storage.DeploymentKey(d.Key))
 	if err != nil {
@@ -108,8 +108,8 @@ func takeOverCommand(r storage.Reader, d model.Deployment, ids map[string]string
 	return c, nil
 }
 
-// takeOverUnit records a unit. One that has its place is held: the earlier package manager
-// put the new one there, and forgot the other.
+// takeOverUnit records a unit. If another unit already has its place, that unit is held: the legacy
+// package manager created the new one there and forgot the old one.
 func takeOverUnit(r storage.Reader, c *storage.RecordUnitStatus, cluster, id string, now time.Time) error {
 	present, err := unitsAt(r, mappingKey(c.Deployment, cluster))
 	if err != nil {
@@ -124,8 +124,8 @@ func takeOverUnit(r storage.Reader, c *storage.RecordUnitStatus, cluster, id str
 		case u.ID == id:
 			taken = u
 		case u.CRMID == "":
-			// One that no CRM can have got gives way. Of any other the dispatcher makes
-			// sure that it is not there.
+			// A unit that no CRM can have received is dropped. For any other, the dispatcher makes
+			// sure that it does not exist.
 			silent, err := neverAnswered(r, cluster)
 			if err != nil {
 				return err
@@ -144,7 +144,7 @@ func takeOverUnit(r storage.Reader, c *storage.RecordUnitStatus, cluster, id str
 	return nil
 }
 
-// neverAnswered tells that a cluster's CRM has not answered a single call.
+// neverAnswered reports whether a cluster's CRM has never answered a call.
 func neverAnswered(r storage.Reader, cluster string) (bool, error) {
 	document, err := r.Get(storage.ClusterHealthKey(cluster))
 	if document == nil {
@@ -154,8 +154,8 @@ func neverAnswered(r storage.Reader, cluster string) (bool, error) {
 	return err == nil && health.LastSeen.IsZero(), err
 }
 
-// placesOf are the places of the units, with their nodes in the data grid: so the units'
-// content stays the same when their clusters are registered one after the other.
+// placesOf returns the places of the units, with their data grid nodes. This keeps the units'
+// content stable while their clusters are registered one by one.
 func placesOf(d model.Deployment, ids map[string]string) []model.PlacedCluster {
 	var places []model.PlacedCluster
 	for _, cluster := range d.TargetEnvs {
@@ -171,9 +171,9 @@ func placesOf(d model.Deployment, ids map[string]string) []model.PlacedCluster {
 	return places
 }
 
-// dropCopiedFunctions takes out of a deployment the functions that the earlier package
-// manager copied into it. They would hide every later change of the package. Where they
-// differ from the package's, they are what runs, and stay.
+// dropCopiedFunctions removes the functions that the legacy package manager copied into a
+// deployment, because they would hide every later change to the package. Functions that differ from
+// the package's are kept, because they are what is running.
 func dropCopiedFunctions(r storage.Reader, d *model.Deployment) error {
 	document, err := r.Get(storage.PackageKey(d.PackageName))
 	if err != nil || document == nil || len(d.Functions) == 0 {
@@ -189,15 +189,17 @@ func dropCopiedFunctions(r storage.Reader, d *model.Deployment) error {
 	return nil
 }
 
-// The earlier package manager may still run beside the first nodes. It writes a document,
-// makes the units, then their mappings. So a document is left alone for settling as long as
-// units are missing, and does not keep nodes from being ready for a while longer.
+// The legacy package manager may still be running alongside the first nodes. It writes a document,
+// then creates the units, then writes their mappings. So while units are missing, a document is
+// left alone for the settling period, and for a while longer it does not keep nodes from becoming
+// ready.
 const (
 	settling  = time.Minute
 	tolerated = settling + 30*time.Second
 )
 
-// settledDocument tells whether all units of a document have a mapping, or will not get one.
+// settledDocument reports whether every unit of a document either has a mapping or will never get
+// one.
 func settledDocument(d model.Deployment, doc legacyDoc, mappings map[string]mapping, now time.Time) bool {
 	mapped := func(cluster string) bool {
 		m, there := mappings[mappingKey(d.Key, cluster)]

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// progressEvery is how often the log tells how far a takeover is.
+	// progressEvery is the interval at which the progress of a takeover is logged.
 	progressEvery = 5 * time.Second
-	// summaryPause is how long nothing must have been taken over before it is summed up.
+	// summaryPause is how long after the last adoption the summary is logged.
 	summaryPause = time.Second
 )
 
-// tally is what was taken over since it was summed up last. Thousands of documents are a
-// few lines in the log; each single one is told at level debug.
+// tally counts what has been adopted since the last summary, so that thousands of documents take
+// only a few log lines. Each individual one is logged at debug level.
 type tally struct {
 	mu               sync.Mutex // guards the fields below
 	keys             []string
@@ -24,7 +24,7 @@ type tally struct {
 	told             time.Time
 }
 
-// add notes a document, or units of a deployment that is ours already.
+// add counts a document, or units of a deployment that is already ours.
 func (t *tally) add(logger *slog.Logger, key string, documents, units int) {
 	logger.Debug("taken over from an earlier package manager", "key", key, "documents", documents, "units", units)
 	if documents, units, due := t.count(key, documents, units, time.Now()); due {
@@ -32,7 +32,7 @@ func (t *tally) add(logger *slog.Logger, key string, documents, units int) {
 	}
 }
 
-// count returns how many there are by now, and whether that is to be told.
+// count returns the totals so far, and whether they should be logged.
 func (t *tally) count(key string, documents, units int, now time.Time) (allDocuments, allUnits int, due bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,14 +48,14 @@ func (t *tally) count(key string, documents, units int, now time.Time) (allDocum
 	return t.documents, t.units, due
 }
 
-// some says whether there is anything to sum up.
+// some reports whether there is anything to summarize.
 func (t *tally) some() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.keys) > 0
 }
 
-// sum tells what was taken over, if anything was, and begins anew.
+// sum logs what was adopted, if anything, and resets the tally.
 func (t *tally) sum(logger *slog.Logger) {
 	t.mu.Lock()
 	keys, documents, units := t.keys, t.documents, t.units

@@ -10,44 +10,43 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Nodes that write at the same time overtake each other, and nothing makes that fair:
-// the one next to etcd's leader could win for ever, a large entry lose for ever. So a
-// node that was overtaken a few times puts up a key, its turn; the others let it
-// commit before they go on, for a moment, or as long as it keeps touching the key, as
-// it does while it makes a large entry. That is courtesy, not a lock: nobody depends
-// on it.
+// Nodes that write at the same time overtake each other, and the race is not fair: the node closest
+// to etcd's leader could always win, and a large entry could always lose. So a node that has been
+// overtaken a few times creates a key, its turn. The other nodes then let it commit first. They
+// wait briefly, or for as long as it keeps touching the key, which it does while it builds a large
+// entry. This is a courtesy, not a lock: correctness does not depend on it.
 
 const (
-	// turnAfter is how many conflicts in a row make a node ask for its turn.
+	// turnAfter is the number of consecutive conflicts after which a node asks for a turn.
 	turnAfter = 3
-	// turnWait is for how long others wait for the owner of a turn, or for it to
-	// touch the key, which it does three times as often.
+	// turnWait is how long other nodes wait for the owner of a turn to commit or to touch the key.
+	// The owner touches it three times in that period.
 	turnWait = 600 * time.Millisecond
-	// maxTurnWait is the longest that they wait for an owner that is slow.
+	// maxTurnWait is the longest that they wait for a slow owner.
 	maxTurnWait = 10 * time.Second
-	// maxTurn is for how long an owner keeps touching it: as long as a large entry
-	// may take.
+	// maxTurn is how long an owner keeps touching the key: as long as a large entry may take.
 	maxTurn = time.Minute
 )
 
-// turn is this node's place in the row. It is the committer's.
+// turn is this node's place in the queue. Only the committer uses it.
 type turn struct {
 	taken bool
-	// large: the entry of the last attempt was staged, which takes long.
+	// large is true if the entry of the last attempt was staged, which is slow.
 	large bool
-	// ignored is the revision of another node's turn that was waited for in vain. awaited made
-	// the key of the turn that was waited for last, for patience at a time.
+	// ignored is the revision of another node's turn that this node waited for in vain. awaited is
+	// the revision that created the turn that it last waited for, and patience is the length of
+	// each such wait.
 	ignored, awaited int64
 	patience         time.Duration
-	// end stops what touches the key, touching waits for it.
+	// end stops the goroutine that touches the key, and touching waits for it.
 	end      context.CancelFunc
 	touching sync.WaitGroup
 }
 
 func (s *Store) turnKey() string { return s.keys.of(turnPrefix + s.cfg.Node.ID) }
 
-// takeTurn asks the others for the next turn after some conflicts, and at each further one: so
-// they know that it is wanted still.
+// takeTurn asks the other nodes for the next turn after a few conflicts. It asks again after each
+// further conflict, so that they know that the turn is still needed.
 func (s *Store) takeTurn(ctx context.Context, conflicts int) {
 	session, _ := s.sessionNow()
 	if conflicts < turnAfter && !s.turn.large || session == nil {
@@ -57,7 +56,7 @@ func (s *Store) takeTurn(ctx context.Context, conflicts int) {
 	defer cancel()
 	lease := clientv3.WithLease(session.Lease())
 	if _, err := s.client.Put(asking, s.turnKey(), "", lease); err != nil {
-		s.logger.Debug("no turn was asked for", "err", err)
+		s.logger.Debug("the request for a turn failed", "err", err)
 		return
 	}
 	if s.turn.taken {
@@ -67,13 +66,13 @@ func (s *Store) takeTurn(ctx context.Context, conflicts int) {
 	s.turn.taken = true
 	ctx, s.turn.end = context.WithTimeout(ctx, maxTurn)
 	if !s.turn.large {
-		// Between two attempts is often enough: others do not wait on for one that does not
-		// come to its end.
+		// Touching the key between attempts is enough. That way, other nodes stop waiting if an
+		// attempt never finishes.
 		return
 	}
 	s.turn.touching.Go(func() {
 		for wait.For(ctx, turnWait/3) {
-			// Only while it is there: an entry takes it down by itself.
+			// Touch the key only if it still exists, because a committed entry deletes it.
 			_, _ = s.transact(ctx, request{
 				conditions: []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(s.turnKey()), ">", 0)},
 				then:       []clientv3.Op{clientv3.OpPut(s.turnKey(), "", lease)},
@@ -82,7 +81,7 @@ func (s *Store) takeTurn(ctx context.Context, conflicts int) {
 	})
 }
 
-// endTurn notes that this node's turn was taken down.
+// endTurn records that this node's turn was deleted.
 func (s *Store) endTurn() {
 	if s.turn.taken {
 		s.turn.taken = false
@@ -91,7 +90,7 @@ func (s *Store) endTurn() {
 	}
 }
 
-// giveTurnBack takes down this node's turn, if no entry did.
+// giveTurnBack deletes this node's turn, unless an entry already has.
 func (s *Store) giveTurnBack(ctx context.Context) {
 	if !s.turn.taken {
 		return
@@ -123,8 +122,9 @@ func (s *Store) awaitTurn(ctx context.Context) {
 		select {
 		case <-changed:
 		case <-timer.C:
-			// It may be dead, or slow. It had its time, and gets more if it touches the key again:
-			// far from etcd, or on a busy machine, it would never come to an end.
+			// The owner may be dead or slow. Stop waiting, but wait longer next time if it touches
+			// the key again. Otherwise a node that is far from etcd, or on a busy machine, would
+			// never finish.
 			s.turn.ignored, s.turn.patience = oldest.touched, min(2*s.turn.patience, maxTurnWait)
 			return
 		case <-ctx.Done():
