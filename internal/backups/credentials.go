@@ -14,12 +14,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// instanceTimeout bounds a question for the keys of an instance, which is answered by
-// the machine itself.
+// instanceTimeout is the timeout for fetching an instance's keys, which the machine itself serves.
 const instanceTimeout = 10 * time.Second
 
-// newCredentials chooses where the keys come from. Those of a role are asked for again
-// before they end.
+// newCredentials selects the source of the keys. The keys of a role are refreshed before they
+// expire.
 func newCredentials(cfg config.S3, transport *http.Transport) *credentials.Credentials {
 	keys := cfg.AccessKey != "" || cfg.AccessKeyFile != ""
 	switch {
@@ -41,7 +40,7 @@ func newCredentials(cfg config.S3, transport *http.Transport) *credentials.Crede
 	return credentials.New(&keyProvider{cfg})
 }
 
-// stsEndpoint is where a role is assumed.
+// stsEndpoint returns the endpoint at which a role is assumed.
 func stsEndpoint(cfg config.S3) string {
 	switch {
 	case cfg.RoleEndpoint != "":
@@ -76,7 +75,7 @@ func (p *keyProvider) Retrieve() (v credentials.Value, err error) {
 	return v, nil
 }
 
-// customerKey is the key in a file that a store is to encrypt with.
+// customerKey reads the key for server-side encryption from a file.
 func customerKey(file string) (encrypt.ServerSide, error) {
 	content, err := secretfile.New(file).Read()
 	if err != nil {
@@ -88,12 +87,12 @@ func customerKey(file string) (encrypt.ServerSide, error) {
 	}
 	sse, err := encrypt.NewSSEC(key)
 	if err != nil {
-		return nil, fmt.Errorf("%s must hold 32 bytes, as they are or in base64 (openssl rand -base64 32)", file)
+		return nil, fmt.Errorf("%s must hold 32 bytes, raw or in base64 (openssl rand -base64 32)", file)
 	}
 	return sse, nil
 }
 
-// readKey returns what stands in a file, or text where there is none.
+// readKey returns the content of file, or text if no file is given.
 func readKey(text, file string) (string, error) {
 	if file == "" {
 		return text, nil

@@ -16,27 +16,26 @@ import (
 // partialSuffix marks a file that is being written.
 const partialSuffix = ".partial"
 
-// stalePartial is how old a file must be that a crash left half written before it is
-// removed.
+// stalePartial is the age at which a partial file left by a crash is removed.
 const stalePartial = 24 * time.Hour
 
 type directory struct{ path string }
 
-// NewDirectory keeps backups in a directory, which is made when the first is written.
+// NewDirectory stores backups in a directory, which is created when the first backup is written.
 func NewDirectory(path string) Destination { return &directory{path: path} }
 
 func (d *directory) String() string { return d.path }
 
 func (d *directory) Close() {}
 
-// partialName is that of a file while it is written: one of its own for each who writes, since
-// two nodes may make a backup of the same moment.
+// partialName returns the name of a file while it is being written. Each writer gets its own,
+// because two nodes may back up the same moment.
 func partialName(path string) string { return path + "." + rand.Text()[:8] + partialSuffix }
 
-// Put writes beside, syncs and renames.
+// Put writes a temporary file, syncs it and renames it.
 func (d *directory) Put(ctx context.Context, name string, _ int64, write func(w io.Writer) error) (err error) {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
-		return fmt.Errorf("make directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	path := filepath.Join(d.path, name)
 	partial := partialName(path)
@@ -77,7 +76,7 @@ func (d *directory) Open(_ context.Context, name string) (io.ReadCloser, error) 
 	return file, nil
 }
 
-// List also removes what a crash left half written long ago.
+// List also removes old partial files that a crash left behind.
 func (d *directory) List(context.Context) ([]File, error) {
 	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -90,11 +89,11 @@ func (d *directory) List(context.Context) ([]File, error) {
 	for _, entry := range entries {
 		info, err := entry.Info()
 		if err != nil || !info.Mode().IsRegular() {
-			continue // removed meanwhile, or nothing of ours
+			continue // removed in the meantime, or not ours
 		}
 		name, partial := strings.CutSuffix(entry.Name(), partialSuffix)
 		if partial && !strings.HasSuffix(name, fileSuffix) {
-			name = strings.TrimSuffix(name, filepath.Ext(name)) // of whom wrote it
+			name = strings.TrimSuffix(name, filepath.Ext(name)) // strip the writer's suffix
 		}
 		file, ok := parseName(name, info.Size())
 		switch {
@@ -140,7 +139,7 @@ func removeIfThere(path string) error {
 	return nil
 }
 
-// contextWriter ends with its context.
+// contextWriter fails once its context ends.
 type contextWriter struct {
 	ctx context.Context
 	w   io.Writer

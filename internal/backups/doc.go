@@ -1,12 +1,11 @@
-// Package backups makes backups by schedule: it writes them to a directory and to
-// S3-compatible storage, reads each back, and removes old ones. It also restores the
-// newest one into a cluster that starts for the first time.
+// Package backups creates scheduled backups: it writes them to a directory and to S3-compatible
+// storage, reads each one back, and removes old ones. It also restores the newest backup when a
+// control plane starts for the first time.
 //
-// The leader makes the scheduled ones. When the next is due follows from the newest
-// that is there, so a new leader neither forgets nor hurries. Nothing is removed that
-// does not bear the name of a backup of this cluster, and nothing before a newer one
-// was read back.
+// The leader creates the scheduled backups. The next one is due an interval after the newest
+// existing one, so a new leader is neither late nor early. Only files that are named like a backup
+// of this control plane are removed, and only after a newer backup has been read back.
 //
-// No goroutine outlives the call that started it, but those of the S3 library's
-// connections, which Close ends.
+// No goroutine outlives the call that started it, except those of the S3 library's connections,
+// which Close stops.
 package backups

@@ -15,12 +15,12 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// initialPause is how often a node looks whether the first start is over.
+// initialPause is the interval at which a node checks whether the first start is over.
 const initialPause = 100 * time.Millisecond
 
-// FirstStart tells whether nothing ever happened in a cluster: no documents, no restore, and no
-// event but of what became of its nodes meanwhile. One of them may well be lost, or short of disk,
-// before the newest backup is there.
+// FirstStart reports whether nothing has ever happened in a control plane: it has no documents, no
+// restore, and no events except those about its nodes. A node may well fail or run low on disk
+// before the newest backup is restored.
 func FirstStart(r storage.Reader) (bool, error) {
 	if what, err := storage.HoldsDocuments(r); err != nil || what != "" {
 		return false, err
@@ -30,18 +30,18 @@ func FirstStart(r storage.Reader) (bool, error) {
 	}
 	first := true
 	err := storage.ListEvents(r, storage.EventQuery{}, func(e model.Event, _ []byte) (bool, error) {
-		// Behind so many there were others, which are not kept any more.
+		// With a higher sequence, earlier events have already been discarded.
 		first = e.Kind == model.EventAboutNode && e.Sequence <= storage.MaxEvents && !slices.Contains(afterStart, e.Reason)
 		return first, nil
 	})
 	return first && err == nil, err
 }
 
-// afterStart are the reasons of events about nodes that there are once the first start is over.
+// afterStart lists the reasons of node events that show that the first start is over.
 var afterStart = []string{ReasonNoBackup, ReasonRestored, ReasonFailed, ReasonRecovered}
 
-// Undecided says why this node is not ready: its cluster starts for the first time and
-// what it is to hold is not there yet. It is "" otherwise.
+// Undecided returns a reason why this node is not ready if its control plane is starting for the
+// first time and the initial state is not there yet. Otherwise it returns "".
 func (m *Manager) Undecided(ctx context.Context) string {
 	if !m.cfg.RestoreIfEmpty {
 		return ""
@@ -61,8 +61,8 @@ func (m *Manager) firstStart(ctx context.Context, consistency storage.Consistenc
 	return first, err
 }
 
-// Hold returns when a leader may begin its work: once what the cluster is to hold at
-// its first start is there. It reports false when ctx ended before.
+// Hold blocks until a leader may start its work, which is once the control plane has its initial
+// state. It returns false if ctx ends first.
 func (m *Manager) Hold(ctx context.Context) bool {
 	for m.Undecided(ctx) != "" {
 		if !wait.For(ctx, initialPause) {
@@ -72,9 +72,9 @@ func (m *Manager) Hold(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// RunInitial restores the newest backup at the first start of the cluster, if this node
-// leads it, and returns when the first start is over or ctx ends. It must not be part
-// of a leader run: a restore ends those.
+// RunInitial restores the newest backup at the control plane's first start, if this node is the
+// leader. It returns when the first start is over or ctx ends. It must not be part of a leader run,
+// because a restore ends leader runs.
 func (m *Manager) RunInitial(ctx context.Context) {
 	var failed error
 	for m.Undecided(ctx) != "" {
@@ -83,7 +83,7 @@ func (m *Manager) RunInitial(ctx context.Context) {
 			if err := m.restoreInitial(ctx); err != nil && ctx.Err() == nil {
 				failed = err
 				m.deps.Logger.Error("newest backup was not restored; it will be tried again. "+
-					"Add a backup that is intact, or turn backup.restore_if_empty off to begin empty", "err", err)
+					"Add a backup that is intact, or turn backup.restore_if_empty off to start empty", "err", err)
 				pause = wait.Jitter(min(m.cfg.Retry, 10*time.Second), 0.2)
 			}
 		}
@@ -97,7 +97,7 @@ func (m *Manager) RunInitial(ctx context.Context) {
 	}
 }
 
-// writtenFirst tells whether the cluster holds documents that no restore brought.
+// writtenFirst reports whether the control plane holds documents that did not come from a restore.
 func (m *Manager) writtenFirst(ctx context.Context) (written bool) {
 	_, err := m.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		if restored, err := r.Get(storage.RestoredKey); err != nil || restored != nil {
@@ -122,7 +122,8 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	for len(left) > 0 {
 		c := left[0]
 		if !c.read {
-			// It may bear the name of another one. What is wrong with it shows when it is restored.
+			// The file may be named like a different backup. Any error shows up when it is
+			// restored.
 			_ = left[0].readHeader(ctx)
 			m.newestFirst(left)
 			continue
@@ -135,11 +136,11 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 		errs = append(errs, fmt.Errorf("%s: %w", c.file.Name, err))
 		var later *backup.VersionError
 		if !backup.Refused(err) || errors.As(err, &later) {
-			// Not the backup's fault: an older one would be the wrong one. A node of the release
-			// that made it can read it.
+			// The backup is not damaged, so falling back to an older one would be wrong. A node of
+			// the release that created it can read it.
 			return errors.Join(errs...)
 		}
-		m.deps.Logger.Error("backup is damaged, the one before is tried", "name", c.file.Name, "err", err)
+		m.deps.Logger.Error("backup is damaged, trying the previous one", "name", c.file.Name, "err", err)
 		left = left[1:]
 	}
 	if len(errs) > 0 {
@@ -150,21 +151,21 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 	return nil
 }
 
-// begun tells with what the cluster began.
+// begun reports what the control plane started with.
 func (m *Manager) begun(ctx context.Context, reason, message string) {
 	m.deps.Logger.Info("first start of the cluster", "result", message)
 	m.record(ctx, 0, model.Event{Type: model.EventNormal, Reason: reason, Message: message})
 }
 
-// candidate is a file that may be the backup to begin with.
+// candidate is a file that may be the backup to start from.
 type candidate struct {
 	from Destination
 	file File
-	// read says that the file itself was asked, and not only its name.
+	// read is true if the file's header was read, and not only its name.
 	read bool
 }
 
-// readHeader asks the file what it is.
+// readHeader reads the file's header.
 func (c *candidate) readHeader(ctx context.Context) error {
 	c.read = true
 	source, err := c.from.Open(ctx, c.file.Name)
@@ -179,7 +180,7 @@ func (c *candidate) readHeader(ctx context.Context) error {
 	return err
 }
 
-// candidates are all backups, the newest first, whatever their names.
+// candidates returns all backups, regardless of their names, newest first.
 func (m *Manager) candidates(ctx context.Context) ([]candidate, error) {
 	var all []candidate
 	for _, d := range m.deps.Destinations {
@@ -193,7 +194,7 @@ func (m *Manager) candidates(ctx context.Context) ([]candidate, error) {
 				var damage *backup.DamagedError
 				switch err := c.readHeader(ctx); {
 				case errors.Is(err, backup.ErrNoBackup):
-					m.deps.Logger.Warn("a file is passed over: it is not a backup", "destination", d.String(), "name", f.Name)
+					m.deps.Logger.Warn("skipping a file: it is not a backup", "destination", d.String(), "name", f.Name)
 					continue
 				case err != nil && !errors.As(err, &damage):
 					// It may be the newest.
@@ -207,12 +208,13 @@ func (m *Manager) candidates(ctx context.Context) ([]candidate, error) {
 	return all, nil
 }
 
-// newestFirst sorts backups. Those come last that a clock made which was ahead: they bear a time to
-// come, and their cluster has made others since, of later changes.
+// newestFirst sorts backups, newest first. Backups made with a clock that was ahead come last:
+// their time is in the future, and their control plane has since made other backups with later
+// changes.
 func (m *Manager) newestFirst(all []candidate) {
 	soon := m.deps.Now().Add(clockSkew)
-	// How far each cluster was, as those tell that bear no time to come. Where this node's own
-	// clock is behind, these are not the last ones.
+	// The highest index of each control plane, according to the backups whose time is not in the
+	// future. If this node's own clock is behind, those are not the latest ones.
 	reached := map[string]uint64{}
 	for _, c := range all {
 		if !c.file.CreatedAt.After(soon) {

@@ -19,23 +19,23 @@ import (
 
 // Config of a Manager.
 type Config struct {
-	// Schedule is what can change later, by Reschedule.
+	// Schedule can be changed later with Reschedule.
 	Schedule
-	// Retry is the pause after a backup that failed.
+	// Retry is the pause after a failed backup.
 	Retry time.Duration
-	// RestoreIfEmpty restores the newest backup into a cluster at its first start.
+	// RestoreIfEmpty restores the newest backup at a control plane's first start.
 	RestoreIfEmpty bool
-	// Node, Release and Driver go into the backups; TempDir holds them on the way.
+	// Node, Release and Driver are recorded in the backups. TempDir holds backups in transit.
 	Node, Release, Driver string
 	TempDir               func() (string, error)
 }
 
-// Schedule says when backups are made, and which ones stay.
+// Schedule sets when backups are created and which ones are kept.
 type Schedule struct {
-	// Interval between scheduled backups; 0: there are none.
+	// Interval is the time between scheduled backups; 0 turns them off.
 	Interval time.Duration
-	// Count and Age are how many backups of this cluster are kept at a destination,
-	// and for how long; 0 is no bound. The newest always stays.
+	// Count and Age limit how many backups of this control plane are kept at a destination, and for
+	// how long; 0 means no limit. The newest is always kept.
 	Count int
 	Age   time.Duration
 }
@@ -56,24 +56,24 @@ type Deps struct {
 	Logger       *slog.Logger
 	Metrics      *metrics.Set
 	Now          func() time.Time
-	// Made is told of each backup at a destination; may be nil.
+	// Made, if not nil, is called for each backup stored at a destination.
 	Made func(model.StoredBackup)
 }
 
-// Manager makes backups, restores and looks after destinations. Its methods may be
-// called from many goroutines.
+// Manager creates and restores backups, and maintains the destinations. It is safe for concurrent
+// use.
 type Manager struct {
 	cfg     Config
 	times   atomic.Pointer[schedule]
 	deps    Deps
 	metrics *managerMetrics
-	// running has a place for who brings a backup to the destinations. It is no mutex: a leader
-	// that is deposed while he waits for it must be able to go.
+	// running is a semaphore that is held while a backup is written to the destinations. It is not
+	// a mutex, because a leader that is deposed while waiting for it must be able to stop waiting.
 	running  chan struct{}
 	progress progress
 }
 
-// New makes a manager. It does no I/O.
+// New creates a manager. It does no I/O.
 func New(cfg Config, deps Deps) *Manager {
 	if deps.Now == nil {
 		deps.Now = time.Now
@@ -90,7 +90,7 @@ func New(cfg Config, deps Deps) *Manager {
 	return m
 }
 
-// Close ends connections to the destinations.
+// Close closes the connections to the destinations.
 func (m *Manager) Close() {
 	for _, d := range m.deps.Destinations {
 		d.Close()
@@ -114,7 +114,7 @@ func (m *Manager) save(ctx context.Context, w io.Writer, consistency storage.Con
 	})
 }
 
-// Restore replaces the cluster's state by that of a backup.
+// Restore replaces the control plane's state with a backup.
 func (m *Manager) Restore(ctx context.Context, file io.ReadSeeker, opts backup.RestoreOptions) (backup.Header, storage.Result, error) {
 	h, result, err := backup.Restore(ctx, m.deps.Store, file, opts)
 	if err == nil {
@@ -130,7 +130,7 @@ func (m *Manager) configured() error {
 	return nil
 }
 
-// Destinations are the places of the backups, without credentials.
+// Destinations returns the names of the destinations, without credentials.
 func (m *Manager) Destinations() []string {
 	names := make([]string, len(m.deps.Destinations))
 	for i, d := range m.deps.Destinations {
@@ -139,7 +139,7 @@ func (m *Manager) Destinations() []string {
 	return names
 }
 
-// List tells what is at the destinations, the newest first.
+// List returns the backups at the destinations, newest first.
 func (m *Manager) List(ctx context.Context) ([]model.StoredBackup, error) {
 	if err := m.configured(); err != nil {
 		return nil, err
@@ -162,7 +162,7 @@ func stored(d Destination, f File) model.StoredBackup {
 	return model.StoredBackup{Name: f.Name, Destination: d.String(), CreatedAt: f.CreatedAt, Index: f.Index, Size: f.Size, ClusterID: f.ClusterID}
 }
 
-// Run makes a backup now, at every destination.
+// Run creates a backup now, at every destination.
 func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	if err := m.configured(); err != nil {
 		return nil, err
@@ -174,14 +174,14 @@ func (m *Manager) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	return made, nil
 }
 
-// runAt makes a backup at each of some destinations, one after the other. One that fails does
-// not keep the others from theirs.
+// runAt creates a backup at each of the given destinations in turn. A failure at one does not
+// affect the others.
 func (m *Manager) runAt(ctx context.Context, destinations []Destination) ([]model.StoredBackup, error) {
 	select {
 	case m.running <- struct{}{}:
 		defer func() { <-m.running }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for the backup that is being made: %w", context.Cause(ctx))
+		return nil, fmt.Errorf("wait for the backup in progress: %w", context.Cause(ctx))
 	}
 	defer m.progress.end()
 	var made []model.StoredBackup
@@ -205,7 +205,8 @@ func (m *Manager) runAt(ctx context.Context, destinations []Destination) ([]mode
 	return made, errors.Join(errs...)
 }
 
-// runOne makes one backup, reads it back, and removes what is too old or too much.
+// runOne creates one backup, reads it back, and removes the backups that exceed the retention
+// limits.
 func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 	d := &watched{Destination: to, progress: &m.progress, since: m.deps.Now()}
 	read := d.begin(model.BackupReads)
@@ -218,7 +219,7 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 		return File{}, err
 	}
 	defer spool.close()
-	// The name says what is inside, so that has to be known first.
+	// The name depends on the content, so save the content first.
 	h, err := m.save(ctx, io.MultiWriter(spool.file, read), storage.Linearizable, nil)
 	if err != nil {
 		return File{}, err
@@ -226,7 +227,7 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 	id := m.deps.Store.Status().ClusterID
 	file, ok := parseName(fileName(id, h), 0)
 	if !ok {
-		return File{}, fmt.Errorf("cluster id %q makes no name of a file", id)
+		return File{}, fmt.Errorf("cluster id %q cannot be part of a file name", id)
 	}
 	if file.Size, err = spool.size(); err != nil {
 		return file, err
@@ -240,26 +241,26 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 	}
 	if bad, err := verify(ctx, d, file.Name, h); err != nil {
 		if bad {
-			// What is not what was written is no backup, and must not be taken for one.
+			// The file differs from what was written, and must not be mistaken for a backup.
 			return file, errors.Join(err, d.Remove(ctx, file.Name))
 		}
 		return file, fmt.Errorf("%s was written and is kept, but could not be checked: %w", file.Name, err)
 	}
 	if err := m.prune(ctx, d, file); err != nil {
-		// The backup is there. Some stores give no right to delete, and remove by rules
-		// of their own.
+		// The backup succeeded. Some stores do not allow deletes, and expire files by their own
+		// rules.
 		m.metrics.unremoved.Inc()
 		m.deps.Logger.Warn("old backups were not removed", "destination", d.String(), "err", err)
 	}
 	return file, nil
 }
 
-// readings is how often a backup is read again at most.
+// readings is the maximum number of attempts to read a backup back.
 const readings = 3
 
-// verify reads a whole backup and compares it with what was written. It is bad once it
-// was read to its end twice and was another one: a reading that was cut off, by either
-// side or by what is in between, says nothing about the backup.
+// verify reads a whole backup and compares it with what was written. The backup counts as bad only
+// after two complete reads that both differ. A read that was cut off, by either side or by the
+// network, proves nothing about the backup.
 func verify(ctx context.Context, d Destination, name string, want backup.Header) (bad bool, err error) {
 	wrong := 0
 	for range readings {
@@ -277,7 +278,7 @@ func verify(ctx context.Context, d Destination, name string, want backup.Header)
 	return wrong == 2, fmt.Errorf("read backup again: %w", err)
 }
 
-// readAgain reads a backup once; cut says that its end was not reached.
+// readAgain reads a backup once. cut is true if the read did not reach the end.
 func readAgain(ctx context.Context, d Destination, name string, want backup.Header) (cut bool, err error) {
 	source, err := d.Open(ctx, name)
 	if err != nil {
@@ -290,12 +291,12 @@ func readAgain(ctx context.Context, d Destination, name string, want backup.Head
 		return true, errors.Join(watched.err, err)
 	}
 	if err == nil && (got.Digest != want.Digest || got.Index != want.Index || got.ClusterID != want.ClusterID) {
-		err = fmt.Errorf("it is of cluster %s at index %d, not of %s at %d", got.ClusterID, got.Index, want.ClusterID, want.Index)
+		err = fmt.Errorf("it is from cluster %s at index %d, not from %s at %d", got.ClusterID, got.Index, want.ClusterID, want.Index)
 	}
 	return false, err
 }
 
-// watchedReader remembers an error that is not the end of the file.
+// watchedReader remembers any error other than io.EOF.
 type watchedReader struct {
 	io.Reader
 	err error
@@ -310,8 +311,8 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// prune removes backups of this cluster beyond the bounds. newest was read back just
-// now and stays.
+// prune removes this control plane's backups that exceed the retention limits. It keeps newest,
+// which has just been read back.
 func (m *Manager) prune(ctx context.Context, d Destination, newest File) error {
 	files, err := d.List(ctx)
 	if err != nil {

@@ -25,14 +25,14 @@ type managerMetrics struct {
 
 	seconds           *metrics.PrometheusHistogram
 	lastSuccess, size atomic.Int64
-	// newest is when the newest scheduled backup was made, in nanoseconds since 1970, of the
-	// destination that has waited longest. Until the leader knows: when its work began. 0: this
-	// node makes none.
+	// newest is the time of the newest scheduled backup at the destination that has waited longest,
+	// in nanoseconds since 1970. Until the leader knows that time, it is when the leader started
+	// its work. It is 0 if this node creates no scheduled backups.
 	newest atomic.Int64
 }
 
-// intervalsUntilOverdue is how old the newest backup may be: one interval is always gone when
-// the next one begins.
+// intervalsUntilOverdue is the maximum age of the newest backup, in intervals. A full interval has
+// always passed by the time the next backup starts.
 const intervalsUntilOverdue = 2
 
 func newManagerMetrics(set *metrics.Set, interval func() time.Duration, now func() time.Time) *managerMetrics {

@@ -13,7 +13,7 @@ import (
 type File struct {
 	Name string
 	Size int64
-	// What its name says; zero where it says nothing.
+	// These fields are parsed from the name, and are zero if the name does not have them.
 	ClusterID string
 	CreatedAt time.Time
 	Index     uint64
@@ -21,18 +21,18 @@ type File struct {
 
 const (
 	nameTime = "20060102T150405Z"
-	// fileSuffix ends the names of backups.
+	// fileSuffix is the suffix of backup file names.
 	fileSuffix = ".backup"
 )
 
 var namePattern = regexp.MustCompile(`^oprc-([0-9A-Za-z]{1,64})-(\d{8}T\d{6}Z)-(\d{1,20})\.backup$`)
 
-// fileName is that of a backup of a cluster.
+// fileName returns the file name for a backup of a control plane.
 func fileName(clusterID string, h backup.Header) string {
 	return fmt.Sprintf("oprc-%s-%s-%d.backup", clusterID, h.CreatedAt.UTC().Format(nameTime), h.Index)
 }
 
-// parseName reads a file's name; ok is false for what is no backup of any cluster.
+// parseName parses a file name. ok is false if it is not the name of a backup.
 func parseName(name string, size int64) (f File, ok bool) {
 	m := namePattern.FindStringSubmatch(name)
 	if m == nil {
@@ -49,7 +49,7 @@ func parseName(name string, size int64) (f File, ok bool) {
 	return File{Name: name, Size: size, ClusterID: m[1], CreatedAt: at, Index: index}, true
 }
 
-// anyFile is a file whose name may say nothing.
+// anyFile returns a File for any name, even one that cannot be parsed.
 func anyFile(name string, size int64) File {
 	if f, ok := parseName(name, size); ok {
 		return f

@@ -9,8 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// progress tells others how far the backup has come that is being made. The zero value is
-// that of none.
+// progress tracks the backup in progress. The zero value means that there is none.
 type progress struct{ now atomic.Pointer[step] }
 
 // step is one part of a backup.
@@ -19,13 +18,13 @@ type step struct {
 	done atomic.Int64
 }
 
-// Write implements io.Writer: it counts.
+// Write implements io.Writer by counting the bytes.
 func (s *step) Write(p []byte) (int, error) {
 	s.done.Add(int64(len(p)))
 	return len(p), nil
 }
 
-// begin says that another step has begun.
+// begin starts the next step.
 func (p *progress) begin(running model.RunningBackup) *step {
 	s := &step{RunningBackup: running}
 	p.now.Store(s)
@@ -34,7 +33,7 @@ func (p *progress) begin(running model.RunningBackup) *step {
 
 func (p *progress) end() { p.now.Store(nil) }
 
-// Running tells how far the backup has come that this node is making; nil: it makes none.
+// Running returns the progress of the backup that this node is creating, or nil if there is none.
 func (m *Manager) Running() *model.RunningBackup {
 	s := m.progress.now.Load()
 	if s == nil {
@@ -45,7 +44,7 @@ func (m *Manager) Running() *model.RunningBackup {
 	return &running
 }
 
-// watched is a destination that tells how much of a backup has gone there, and come back.
+// watched is a destination that tracks how much of a backup has been written and read back.
 type watched struct {
 	Destination
 	progress *progress

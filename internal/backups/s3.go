@@ -24,7 +24,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// s3Timeout bounds the silence of a server.
+// s3Timeout is how long a server may be silent.
 const s3Timeout = 30 * time.Second
 
 type bucket struct {
@@ -38,7 +38,7 @@ type bucket struct {
 // dialer connects to an address.
 type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
-// NewS3 keeps backups in a bucket, which must exist. It does no I/O but reading files.
+// NewS3 stores backups in a bucket, which must exist. It does no I/O except reading files.
 func NewS3(cfg config.S3) (Destination, error) {
 	return newS3(cfg, (&net.Dialer{Timeout: s3Timeout}).DialContext)
 }
@@ -58,12 +58,13 @@ func newS3(cfg config.S3, dial dialer) (Destination, error) {
 		BucketLookup: lookup(cfg), Transport: transport,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("make S3 client: %w", err)
+		return nil, fmt.Errorf("create S3 client: %w", err)
 	}
 	b := &bucket{cfg: cfg, client: client, transport: transport, options: minio.PutObjectOptions{
 		ContentType: "application/octet-stream",
-		// Buckets that lock objects want a checksum. Google's takes no parts, and for a
-		// checksum the library would hold all that is not in parts in memory.
+		// Buckets with object lock require a checksum. Google's store does not accept multipart
+		// uploads, and to compute the checksum of a single-part upload, the library would hold all
+		// of it in memory.
 		SendContentMd5: !s3utils.IsGoogleEndpoint(*endpoint),
 	}}
 	switch cfg.Encryption {
@@ -83,7 +84,7 @@ func newS3(cfg config.S3, dial dialer) (Destination, error) {
 	return b, nil
 }
 
-// lookup says where the bucket stands in URLs.
+// lookup returns where the bucket name goes in URLs.
 func lookup(cfg config.S3) minio.BucketLookupType {
 	switch {
 	case cfg.PathStyle || cfg.AddressStyle == "path":
@@ -111,7 +112,7 @@ func newTransport(cfg config.S3TLS, dial dialer) (*http.Transport, error) {
 		DialContext: dial, TLSClientConfig: tlsConfig,
 		TLSHandshakeTimeout: s3Timeout, ResponseHeaderTimeout: 2 * s3Timeout, IdleConnTimeout: s3Timeout,
 		MaxIdleConnsPerHost: 4, ForceAttemptHTTP2: true,
-		// Answers must arrive as they are stored.
+		// Responses must arrive exactly as stored.
 		DisableCompression: true,
 	}, nil
 }
@@ -124,8 +125,8 @@ func (b *bucket) Close() { b.transport.CloseIdleConnections() }
 
 func (b *bucket) key(name string) string { return path.Join(b.cfg.Prefix, name) }
 
-// Put uploads in parts as they come, where the store takes parts; the object exists once
-// all is there.
+// Put streams the upload in parts, if the store supports that. The object appears only when it is
+// complete.
 func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w io.Writer) error) error {
 	r, w := io.Pipe()
 	written := make(chan error, 1)
@@ -137,7 +138,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	}()
 	_, err := b.client.PutObject(ctx, b.cfg.Bucket, b.key(name), r, size, b.options)
 	if err != nil {
-		_ = r.CloseWithError(err) // who writes learns of it
+		_ = r.CloseWithError(err) // pass the error to the writer
 	} else {
 		_ = r.Close()
 	}
@@ -151,8 +152,8 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, write func(w 
 	return nil
 }
 
-// abortStale ends the uploads that killed nodes left long ago: their parts are billed, and in no
-// list of objects. Without the rights for it they are left to a lifecycle rule.
+// abortStale aborts old uploads that killed nodes left behind. Their parts are billed, but appear
+// in no object listing. Without the required permissions, they are left to a lifecycle rule.
 func (b *bucket) abortStale(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
@@ -179,7 +180,7 @@ func (b *bucket) List(ctx context.Context) ([]File, error) {
 
 func (b *bucket) ListAll(ctx context.Context) ([]File, error) { return b.list(ctx, "") }
 
-// list tells of the objects whose names begin so.
+// list returns the objects whose names start with begin.
 func (b *bucket) list(ctx context.Context, begin string) ([]File, error) {
 	prefix := b.cfg.Prefix
 	if prefix != "" {
@@ -190,7 +191,7 @@ func (b *bucket) list(ctx context.Context, begin string) ([]File, error) {
 		if object.Err != nil {
 			return nil, fmt.Errorf("list backups: %w", object.Err)
 		}
-		// What ends in a slash is a folder.
+		// A name that ends in a slash is a folder.
 		if name := strings.TrimPrefix(object.Key, prefix); name != "" && !strings.HasSuffix(name, "/") {
 			files = append(files, anyFile(name, object.Size))
 		}

@@ -23,24 +23,24 @@ const (
 // clockSkew is how far the clocks of nodes may differ.
 const clockSkew = time.Minute
 
-// eventTimeout bounds the writing of an event.
+// eventTimeout is the timeout for writing an event.
 const eventTimeout = 10 * time.Second
 
-// schedule is a Schedule in force.
+// schedule is the Schedule currently in effect.
 type schedule struct {
 	Schedule
-	// replaced is closed when another one takes its place.
+	// replaced is closed when another schedule replaces this one.
 	replaced chan struct{}
 }
 
-// Reschedule changes when backups are made and which ones stay, at once.
+// Reschedule changes the schedule and the retention limits, with immediate effect.
 func (m *Manager) Reschedule(s Schedule) {
 	if before := m.times.Swap(&schedule{s, make(chan struct{})}); before != nil {
 		close(before.replaced)
 	}
 }
 
-// Interval is the time between scheduled backups; 0: there are none.
+// Interval returns the time between scheduled backups, or 0 if they are off.
 func (m *Manager) Interval() time.Duration {
 	if len(m.deps.Destinations) == 0 {
 		return 0
@@ -48,7 +48,7 @@ func (m *Manager) Interval() time.Duration {
 	return m.times.Load().Interval
 }
 
-// pause waits, but not longer than the schedule holds.
+// pause waits for d, but returns early if the schedule is replaced.
 func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
@@ -58,8 +58,8 @@ func (s *schedule) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Lead makes the scheduled backups as the leader of term until ctx ends. The first one
-// is due an interval after the newest that is there.
+// Lead creates the scheduled backups, as the leader of term, until ctx ends. The first one is due
+// an interval after the newest existing one.
 func (m *Manager) Lead(ctx context.Context, term uint64) {
 	if len(m.deps.Destinations) == 0 {
 		return
@@ -83,7 +83,8 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 			continue
 		}
 		if len(due) > 0 {
-			// Not at the others: while one fails, they would soon have none but the newest.
+			// Write only to the destinations that are due. Otherwise, retries for a failing
+			// destination would soon push all older backups out of the others.
 			_, failed := m.runAt(ctx, due)
 			err = errors.Join(err, failed)
 		}
@@ -91,7 +92,8 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 			return
 		}
 		if first && err == nil {
-			// The leader before may have told that they fail, and nobody yet that they are made again.
+			// The previous leader may have reported a failure whose recovery has not been reported
+			// yet.
 			failing = m.toldFailure(ctx)
 		}
 		first = false
@@ -105,11 +107,11 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// due finds the destinations whose next backup is due, and how long it is until one is where there
-// are none. The error tells of those that did not say what they have: the others go on without them.
+// due returns the destinations whose next backup is due or, if there are none, the time until one
+// is. The error covers the destinations that could not be listed; the others proceed without them.
 //
-// One that a clock made which was ahead does not count: there would be no other before its time has
-// come, be that in years.
+// A backup made with a clock that was ahead is ignored. Otherwise no new backup would be created
+// until its time has come, even if that takes years.
 func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destination, pause time.Duration, err error) {
 	id := m.deps.Store.Status().ClusterID
 	now := m.deps.Now()
@@ -141,7 +143,7 @@ func (m *Manager) due(ctx context.Context, interval time.Duration) (due []Destin
 	return due, max(0, oldest.Add(interval).Sub(now)), err
 }
 
-// toldFailure tells whether the newest event about scheduled backups says that they fail.
+// toldFailure reports whether the newest event about scheduled backups is a failure.
 func (m *Manager) toldFailure(ctx context.Context) (failed bool) {
 	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
 	defer cancel()
@@ -153,21 +155,21 @@ func (m *Manager) toldFailure(ctx context.Context) (failed bool) {
 		})
 	})
 	if err != nil {
-		m.deps.Logger.Warn("it is not known whether backups failed before", "err", err)
+		m.deps.Logger.Warn("cannot tell whether earlier backups failed", "err", err)
 	}
 	return failed
 }
 
-// tell leaves an event when backups begin to fail, and when they no longer do.
+// tell records an event when backups start to fail, and when they recover.
 func (m *Manager) tell(ctx context.Context, term uint64, failure error) {
-	event := model.Event{Type: model.EventNormal, Reason: ReasonRecovered, Message: "scheduled backups are made again"}
+	event := model.Event{Type: model.EventNormal, Reason: ReasonRecovered, Message: "scheduled backups work again"}
 	if failure != nil {
 		event = model.Event{Type: model.EventAlarm, Reason: ReasonFailed, Message: failure.Error()}
 	}
 	m.record(ctx, term, event)
 }
 
-// maxMessage bounds what of an error goes into an event, in bytes.
+// maxMessage limits the length of an error in an event, in bytes.
 const maxMessage = 1024
 
 func (m *Manager) record(ctx context.Context, term uint64, event model.Event) {

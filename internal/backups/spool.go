@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// spool is a file without a name: it is gone when it is closed, or with the process.
+// spool is an unnamed temporary file. It disappears when it is closed or the process exits.
 type spool struct{ file *os.File }
 
 func newSpool(dir string) (*spool, error) {
@@ -18,12 +18,12 @@ func newSpool(dir string) (*spool, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make a file for the backup: %w", err)
+		return nil, fmt.Errorf("create a file for the backup: %w", err)
 	}
 	return &spool{file}, nil
 }
 
-// size is how much is in it.
+// size returns the size of the file.
 func (s *spool) size() (int64, error) {
 	info, err := s.file.Stat()
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *spool) size() (int64, error) {
 	return info.Size(), nil
 }
 
-// copyTo writes all of it.
+// copyTo copies the whole file to w.
 func (s *spool) copyTo(w io.Writer) (int64, error) {
 	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
 		return 0, fmt.Errorf("read the backup: %w", err)
@@ -40,9 +40,9 @@ func (s *spool) copyTo(w io.Writer) (int64, error) {
 	return io.Copy(w, s.file)
 }
 
-func (s *spool) close() { _ = s.file.Close() } // nobody needs it any more
+func (s *spool) close() { _ = s.file.Close() } // its content is no longer needed
 
-// fill takes all that source gives, and closes it.
+// fill copies all of source into the file, and closes source.
 func (s *spool) fill(source io.ReadCloser) error {
 	_, err := io.Copy(s.file, source)
 	if err = errors.Join(err, source.Close()); err != nil {
