@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wants tells whether an event is one that the settings choose.
+// wants reports whether an event passes the webhook's filters.
 func wants(w config.Webhook, e model.Event) bool {
 	return anyOf(w.Types, func(severity string) bool { return severity == string(e.Type) }) &&
 		anyOf(w.Reasons, func(pattern string) bool { return matches(pattern, e.Reason) }) &&
@@ -19,12 +19,12 @@ func wants(w config.Webhook, e model.Event) bool {
 		})
 }
 
-// anyOf says yes to an empty list: it chooses all.
+// anyOf reports whether any item matches. An empty list matches everything.
 func anyOf(list []string, match func(string) bool) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, match)
 }
 
-// matches compares with a pattern, which the settings have checked.
+// matches matches text against a pattern that the settings have already validated.
 func matches(pattern, text string) bool {
 	found, err := path.Match(pattern, text)
 	return err == nil && found

@@ -1,16 +1,16 @@
-// Package webhooks posts events to the addresses that the settings name, in the format of
-// CloudEvents 1.0, signed as Standard Webhooks are.
+// Package webhooks posts events to the configured URLs, in CloudEvents 1.0 format, with Standard
+// Webhooks signatures.
 //
-// The leader sends. Each webhook is a position in the events that the store keeps, and goes on
-// from there in order, one event at a time: a receiver gets each event at least once, and those
-// about one object in the order in which they came. A position is replicated every few seconds
-// while it moves, so the next leader sends again what was sent since. Events that made room for
-// newer ones before they were sent are told of by an event of their own.
+// The leader sends the events. Each webhook has a position in the stored events, and continues from
+// there in order, one event at a time. A receiver gets each event at least once, and gets the
+// events about one object in their original order. A moving position is replicated every few
+// seconds, so the next leader resends the events since then. If events are discarded for newer ones
+// before they are sent, a special event reports the loss.
 //
-// What must not come in: work for whoever writes events. They are read from the store when they
-// are sent, and nothing waits for a receiver but its own webhook.
+// This package must not add work for the writers of events. Events are read from the store when
+// they are sent, and a slow receiver delays only its own webhook.
 //
-// Goroutines and locks: while this node leads, one that follows the events, one that records
-// positions and one for each webhook, which Lead waits for; one more for the time that a request
-// may take. Each webhook holds one page of events and one connection.
+// Goroutines and locks: while this node leads, one goroutine follows the events, one records
+// positions, and one runs for each webhook; Lead waits for them all. One more enforces the timeout
+// of each request. Each webhook holds one page of events and one connection.
 package webhooks

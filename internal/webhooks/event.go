@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	// typePrefix is followed by the reason of an event, and makes the type of a CloudEvent.
+	// typePrefix followed by an event's reason forms the type of a CloudEvent.
 	typePrefix = "io.oaas.pm."
-	// reasonLost and reasonTest are of events that the store does not have.
+	// reasonLost and reasonTest are the reasons of events that are not in the store.
 	reasonLost = "EventsLost"
 	reasonTest = "WebhookTest"
 
 	contentType = "application/cloudevents+json; charset=utf-8"
 )
 
-// message is an event on its way.
+// message is an event that is being sent.
 type message struct {
-	// id is the same each time that the event is sent, and no other has it.
+	// id is unique to the event, and stays the same when the event is resent.
 	id string
 	// at is when it happened.
 	at time.Time
-	// sequence is that of the event, or of the last one that the message tells of.
+	// sequence is the event's sequence, or that of the last event that the message covers.
 	sequence uint64
-	// lost is how many events it says are lost.
+	// lost is the number of events that the message reports as lost.
 	lost uint64
 	body []byte
 }
@@ -47,10 +47,10 @@ type cloudEvent struct {
 	Data            any       `json:"data"`
 }
 
-// severities are the numbers of OpenTelemetry for types of events.
+// severities maps event types to OpenTelemetry severity numbers.
 var severities = map[model.EventType]int{model.EventNormal: 9, model.EventWarning: 13, model.EventAlarm: 17}
 
-// source names the control plane whose events these are.
+// source identifies the control plane that the events come from.
 func source(clusterID string) string { return "/oprc-pm/" + clusterID }
 
 func encode(e cloudEvent, severity model.EventType) ([]byte, error) {
@@ -63,8 +63,8 @@ func encode(e cloudEvent, severity model.EventType) ([]byte, error) {
 	return body, nil
 }
 
-// newMessage makes a message of a stored event. The number of an event alone is no id: after a
-// restore another one may have it.
+// newMessage creates a message from a stored event. The event's sequence alone cannot be the id,
+// because another event may reuse it after a restore.
 func newMessage(clusterID string, e model.Event, document []byte) (message, error) {
 	m := message{id: fmt.Sprintf("%d-%x", e.Sequence, e.At.UnixNano()), at: e.At, sequence: e.Sequence}
 	var err error
@@ -75,7 +75,7 @@ func newMessage(clusterID string, e model.Event, document []byte) (message, erro
 	return m, err
 }
 
-// lostEvents is the data of a message about events that are lost.
+// lostEvents is the data of a message about lost events.
 type lostEvents struct {
 	// First and Last are their sequences.
 	First   uint64 `json:"first"`
@@ -83,8 +83,8 @@ type lostEvents struct {
 	Message string `json:"message"`
 }
 
-// newLoss tells that the events from first to last will not be sent, and why. at is the time
-// of the oldest event that still waits.
+// newLoss creates a message that the events from first to last will not be sent, and why. at is the
+// time of the oldest event that is still waiting.
 func newLoss(clusterID string, first, last uint64, at time.Time, why string) (message, error) {
 	m := message{id: fmt.Sprintf("lost-%d-%d-%x", first, last, at.UnixNano()), at: at, sequence: last, lost: last - first + 1}
 	var err error
@@ -95,13 +95,13 @@ func newLoss(clusterID string, first, last uint64, at time.Time, why string) (me
 	return m, err
 }
 
-// newTest makes an event that says nothing.
+// newTest creates a test event.
 func newTest(clusterID, id string, at time.Time) (message, error) {
 	m := message{id: "test-" + id, at: at}
 	var err error
 	m.body, err = encode(cloudEvent{
 		ID: m.id, Source: source(clusterID), Type: typePrefix + reasonTest, Time: at.UTC(),
-		Data: map[string]string{"message": "somebody tests this webhook"},
+		Data: map[string]string{"message": "this is a test of the webhook"},
 	}, model.EventNormal)
 	return m, err
 }

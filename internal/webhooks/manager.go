@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	// saveInterval is how often positions are replicated that have changed.
+	// saveInterval is the interval at which changed positions are replicated.
 	saveInterval = 10 * time.Second
 	saveTimeout  = 10 * time.Second
-	// lookInterval is how often is looked for new events at most.
+	// lookInterval is the minimum time between checks for new events.
 	lookInterval = 100 * time.Millisecond
-	// readRetry is the pause after the store could not be read.
+	// readRetry is the pause after a failed read of the store.
 	readRetry = time.Second
-	// Late is how long an event may wait before that is a warning.
+	// Late is how long an event may wait before it causes a warning.
 	Late = 15 * time.Minute
 )
 
@@ -46,32 +46,32 @@ type Deps struct {
 	Store   Store
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// Agent is who receivers are told that sends.
+	// Agent identifies the sender to receivers.
 	Agent string
-	// Now is the clock, and Pause waits by it: it reports false when ctx ended before.
+	// Now is the clock, and Pause waits on that clock. Pause returns false if ctx ends first.
 	Now   func() time.Time
 	Pause func(ctx context.Context, d time.Duration) bool
 }
 
-// Manager sends events while its node leads. Its methods may be called from many goroutines.
+// Manager sends events while its node is the leader. It is safe for concurrent use.
 type Manager struct {
 	deps     Deps
 	clock    timing
 	settings atomic.Pointer[settings]
-	// sending are the webhooks of the present run; nil: this node does not lead.
+	// sending holds the webhooks of the current run, or nil if this node is not the leader.
 	sending atomic.Pointer[map[string]*stream]
-	// testing is held while a test is on its way.
+	// testing is held while a test is in progress.
 	testing sync.Mutex
 }
 
-// settings in force.
+// settings are the settings currently in effect.
 type settings struct {
 	webhooks map[string]config.Webhook
-	// replaced is closed when others take their place.
+	// replaced is closed when new settings replace these.
 	replaced chan struct{}
 }
 
-// New makes a manager. It does no I/O.
+// New creates a manager. It does no I/O.
 func New(webhooks map[string]config.Webhook, deps Deps) *Manager {
 	if deps.Now == nil {
 		deps.Now = time.Now
@@ -84,7 +84,7 @@ func New(webhooks map[string]config.Webhook, deps Deps) *Manager {
 	return m
 }
 
-// Reconfigure changes where events are sent to. A webhook of the same name goes on where it was.
+// Reconfigure changes the webhooks. A webhook that keeps its name keeps its position.
 func (m *Manager) Reconfigure(webhooks map[string]config.Webhook) {
 	before := m.settings.Load()
 	if before != nil && reflect.DeepEqual(before.webhooks, webhooks) {
@@ -124,7 +124,7 @@ func (m *Manager) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// run is sending with the same settings.
+// run is a period of sending with unchanged settings.
 type run struct {
 	*Manager
 	term    uint64
@@ -133,8 +133,9 @@ type run struct {
 	saved map[string]uint64
 }
 
-// begin makes the streams. positions are where those of this leadership were; others go on where
-// the leader before was, and new ones begin with the next event.
+// begin creates the streams. positions holds the positions that webhooks have reached under this
+// leader. Other webhooks continue where the previous leader stopped, and new ones start with the
+// next event.
 func (r *run) begin(ctx context.Context, webhooks map[string]config.Webhook, positions map[string]uint64) error {
 	var newest uint64
 	_, err := r.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) (err error) {
@@ -170,7 +171,7 @@ func (r *run) begin(ctx context.Context, webhooks map[string]config.Webhook, pos
 	return nil
 }
 
-// send returns when ctx ends or other settings are there, and all has stopped.
+// send returns when ctx ends or the settings are replaced, after all its goroutines have stopped.
 func (r *run) send(ctx context.Context, replaced <-chan struct{}) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -195,7 +196,7 @@ func (r *run) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := r.followOnce(ctx); err != nil && ctx.Err() == nil {
 			var compacted *storage.CompactedError
-			if !errors.As(err, &compacted) { // that is one that was too slow, and begins anew
+			if !errors.As(err, &compacted) { // that error means the watcher fell behind; it starts over
 				r.clock.pause(ctx, readRetry)
 			}
 		}
@@ -215,7 +216,7 @@ func (r *run) followOnce(ctx context.Context) error {
 			default:
 			}
 		}
-		// Whoever waits is woken by every write, so this one does not always wait.
+		// Every write wakes a waiting watcher, so pause instead of watching all the time.
 		r.clock.pause(ctx, lookInterval)
 		if _, _, err := watcher.Next(ctx); err != nil {
 			return err
@@ -228,7 +229,7 @@ func (r *run) save(ctx context.Context) {
 	for told := ""; ; {
 		if err := r.saveOnce(ctx); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
-			r.deps.Logger.Warn("how far events were sent is not recorded; it will be tried again", "err", err)
+			r.deps.Logger.Warn("cannot record how far events were sent; it will be tried again", "err", err)
 		}
 		if !r.clock.pause(ctx, saveInterval) {
 			return
@@ -276,7 +277,8 @@ func (m *Manager) streams() map[string]*stream {
 	return nil
 }
 
-// List tells how the webhooks do, by their names. Only the leader knows more than their names.
+// List returns the status of the webhooks, sorted by name. Nodes other than the leader know only
+// the names.
 func (m *Manager) List() []model.WebhookStatus {
 	webhooks, streams := m.settings.Load().webhooks, m.streams()
 	list := make([]model.WebhookStatus, 0, len(webhooks))
@@ -290,7 +292,7 @@ func (m *Manager) List() []model.WebhookStatus {
 	return list
 }
 
-// Warnings are what an operator should know of the webhooks.
+// Warnings returns the webhook problems that an operator should know about.
 func (m *Manager) Warnings() []string {
 	var all []string
 	streams := m.streams()
@@ -300,20 +302,20 @@ func (m *Manager) Warnings() []string {
 			if why == "" {
 				why = "the receiver is slow"
 			}
-			all = append(all, fmt.Sprintf("webhook %s: an event waits for %v: %s", name, late.Round(time.Minute), why))
+			all = append(all, fmt.Sprintf("webhook %s: an event has been waiting for %v: %s", name, late.Round(time.Minute), why))
 		}
 	}
 	return all
 }
 
-// Test sends an event that says nothing, beside those that wait, and tells what came of it.
+// Test sends a test event, bypassing the waiting events, and returns the result.
 func (m *Manager) Test(ctx context.Context, name string) (model.WebhookTest, error) {
 	settings, known := m.settings.Load().webhooks[name]
 	if !known {
-		return model.WebhookTest{}, model.Errorf(model.CodeNotFound, "the settings of the node that leads have no webhook %q", name)
+		return model.WebhookTest{}, model.Errorf(model.CodeNotFound, "the leader's settings have no webhook %q", name)
 	}
 	if !m.testing.TryLock() {
-		return model.WebhookTest{}, model.Errorf(model.CodeUnavailable, "another test is on its way; try again")
+		return model.WebhookTest{}, model.Errorf(model.CodeUnavailable, "another test is in progress; try again")
 	}
 	defer m.testing.Unlock()
 	sender, err := newSender(name, settings, m.clock, m.deps.Agent, m.deps.Logger)

@@ -13,7 +13,7 @@ const (
 	metricWaiting    = "oprc_webhook_waiting_seconds"
 )
 
-// counters are of one webhook.
+// counters are the counters of one webhook.
 type counters struct{ delivered, failed, lost *metrics.Counter }
 
 func newCounters(set *metrics.Set, name string) counters {
@@ -24,7 +24,7 @@ func newCounters(set *metrics.Set, name string) counters {
 	}
 }
 
-// tellWaiting makes the metric of how long the oldest event waits for a webhook.
+// tellWaiting registers the metric for the age of a webhook's oldest waiting event.
 func (m *Manager) tellWaiting(name string) {
 	m.deps.Metrics.GetOrCreateGauge(fmt.Sprintf("%s{webhook=%q}", metricWaiting, name), func() float64 {
 		if s := m.streams()[name]; s != nil {

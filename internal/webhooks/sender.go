@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// maxAnswer is how much of an answer is read, so that its connection can be used again.
+	// maxAnswer is how much of a response is read, so that its connection can be reused.
 	maxAnswer = 64 << 10
 	// idleConnection is how long a connection is kept for the next event.
 	idleConnection = 90 * time.Second
 )
 
-// sender posts messages to one receiver, one after the other and so over one connection.
+// sender posts messages to one receiver, one at a time and therefore over one connection.
 type sender struct {
 	settings  config.Webhook
 	secret    *secretfile.File
@@ -35,10 +35,10 @@ type sender struct {
 	agent     string
 }
 
-// timing is what time is taken from.
+// timing is the source of time.
 type timing struct {
 	now func() time.Time
-	// pause waits, and reports whether it could: false tells that ctx ended before.
+	// pause waits for d. It returns false if ctx ends first.
 	pause func(ctx context.Context, d time.Duration) bool
 }
 
@@ -51,9 +51,10 @@ func newSender(name string, settings config.Webhook, clock timing, agent string,
 	trust := secretfile.NewTLS(secretfile.TLSConfig{CAFile: settings.CAFile}, logger)
 	s := &sender{settings: settings, secret: secretfile.New(settings.SecretFile), clock: clock, agent: agent}
 	s.transport = &http.Transport{
-		// No proxy: it would resolve the name itself, and reach what is not allowed.
-		// One connection per host, not in all: for that the library closes the older one, whose answer
-		// may not have been handed over yet, and what was taken would count as failed.
+		// Use no proxy, because it would resolve the name itself and could reach forbidden
+		// addresses. Limit idle connections per host, not in total: to enforce a total, the library
+		// closes the older connection, possibly before its response was handed over, and an
+		// accepted event would then count as failed.
 		Proxy: nil, DialContext: dialer.DialContext, MaxIdleConnsPerHost: 1, IdleConnTimeout: idleConnection,
 		MaxResponseHeaderBytes: maxAnswer, DisableCompression: true,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -64,7 +65,7 @@ func newSender(name string, settings config.Webhook, clock timing, agent string,
 	return s, nil
 }
 
-// dialTLS trusts whom the files name at that moment.
+// dialTLS trusts the authorities that are in the files at the time of the call.
 func dialTLS(ctx context.Context, dialer *net.Dialer, trust *secretfile.TLS, network, address string) (net.Conn, error) {
 	state, err := trust.State()
 	if err != nil {
@@ -74,7 +75,7 @@ func dialTLS(ctx context.Context, dialer *net.Dialer, trust *secretfile.TLS, net
 	if err != nil {
 		return nil, err
 	}
-	// The library may let a connection be made whose request has ended.
+	// The library may keep dialing after the request has ended.
 	ctx, cancel := context.WithTimeout(ctx, dialer.Timeout)
 	defer cancel()
 	conn, err := dialer.DialContext(ctx, network, address)
@@ -92,7 +93,7 @@ func dialTLS(ctx context.Context, dialer *net.Dialer, trust *secretfile.TLS, net
 
 func (s *sender) close() { s.transport.CloseIdleConnections() }
 
-// target is what may be shown of an address.
+// target returns the part of a webhook's URL that is safe to show.
 func target(settings config.Webhook) string {
 	u, err := url.Parse(settings.URL.Reveal())
 	if err != nil {
@@ -101,20 +102,20 @@ func target(settings config.Webhook) string {
 	return u.Scheme + "://" + u.Host
 }
 
-// failure says why a message was not taken.
+// failure is the reason why a message was not accepted.
 type failure struct {
 	error
-	// after is how long the receiver wants to be left alone.
+	// after is how long the receiver asked us to wait.
 	after time.Duration
-	// refused: the receiver says that the message itself is at fault.
+	// refused is true if the receiver blames the message itself.
 	refused bool
 }
 
-// errLate ends requests that take too long.
+// errLate cancels requests that take too long.
 var errLate = errors.New("no answer in time")
 
-// post sends a message; nil: the receiver has taken it. Errors do not quote the address, which
-// may hold a token.
+// post sends a message, and returns nil if the receiver accepted it. Errors do not quote the URL,
+// which may contain a token.
 func (s *sender) post(ctx context.Context, m message) *failure {
 	content, err := s.secret.Read()
 	if err != nil {
@@ -133,7 +134,7 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 	}()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.settings.URL.Reveal(), bytes.NewReader(m.body))
 	if err != nil {
-		return &failure{error: errors.New("the address is no URL")}
+		return &failure{error: errors.New("the address is not a URL")}
 	}
 	now := s.clock.now()
 	request.Header.Set("Content-Type", contentType)
@@ -145,14 +146,14 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 	if err != nil {
 		return &failure{error: reason(ctx, err)}
 	}
-	// What is read is of no interest, nor whether that works: the status has said all.
+	// Only the status matters, so ignore the body and any read error.
 	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer)
 	_ = response.Body.Close()
 	switch code := response.StatusCode; {
 	case code >= 200 && code < 300:
 		return nil
 	case code >= 300 && code < 400:
-		return &failure{error: fmt.Errorf("it answers %d: a redirect is not followed; the settings must have the address that it leads to", code)}
+		return &failure{error: fmt.Errorf("it answers %d: a redirect is not followed; configure the address that it leads to", code)}
 	case code == http.StatusGone:
 		return &failure{error: errors.New("it answers 410 Gone, and is left alone for a day: change its url, or remove the webhook"), after: longestRefusal, refused: true}
 	default:
@@ -163,7 +164,7 @@ func (s *sender) post(ctx context.Context, m message) *failure {
 	}
 }
 
-// reason words an error without the address.
+// reason rewrites an error so that it does not contain the URL.
 func reason(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, errLate) {
 		return cause
@@ -175,7 +176,7 @@ func reason(ctx context.Context, err error) error {
 	return err
 }
 
-// retryAfter reads the header of that name: seconds, or a date.
+// retryAfter parses the Retry-After header: seconds, or a date.
 func retryAfter(text string, now time.Time) time.Duration {
 	after := time.Duration(0)
 	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {

@@ -13,12 +13,12 @@ import (
 
 const (
 	secretPrefix = "whsec_"
-	// shortestSecret and longestSecret are the bounds of Standard Webhooks, in bytes.
+	// shortestSecret and longestSecret are the limits that Standard Webhooks sets, in bytes.
 	shortestSecret = 24
 	longestSecret  = 64
 )
 
-// parseSecrets reads the secrets in a file, one in each line. Errors do not quote them.
+// parseSecrets parses the secrets in a file, one per line. Errors do not quote them.
 func parseSecrets(text string) ([][]byte, error) {
 	var secrets [][]byte
 	for number, line := range strings.Split(text, "\n") {
@@ -28,7 +28,7 @@ func parseSecrets(text string) ([][]byte, error) {
 		}
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line, secretPrefix))
 		if err != nil || len(secret) < shortestSecret || len(secret) > longestSecret {
-			return nil, fmt.Errorf("line %d is no secret, which is %s and %d to %d bytes in base64: echo whsec_$(openssl rand -base64 32) makes one",
+			return nil, fmt.Errorf("line %d is not a secret, which must be %s followed by %d to %d bytes in base64: create one with echo whsec_$(openssl rand -base64 32)",
 				number+1, secretPrefix, shortestSecret, longestSecret)
 		}
 		secrets = append(secrets, secret)
@@ -39,8 +39,8 @@ func parseSecrets(text string) ([][]byte, error) {
 	return secrets, nil
 }
 
-// sign makes the header webhook-signature: a signature by each secret, so that a receiver may
-// know any of them.
+// sign builds the webhook-signature header. It has one signature per secret, so a receiver needs to
+// know only one of them.
 func sign(secrets [][]byte, id string, at time.Time, body []byte) string {
 	signatures := make([]string, len(secrets))
 	for i, secret := range secrets {

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// pageEvents and pageBytes bound what a webhook reads of the events at once.
+	// pageEvents and pageBytes limit how many events a webhook reads at once.
 	pageEvents = 100
 	pageBytes  = 256 << 10
 	// firstRetry is the pause after the first failure; it doubles up to longestRetry.
 	firstRetry   = time.Second
 	longestRetry = time.Minute
-	// longestRefusal is how long a message that the receiver refuses holds up later ones.
+	// longestRefusal is how long a refused message can hold up later ones.
 	longestRefusal = 24 * time.Hour
 )
 
@@ -33,25 +33,26 @@ type stream struct {
 	clock    timing
 	sender   *sender
 	counters counters
-	// wake says that there may be new events.
+	// wake signals that there may be new events.
 	wake chan struct{}
-	// known is closed once the position that this began at is replicated: what follows it is
-	// then sent, whoever leads.
+	// known is closed once the starting position is replicated. From then on, any leader will send
+	// the events after it.
 	known chan struct{}
-	// refusedSince is since when the receiver does nothing but refuse the message that waits. Only run uses it.
+	// refusedSince is the time since which the receiver has refused every attempt to send the
+	// waiting message. Only run uses it.
 	refusedSince time.Time
 
 	mu sync.Mutex // guards the fields below
-	// position is the sequence of the newest event that need not be sent any more.
+	// position is the sequence of the newest event that no longer needs to be sent.
 	position uint64
 	status   model.WebhookStatus
 	failures int
 }
 
-// page is some of the events that follow a position.
+// page is a batch of the events that follow a position.
 type page struct {
 	messages []message
-	// end is the position after all of them, and more says that others follow.
+	// end is the position after the batch, and more is true if further events follow.
 	end  uint64
 	more bool
 }
@@ -86,8 +87,8 @@ func (s *stream) run(ctx context.Context) {
 	}
 }
 
-// read returns what is to be sent next. Where events are missing, that is said alone, so that
-// it can be said anew when more are missing by the time that the receiver listens.
+// read returns the next messages to send. If events are missing, it returns only the message about
+// the loss, so that the message can be rebuilt if more are lost before the receiver is back.
 func (s *stream) read(ctx context.Context) (page, error) {
 	type found struct {
 		event    model.Event
@@ -102,7 +103,7 @@ func (s *stream) read(ctx context.Context) (page, error) {
 		if err != nil {
 			return err
 		}
-		if newest < after { // another state took the place of the one that this was about
+		if newest < after { // the state that this position referred to has been replaced
 			p.end = newest
 			return nil
 		}
@@ -127,7 +128,7 @@ func (s *stream) read(ctx context.Context) (page, error) {
 	}
 	cluster := s.store.Status().ClusterID
 	if loss != nil {
-		m, err := newLoss(cluster, after+1, p.end, loss.At, "made room for newer ones before they could be sent; some may have been for this receiver")
+		m, err := newLoss(cluster, after+1, p.end, loss.At, "were discarded for newer ones before they could be sent; some may have been for this receiver")
 		p.messages = []message{m}
 		return p, err
 	}
@@ -141,7 +142,7 @@ func (s *stream) read(ctx context.Context) (page, error) {
 	return p, nil
 }
 
-// send reports whether all messages were taken or given up. If not, they are to be read again.
+// send reports whether all messages were accepted or given up on. If not, they must be read again.
 func (s *stream) send(ctx context.Context, messages []message) bool {
 	for _, m := range messages {
 		if !s.sendOne(ctx, m) {
@@ -152,8 +153,8 @@ func (s *stream) send(ctx context.Context, messages []message) bool {
 	return true
 }
 
-// sendOne tries until the receiver takes a message, or has refused it for a day. News of a loss is
-// tried once: more may be lost by the next attempt.
+// sendOne retries until the receiver accepts the message or has refused it for a day. A message
+// about a loss is tried only once, because more events may be lost before the next attempt.
 func (s *stream) sendOne(ctx context.Context, m message) bool {
 	for {
 		s.begin(m)
@@ -177,8 +178,8 @@ func (s *stream) sendOne(ctx context.Context, m message) bool {
 	}
 }
 
-// giveUp passes over a message, and tells the receiver in its place. A receiver that refuses the
-// news, too, gets the next event all the same.
+// giveUp skips a message, and sends the receiver a notice instead. If the receiver refuses the
+// notice too, it still gets the next event.
 func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 	lost := max(m.lost, 1)
 	news, err := newLoss(s.store.Status().ClusterID, m.sequence-lost+1, m.sequence, m.at, "could not be sent: this receiver refused for a day")
@@ -190,7 +191,7 @@ func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 			break
 		}
 	}
-	s.logger.Warn("an event is given up: the receiver refused it for a day", "webhook", s.name, "sequence", m.sequence, "err", refusal)
+	s.logger.Warn("giving up on an event: the receiver refused it for a day", "webhook", s.name, "sequence", m.sequence, "err", refusal)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.position, s.status.WaitingSince, s.status.NextAttempt = m.sequence, nil, nil
@@ -199,7 +200,7 @@ func (s *stream) giveUp(ctx context.Context, m message, refusal *failure) bool {
 	return true
 }
 
-// at is the position.
+// at returns the position.
 func (s *stream) at() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,7 +213,7 @@ func (s *stream) advance(to uint64) {
 	s.position = to
 }
 
-// begin notes the event that is waited with.
+// begin records the message that is now being sent.
 func (s *stream) begin(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -229,18 +230,18 @@ func (s *stream) delivered(m message) {
 	if m.lost > 0 {
 		s.counters.lost.Add(int(m.lost)) //nolint:gosec // a count
 		s.status.Lost += m.lost
-		s.logger.Warn("events were lost: they made room for newer ones before the receiver took them", "webhook", s.name, "events", m.lost)
+		s.logger.Warn("events were lost: they were discarded for newer ones before the receiver accepted them", "webhook", s.name, "events", m.lost)
 	} else {
 		s.counters.delivered.Inc()
 		s.status.Delivered++
 	}
 	if s.failures > 0 {
-		s.logger.Info("webhook takes events again", "webhook", s.name, "failures", s.failures)
+		s.logger.Info("webhook accepts events again", "webhook", s.name, "failures", s.failures)
 	}
 	s.failures, s.status.Error = 0, ""
 }
 
-// failed notes why an event is still here, and returns how long to wait before the next attempt.
+// failed records why an event was not delivered, and returns the backoff before the next attempt.
 func (s *stream) failed(err error, least time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,12 +251,12 @@ func (s *stream) failed(err error, least time.Duration) time.Duration {
 	s.status.Failed++
 	s.counters.failed.Inc()
 	if s.failures++; s.failures == 1 {
-		s.logger.Warn("webhook takes no event; it is tried again", "webhook", s.name, "err", err)
+		s.logger.Warn("webhook does not accept events; retrying", "webhook", s.name, "err", err)
 	}
 	return pause
 }
 
-// waiting is how old the oldest event is that the receiver has not taken.
+// waiting returns the age of the oldest event that the receiver has not accepted.
 func (s *stream) waiting() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -271,7 +272,7 @@ func (s *stream) describe() model.WebhookStatus {
 	return s.status
 }
 
-// hold notes why nothing is sent yet; "": it begins.
+// hold records why nothing is being sent yet. "" means that sending starts.
 func (s *stream) hold(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
