@@ -16,24 +16,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A found document is what the control plane holds of one that the resource describes.
+// found is the control plane's version of a document that the resource describes.
 type found struct {
 	kind, name string
 	exists     bool
 	generation int64
-	// created is when it was made; "": that is not known.
+	// created is the document's creation time, or "" if unknown.
 	created string
-	// version is that of what was compared; 0: there is none.
+	// version is the version that was compared, or 0 if the document does not exist.
 	version uint64
-	// write: it is to become what the resource says.
+	// write is true if the document must be updated to match the resource.
 	write bool
-	// edited: somebody else has changed or deleted it; how says it in a line or more.
+	// edited is true if another client changed or deleted the document. how describes the change,
+	// in one or more lines.
 	edited bool
 	how    string
-	// returned: the deployment was rolled back, and stays there.
+	// returned is true if the deployment was rolled back, and is left that way.
 	returned bool
 	ready    finding
-	// deployment, if it is one.
+	// deployment is set if the document is a deployment.
 	deployment *model.Deployment
 }
 
@@ -80,14 +81,14 @@ func (m *memo) GetCluster(ctx context.Context, name string) (model.Cluster, erro
 	return ask(m.clusters, name, func() (model.Cluster, error) { return m.api.GetCluster(ctx, name) })
 }
 
-// compare looks at what the control plane holds of the documents in set, and carries over to them
-// what people have switched there.
+// compare compares the documents in set with the control plane's versions, and copies into them the
+// switches that users have set there.
 func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, error) {
 	stored := newMemo(r.api)
 	if err := r.keepSwitches(ctx, stored, set); err != nil {
 		return nil, err
 	}
-	all := []found{} // also of none: that is known then
+	all := []found{} // non-nil even if empty, because nil means unknown
 	for i := range set.Clusters {
 		wanted := &set.Clusters[i]
 		present, err := stored.GetCluster(ctx, wanted.Name)
@@ -111,7 +112,7 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 	for i := range set.Deployments {
 		wanted := &set.Deployments[i]
 		present, err := stored.GetDeployment(ctx, wanted.Key)
-		// What a rollback and a permission have noted is no other wish.
+		// Fields set by a rollback or a permission do not count as a different desired state.
 		alike, returned := *wanted, uint64(0)
 		if present.Rollout != nil && (wanted.Rollout == nil || wanted.Rollout.ReturnTo == 0) {
 			returned = present.Rollout.ReturnTo
@@ -133,7 +134,7 @@ func (r *resource) compare(ctx context.Context, set *manifest.Set) ([]found, err
 	return all, nil
 }
 
-// judge decides what is to be done with a document. missing is the error of reading it.
+// judge decides what to do with a document. missing is the error from reading it.
 func judge[T any](r *resource, kind, name string, wanted, present T, meta model.Meta, returned uint64, encode func(T) ([]byte, error), missing error) (found, error) {
 	generation := int64(meta.Generation)
 	f := found{kind: kind, name: name, exists: missing == nil, generation: generation, version: meta.ResourceVersion}
@@ -167,7 +168,7 @@ func judge[T any](r *resource, kind, name string, wanted, present T, meta model.
 		f.write = true
 	case returned != 0:
 		f.returned = true
-	case generation == last.Generation && (last.Created == "" || last.Created == f.created): // it is what was written, in other words
+	case generation == last.Generation && (last.Created == "" || last.Created == f.created): // the same content as was written, in a different form
 	default:
 		f.write, f.edited = true, true
 		f.how = difference(wanted, present, encode)
@@ -175,7 +176,7 @@ func judge[T any](r *resource, kind, name string, wanted, present T, meta model.
 	return f, nil
 }
 
-// difference is what somebody has changed, line by line.
+// difference describes another client's change, line by line.
 func difference[T any](wanted, present T, encode func(T) ([]byte, error)) string {
 	before, err := manifest.Text(wanted, encode)
 	after, unwritten := manifest.Text(present, encode)
@@ -191,8 +192,7 @@ func difference[T any](wanted, present T, encode func(T) ([]byte, error)) string
 	return strings.Join(lines, "\n")
 }
 
-// keepSwitches keeps a pause, a cordon and a drain, except where the resource itself says
-// whether there is one.
+// keepSwitches preserves a pause, a cordon and a drain, unless the resource sets them explicitly.
 func (r *resource) keepSwitches(ctx context.Context, stored manifest.Stored, set *manifest.Set) error {
 	said := manifest.Set{Clusters: slices.Clone(set.Clusters), Deployments: slices.Clone(set.Deployments)}
 	if _, err := set.KeepSwitches(ctx, stored, func(model.Deployment, model.Deployment) error { return nil }); err != nil {

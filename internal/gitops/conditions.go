@@ -13,22 +13,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Reasons of conditions, besides those that the control plane gives for its deployments.
+// Reasons of conditions, in addition to those that the control plane reports for its deployments.
 const (
 	reasonSynced      = "Synced"
 	reasonRunning     = "Running"
 	reasonProgressing = "Progressing"
-	// reasonInvalid: the resource breaks a rule. reasonRefused: the control plane does not take it as things are.
+	// reasonInvalid: the resource breaks a rule. reasonRefused: the control plane does not accept
+	// it in its current state.
 	reasonInvalid, reasonRefused = "Invalid", "Refused"
 	// reasonUnavailable: the control plane does not answer.
 	reasonUnavailable = "Unavailable"
-	// reasonOwned: another resource describes the same document, and is older.
+	// reasonOwned: an older resource describes the same document.
 	reasonOwned      = "OwnedByAnother"
 	reasonRolledBack = "RolledBack"
 	reasonDeleting   = "Deleting"
 )
 
-// finding is what a condition says.
+// finding is the content of a condition.
 type finding struct {
 	status          metav1.ConditionStatus
 	reason, message string
@@ -37,11 +38,11 @@ type finding struct {
 func isTrue(reason, message string) finding  { return finding{metav1.ConditionTrue, reason, message} }
 func isFalse(reason, message string) finding { return finding{metav1.ConditionFalse, reason, message} }
 
-// patience is how long something may be refused before somebody has to look: what it needs may be
-// applied a moment later.
+// patience is how long a resource may be refused before it needs attention. Something that it
+// depends on may be applied a moment later.
 const patience = 30 * time.Second
 
-// tell writes the conditions. ready counts only if the resource is synced.
+// tell writes the conditions. ready is used only if the resource is synced.
 func (r *resource) tell(ctx context.Context, next Status, synced, ready finding, stalled bool) error {
 	next.Conditions = append([]metav1.Condition(nil), r.status.Conditions...)
 	why := ready
@@ -53,7 +54,7 @@ func (r *resource) tell(ctx context.Context, next Status, synced, ready finding,
 	case metav1.ConditionFalse:
 		ready = synced
 	case metav1.ConditionUnknown:
-		// Nobody knows, so what was last seen holds.
+		// The state is unknown, so keep the last observation.
 		next.ObservedGeneration = r.status.ObservedGeneration
 		ready = synced
 		if last := meta.FindStatusCondition(next.Conditions, Ready); last != nil {
@@ -77,7 +78,7 @@ func (r *resource) tell(ctx context.Context, next Status, synced, ready finding,
 	return r.save(ctx, next)
 }
 
-// cut keeps a message short enough for a status that everybody watches.
+// cut truncates a message, because many clients watch the status.
 func cut(message string) string {
 	const most = 4 << 10
 	if len(message) > most {
@@ -86,13 +87,13 @@ func cut(message string) string {
 	return message
 }
 
-// refusedLong tells whether the resource has been refused for longer than patience.
+// refusedLong reports whether the resource has been refused for longer than patience.
 func (r *resource) refusedLong() bool {
 	last := meta.FindStatusCondition(r.status.Conditions, Synced)
 	return last != nil && last.Status == metav1.ConditionFalse && last.Reason == reasonRefused && time.Since(last.LastTransitionTime.Time) >= patience
 }
 
-// fail tells what an error of the control plane means for the resource, which is tried again.
+// fail reports an error from the control plane in the resource's status. The resource is retried.
 func (r *resource) fail(ctx context.Context, next Status, err error) (time.Duration, error) {
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
@@ -104,13 +105,14 @@ func (r *resource) fail(ctx context.Context, next Status, err error) (time.Durat
 	}
 	message := err.Error()
 	if away, ok := errors.AsType[*client.UnreachableError](err); ok {
-		// Without the cause, which names other ports each time: each new text is a change that everybody sees.
+		// Omit the cause, which has different ports each time: every new text is a change that all
+		// watchers see.
 		message = "cannot reach " + strings.Join(away.Servers, ", ")
 	}
 	return tryAgain, r.tell(ctx, next, finding{metav1.ConditionUnknown, reasonUnavailable, message}, finding{}, false)
 }
 
-// howIsDeployment tells whether a deployment runs as it should.
+// howIsDeployment reports whether a deployment runs as it should.
 func howIsDeployment(d *model.Deployment) finding {
 	name := "deployment/" + d.Key + ": "
 	if d.DeletionRequestedAt != nil {
@@ -119,7 +121,8 @@ func howIsDeployment(d *model.Deployment) finding {
 	if d.ObservedGeneration < d.Generation {
 		return isFalse(reasonProgressing, name+"is not planned yet")
 	}
-	// Without a plan, or with a rollout that stands still, the others follow from that.
+	// Report a missing plan or a stalled rollout first, because the other conditions follow from
+	// them.
 	for _, kind := range []string{model.ConditionPlanned, model.ConditionProgressing, model.ConditionReady} {
 		for _, c := range d.Conditions {
 			if c.Type == kind && c.Status == model.ConditionFalse {
@@ -136,11 +139,11 @@ func howIsDeployment(d *model.Deployment) finding {
 	return isTrue(reasonRunning, "")
 }
 
-// howIsCluster tells whether a cluster can be used.
+// howIsCluster reports whether a cluster is usable.
 func howIsCluster(c *model.Cluster) finding {
 	switch {
 	case c.Health == nil || c.Health.Status == "" || c.Health.Status == model.ClusterUnknown:
-		return isFalse(reasonProgressing, "nobody has asked the cluster yet")
+		return isFalse(reasonProgressing, "the cluster has not been probed yet")
 	case c.Health.Status != model.ClusterHealthy:
 		reason := c.Health.Reason
 		if reason == "" {

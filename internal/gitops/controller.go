@@ -26,40 +26,42 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Config says what is kept, and where.
+// Config sets which resources are synced, and to where.
 type Config struct {
 	Kubernetes dynamic.Interface
-	// Namespaces that are watched, and the project that each one's documents are in; "": the
-	// default one, or the only one in which the token may write.
+	// Namespaces maps each watched namespace to the project of its documents. "" means the default
+	// project, or the only one in which the token may write.
 	Namespaces map[string]string
-	// Client makes a client of the control plane for a project.
+	// Client creates a control plane client for a project.
 	Client func(project string) (*client.Client, error)
 	Logger *slog.Logger
-	// Grace is how long a document stays that its resource does not describe any more: another
-	// one may come to do so. 0: DefaultGrace.
+	// Grace is how long a document is kept after its resource stops describing it, in case another
+	// resource takes it over. 0 means DefaultGrace.
 	Grace time.Duration
 }
 
-// DefaultGrace is more than an apply of many resources takes, or a step of Argo CD.
+// DefaultGrace is longer than an apply of many resources, or one step of Argo CD.
 const DefaultGrace = 30 * time.Second
 
 const (
-	// workers deal with resources at the same time. Each waits more than it computes.
+	// workers is the number of resources that are reconciled concurrently. Workers mostly wait for
+	// I/O.
 	workers = 4
-	// callTimeout bounds one request to Kubernetes.
+	// callTimeout is the timeout for one request to Kubernetes.
 	callTimeout = 15 * time.Second
-	// What failed is tried again after soonest, then ever later, up to latest.
+	// Failures are retried with a backoff that grows from soonest to latest.
 	soonest, latest = 200 * time.Millisecond, 10 * time.Second
-	// linger is what may take longer than the program is to run: less than a pod has to end.
+	// linger is how long work may continue after the program is told to stop. It is less than a
+	// pod's grace period.
 	linger = 5 * time.Second
-	// lookAgain is after how long everything is looked at without a reason.
+	// lookAgain is the interval at which everything is reconciled even if nothing changed.
 	lookAgain = 5 * time.Minute
 )
 
 // byDocument is the index of resources by the documents that they describe or have written.
 const byDocument = "document"
 
-// item is a resource that is to be looked at.
+// item is a resource to reconcile.
 type item struct{ kind, namespace, name string }
 
 type controller struct {
@@ -68,15 +70,15 @@ type controller struct {
 	stores  []cache.SharedIndexInformer
 	clients map[string]*client.Client
 
-	// mu is held for moments only.
+	// mu is held only briefly.
 	mu sync.Mutex
-	// refused are resources that may be taken once something else has changed.
+	// refused holds the resources that may be accepted once something else changes.
 	refused map[item]bool
-	// dropped is since when a resource does not describe a document that it has written.
+	// dropped records when a resource stopped describing a document that it has written.
 	dropped map[string]time.Time
 }
 
-// Run keeps the documents of the control plane as the resources say, until ctx ends.
+// Run keeps the control plane's documents in sync with the resources until ctx ends.
 func Run(ctx context.Context, cfg Config) error {
 	if cfg.Grace == 0 {
 		cfg.Grace = DefaultGrace
@@ -122,13 +124,13 @@ func Run(ctx context.Context, cfg Config) error {
 // store watches the resources of a kind in a namespace.
 func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, error) {
 	resources := c.Kubernetes.Resource(resourceOf(kind)).Namespace(namespace)
-	// told: the log says that these cannot be read.
+	// told is true once the failure to read these resources has been logged.
 	var told atomic.Bool
 	store := cache.NewSharedIndexInformer(&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
 			return resources.List(ctx, o)
 		},
-		// Only a watch shows that all is well again: the library lists only where it has to.
+		// Only a successful watch shows recovery, because the library lists only when it has to.
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
 			changes, err := resources.Watch(ctx, o)
 			if err == nil && told.Swap(false) {
@@ -144,7 +146,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		switch {
 		case ctx.Err() != nil, errors.Is(err, io.EOF), apierrors.IsResourceExpired(err), apierrors.IsGone(err), told.Swap(true): // nothing new
 		case apierrors.IsNotFound(err):
-			c.Logger.Warn("this Kubernetes does not know the resources: make crds-deploy, or install chart oprc-pm-crds", "kind", kind, "namespace", namespace)
+			c.Logger.Warn("the resource definitions are not installed in Kubernetes: run make crds-deploy, or install chart oprc-pm-crds", "kind", kind, "namespace", namespace)
 		default:
 			c.Logger.Warn("cannot watch resources", "kind", kind, "namespace", namespace, "error", err)
 		}
@@ -158,7 +160,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		}
 		if o, ok := object.(*unstructured.Unstructured); ok {
 			c.queue.Add(item{kind, namespace, o.GetName()})
-			// Who has a document may be another one now.
+			// The owner of a document may have changed.
 			for _, id := range documentsOf(o) {
 				c.look(id)
 			}
@@ -168,7 +170,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		AddFunc: changed, DeleteFunc: changed, UpdateFunc: func(before, after any) {
 			if was, is := before.(*unstructured.Unstructured), after.(*unstructured.Unstructured); was == is || !onlyStatus(was, is) {
 				changed(after)
-				// What it has ceased to describe is another one's now.
+				// Documents that it no longer describes may now belong to another resource.
 				for _, id := range documentsOf(was) {
 					c.look(id)
 				}
@@ -178,13 +180,13 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 	return store, err
 }
 
-// onlyStatus tells whether nothing but the status has changed, which is written here.
+// onlyStatus reports whether only the status changed, which this controller writes itself.
 func onlyStatus(was, is *unstructured.Unstructured) bool {
 	return was.GetResourceVersion() != is.GetResourceVersion() && was.GetGeneration() == is.GetGeneration() && was.GetUID() == is.GetUID() &&
 		was.GetDeletionTimestamp().Equal(is.GetDeletionTimestamp()) && maps.Equal(was.GetAnnotations(), is.GetAnnotations()) && slices.Equal(was.GetFinalizers(), is.GetFinalizers())
 }
 
-// look has the resources looked at that describe a document, or have written it.
+// look queues the resources that describe a document or have written it.
 func (c *controller) look(id string) {
 	for _, o := range c.concerned(id) {
 		c.queue.Add(item{o.GetKind(), o.GetNamespace(), o.GetName()})
@@ -200,13 +202,13 @@ func (c *controller) lookAtAll() {
 	}
 }
 
-// work deals with one resource after the other.
+// work reconciles one resource after another.
 func (c *controller) work(ctx context.Context) {
 	synced := make([]cache.InformerSynced, len(c.stores))
 	for i, store := range c.stores {
 		synced[i] = store.HasSynced
 	}
-	// Before all are known, a document may seem to be nobody's.
+	// Until all resources are known, a document may wrongly appear to have no owner.
 	if !cache.WaitForCacheSync(ctx.Done(), synced...) {
 		return
 	}
@@ -220,7 +222,7 @@ func (c *controller) work(ctx context.Context) {
 		end()
 		switch {
 		case err != nil && ctx.Err() == nil:
-			c.Logger.Warn("cannot deal with a resource; it is tried again", "kind", next.kind, "namespace", next.namespace, "name", next.name, "error", err)
+			c.Logger.Warn("cannot reconcile a resource; retrying", "kind", next.kind, "namespace", next.namespace, "name", next.name, "error", err)
 			c.queue.AddRateLimited(next)
 		case again == tryAgain:
 			c.queue.AddRateLimited(next)
@@ -234,8 +236,9 @@ func (c *controller) work(ctx context.Context) {
 	}
 }
 
-// finishing is a context that lasts a moment longer than ctx: what was written when the program is
-// told to end is to be noted, too, as the resource may say something else when it starts again.
+// finishing returns a context that outlives ctx briefly. A write made just as the program is told
+// to stop must still be recorded in the status, because the resource may have changed by the next
+// start.
 func finishing(ctx context.Context) (longer context.Context, end func()) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
@@ -245,11 +248,11 @@ func finishing(ctx context.Context) (longer context.Context, end func()) {
 	return longer, func() { stop(); cancel() }
 }
 
-// tryAgain is for what failed: soon, and ever later.
+// tryAgain requests a retry with backoff.
 const tryAgain = -1
 
-// deal looks at a resource as it is now. Its first result is after how long that is to be done
-// again; 0: when something changes.
+// deal reconciles the current version of a resource. Its first result is the time until the next
+// reconcile; 0 means only when something changes.
 func (c *controller) deal(ctx context.Context, i item) (time.Duration, error) {
 	r, err := c.read(ctx, i)
 	if apierrors.IsNotFound(err) {
@@ -265,7 +268,7 @@ func (c *controller) deal(ctx context.Context, i item) (time.Duration, error) {
 	return r.keep(ctx)
 }
 
-// read reads a resource from Kubernetes itself: what the watch tells may be old.
+// read reads a resource directly from Kubernetes, because the watch's copy may be stale.
 func (c *controller) read(ctx context.Context, i item) (*resource, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -276,7 +279,7 @@ func (c *controller) read(ctx context.Context, i item) (*resource, error) {
 	return c.resource(object)
 }
 
-// note remembers whether a resource waits for a change of something else.
+// note records whether a resource is waiting for something else to change.
 func (c *controller) note(i item, refused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,15 +1,15 @@
-// Package gitops keeps the documents of a control plane as resources in Kubernetes say:
-// OPackage, OClassDeployment and OCluster of pm.oaas.io. Whoever can apply these there, Argo CD
-// and Flux included, runs packages here.
+// Package gitops keeps the documents of a control plane in sync with Kubernetes resources:
+// OPackage, OClassDeployment and OCluster of pm.oaas.io. Anyone who can apply these resources,
+// including Argo CD and Flux, can run packages in the control plane.
 //
-// It is a client of the API like any other, with no more rights than its token has, and watches
-// both sides. All that it remembers is in the status of the resources, and all that it does may
-// be done again, so it can end at any moment.
+// It is an ordinary client of the API, with only the rights of its token, and it watches both
+// sides. It keeps all its state in the status of the resources, and all its actions can be
+// repeated, so it can stop at any moment.
 //
-// What must not come in: rules about packages and deployments. The API refuses what is wrong, and
-// the resource says why.
+// This package must not contain rules about packages and deployments. The API refuses invalid
+// documents, and the resource's status shows why.
 //
-// Goroutines and locks: Run starts a watch of each kind in each namespace, one of the control
-// plane for each project, and the workers, and waits for all. What they share has a lock of its
-// own in front of it.
+// Goroutines and locks: Run starts one watch per kind and namespace, one watch of the control plane
+// per project, and the workers, and waits for them all. Each piece of shared state has its own
+// lock, declared just before it.
 package gitops

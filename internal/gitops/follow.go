@@ -10,28 +10,29 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// pause is the time between two attempts to follow the control plane.
+// pause is the time between attempts to watch the control plane.
 const pause = 2 * time.Second
 
-// follow has resources looked at when their documents change in the control plane, until ctx ends.
+// follow queues resources when their documents change in the control plane, until ctx ends.
 func (c *controller) follow(ctx context.Context, api *client.Client) {
 	told := false
 	for ctx.Err() == nil {
 		err := c.followOnce(ctx, api, func() {
 			if told {
-				c.Logger.Info("the control plane can be followed again")
+				c.Logger.Info("watching the control plane again")
 			}
 			told = false
 		})
 		if ctx.Err() == nil && !told {
-			c.Logger.Warn("cannot follow the control plane; it is tried again", "error", err)
+			c.Logger.Warn("cannot watch the control plane; retrying", "error", err)
 			told = true
 		}
 		wait.For(ctx, wait.Jitter(pause, 0.25))
 	}
 }
 
-// followOnce looks at all, since nobody knows what was missed, and then at what changes.
+// followOnce first queues all resources, because changes may have been missed, and then those whose
+// documents change.
 func (c *controller) followOnce(ctx context.Context, api *client.Client, begun func()) error {
 	list, err := api.ListRaw(ctx, client.Resource(client.Deployments), url.Values{}, 1)
 	if err != nil {
@@ -51,7 +52,7 @@ func (c *controller) followOnce(ctx context.Context, api *client.Client, begun f
 			kind = storage.KindCluster
 		}
 		c.look(string(kind) + "/" + change.Key)
-		// A package that was missing is there, or what was in the way is gone.
+		// A missing package may have appeared, or a conflicting document may be gone.
 		if change.Type == storage.EventDelete || change.Kind == storage.KindPackage || change.Kind == storage.KindCluster {
 			c.lookAtRefused()
 		}

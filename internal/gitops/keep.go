@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// keep makes the control plane hold what the resource says, and tells how that is. For its
-// results see controller.deal.
+// keep brings the control plane in line with the resource, and writes the outcome to the status.
+// For its results, see controller.deal.
 func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	if err := r.hold(ctx, true); err != nil {
 		return 0, err
@@ -43,12 +43,12 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 		}
 		return r.fail(ctx, next, err)
 	}
-	// What is in the way of a package may be what this resource dropped together with its class.
+	// A package may be blocked by a deployment that this resource dropped together with its class.
 	left, again, unpruned := r.prune(ctx)
 	next.Written = append(next.Written, left...)
 	if err != nil && unpruned == nil && len(left) > 0 {
 		r.c.note(r.item, true)
-		return again, r.tell(ctx, next, isFalse(reasonProgressing, "waits until what this resource dropped is deleted: "+problemsOf(err)), finding{}, false)
+		return again, r.tell(ctx, next, isFalse(reasonProgressing, "waiting until the documents that this resource dropped are deleted: "+problemsOf(err)), finding{}, false)
 	}
 	if err = cmp.Or(err, unpruned); err != nil {
 		return r.fail(ctx, next, err)
@@ -70,16 +70,17 @@ func (r *resource) keep(ctx context.Context) (time.Duration, error) {
 	return again, r.tell(ctx, next, synced, ready, synced.status != "True")
 }
 
-// attempts is how often documents are written while others change them at the same moment. What is
-// observed of a deployment changes it, too.
+// attempts is how often a write is tried when it conflicts with concurrent changes. Status updates
+// also change a deployment.
 const attempts = 10
 
-// settle writes what is not as the set says, and returns how it is then, and what was written: after
-// an error how it was last seen, nil if it never was, and what may have been written.
+// settle writes the documents that differ from the set. It returns their resulting state, and what
+// was written. After an error, it returns their last seen state (nil if never seen), and what may
+// have been written.
 func (r *resource) settle(ctx context.Context, wanted manifest.Set) (documents []found, wrote map[string]Written, err error) {
 	wrote = map[string]Written{}
 	for range attempts {
-		// What is kept of the switches is decided anew.
+		// Decide again which switches to preserve.
 		set := wanted
 		set.Clusters, set.Deployments = slices.Clone(wanted.Clusters), slices.Clone(wanted.Deployments)
 		var seen []found
@@ -97,8 +98,9 @@ func (r *resource) settle(ctx context.Context, wanted manifest.Set) (documents [
 	return documents, wrote, err
 }
 
-// writtenAfter is what the status says of the documents afterwards. When one is refused, the others are
-// noted all the same: a rollback of them stays, and they go when the resource drops them.
+// writtenAfter returns the status's list of documents after a write. If one document is refused,
+// the others are still listed, so that a rollback of them is kept, and they are deleted when the
+// resource drops them.
 func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Written {
 	var all []Written
 	for _, f := range documents {
@@ -110,7 +112,7 @@ func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Wr
 		case last != nil && !written && (f.write || last.From == r.object.GetGeneration()):
 			kept := *last
 			if !f.write && kept.Generation == f.generation {
-				kept.Created = f.created // earlier programs did not note it
+				kept.Created = f.created // earlier releases did not record it
 			}
 			all = append(all, kept)
 		case !f.write:
@@ -120,8 +122,8 @@ func writtenAfter(r *resource, documents []found, wrote map[string]Written) []Wr
 	return all
 }
 
-// write stores the documents that are to be written, and notes them in wrote. A pause, a cordon or a
-// rollback since they were read is not written over: that fails.
+// write stores the documents that need writing, and records them in wrote. It fails rather than
+// overwrite a pause, a cordon or a rollback made since they were read.
 func (r *resource) write(ctx context.Context, set manifest.Set, documents []found, wrote map[string]Written) error {
 	put := func(kind, name string, write func(o client.WriteOptions) (client.WriteResult, error)) error {
 		i := slices.IndexFunc(documents, func(f found) bool { return f.write && f.kind == kind && f.name == name })
@@ -129,7 +131,8 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 			return nil
 		}
 		result, err := write(client.WriteOptions{IfMatch: documents[i].version})
-		// Without a generation, which only deployments have in the answer, it is compared as if it was new.
+		// Only responses for deployments include a generation. Without one, the document is
+		// compared as if it were new.
 		w := Written{Kind: kind, Name: name}
 		if err == nil && result.Generation != 0 {
 			w.Generation, w.From = int64(result.Generation), r.object.GetGeneration()
@@ -138,7 +141,7 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 			wrote[kind+"/"+name] = w
 		}
 		if f := documents[i]; err == nil && f.edited {
-			r.record(ctx, "PutBack", f.id()+" is as this resource says again: "+f.how)
+			r.record(ctx, "PutBack", f.id()+" matches this resource again: "+f.how)
 		}
 		return err
 	}
@@ -148,14 +151,14 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 		}
 	}
 	for _, p := range set.Packages {
-		// Nothing in it is switched, so it may be written over.
+		// A package has no switches, so it can be overwritten.
 		if err := put("package", p.Name, func(client.WriteOptions) (client.WriteResult, error) { return r.writePackage(ctx, p, set.Deployments) }); err != nil {
 			return err
 		}
 	}
 	for _, d := range set.Deployments {
 		if err := put("deployment", d.Key, func(o client.WriteOptions) (client.WriteResult, error) {
-			// Only what is this resource's already may change its package.
+			// A deployment may move to another package only if this resource already owns it.
 			o.TakeOver = r.written("deployment", d.Key) != nil
 			return r.api.PutDeployment(ctx, d, o)
 		}); err != nil {
@@ -165,8 +168,9 @@ func (r *resource) write(ctx context.Context, set manifest.Set, documents []foun
 	return nil
 }
 
-// writePackage stores a package. When it drops classes that are deployed, the deployments that are
-// to leave these go with it, whichever resources describe them.
+// writePackage stores a package. If the package drops classes that are deployed, the deployments
+// that move away from those classes are written together with it, whichever resources describe
+// them.
 func (r *resource) writePackage(ctx context.Context, p model.Package, own []model.Deployment) (client.WriteResult, error) {
 	result, err := r.api.PutPackage(ctx, p, client.WriteOptions{})
 	if !dropsClasses(err) {
@@ -194,19 +198,20 @@ func (r *resource) writePackage(ctx context.Context, p model.Package, own []mode
 	return r.api.PutPackageWith(ctx, p, along.Deployments, client.WriteOptions{})
 }
 
-// dropsClasses tells whether a package was refused since it lacks classes that are deployed.
+// dropsClasses reports whether a package was refused because it lacks classes that are deployed.
 func dropsClasses(err error) bool {
 	refused, ok := errors.AsType[*model.Error](err)
 	return ok && refused.Code == model.CodeConflict && slices.ContainsFunc(refused.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }
 
-// wish is what a deployment is to be: own are those of this resource; nil: nobody describes it.
+// wish returns the desired state of a deployment, or nil if no resource describes it. own holds
+// this resource's deployments.
 func (r *resource) wish(key string, own []model.Deployment) *model.Deployment {
 	if i := slices.IndexFunc(own, func(d model.Deployment) bool { return d.Key == key }); i >= 0 {
 		return &own[i]
 	}
 	if o := r.otherOwner("deployment/" + key); o != nil {
-		spec, _, _ := unstructured.NestedMap(o.Object, "spec") // it was found by what is in it
+		spec, _, _ := unstructured.NestedMap(o.Object, "spec") // it was found by its spec, so it has one
 		set, err := Read(o.GetKind(), spec)
 		if err != nil {
 			return nil
@@ -220,7 +225,7 @@ func (r *resource) wish(key string, own []model.Deployment) *model.Deployment {
 	return nil
 }
 
-// columns are what lists show of a deployment.
+// columns returns the values that lists show for a deployment.
 func (r *resource) columns(documents []found) (class, clusters string, revision int64) {
 	if r.item.kind != kindDeployment || len(documents) == 0 {
 		return "", "", 0

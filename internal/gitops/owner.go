@@ -16,11 +16,11 @@ import (
 // the owner writes it, and lists it in its status. A former owner keeps it listed until the next
 // one lists it, or else deletes it. No resource writes the status of another.
 
-// concerned are the resources that describe a document or list it, the oldest first.
+// concerned returns the resources that describe or list a document, oldest first.
 func (c *controller) concerned(id string) []*unstructured.Unstructured {
 	var all []*unstructured.Unstructured
 	for _, store := range c.stores {
-		found, _ := store.GetIndexer().ByIndex(byDocument, id) // there is always this index
+		found, _ := store.GetIndexer().ByIndex(byDocument, id) // this index always exists
 		for _, object := range found {
 			all = append(all, object.(*unstructured.Unstructured))
 		}
@@ -38,8 +38,8 @@ func byAge(a, b *unstructured.Unstructured) int {
 	return slices.Compare([]string{a.GetNamespace(), a.GetKind(), a.GetName()}, []string{b.GetNamespace(), b.GetKind(), b.GetName()})
 }
 
-// others is concerned without this resource, whose copy in the cache may be stale, and without
-// those of other projects, which can't touch the document. Clusters are in no project.
+// others is like concerned, but omits this resource, whose cached copy may be stale, and resources
+// of other projects, which can't touch the document. Clusters belong to no project.
 func (r *resource) others(id string) []*unstructured.Unstructured {
 	return slices.DeleteFunc(r.c.concerned(id), func(o *unstructured.Unstructured) bool {
 		return o.GetUID() == r.object.GetUID() ||
@@ -47,12 +47,12 @@ func (r *resource) others(id string) []*unstructured.Unstructured {
 	})
 }
 
-// wants tells whether a resource describes a document and is not being deleted.
+// wants reports whether a resource describes a document and is not being deleted.
 func wants(o *unstructured.Unstructured, id string) bool {
 	return o.GetDeletionTimestamp() == nil && slices.Contains(documentsOf(o), id)
 }
 
-// otherOwner is the owner of a document; nil if that is this resource, or none.
+// otherOwner returns the owner of a document, or nil if it is this resource or there is none.
 func (r *resource) otherOwner(id string) *unstructured.Unstructured {
 	for _, o := range r.others(id) {
 		if wants(o, id) && (byAge(o, r.object) < 0 || !wants(r.object, id)) {
@@ -62,8 +62,8 @@ func (r *resource) otherOwner(id string) *unstructured.Unstructured {
 	return nil
 }
 
-// takeOver lists the documents that former owners leave to this resource. They then go with it,
-// even if it never manages to write them.
+// takeOver lists, in the status, the documents that former owners leave to this resource. They are
+// then deleted with this resource, even if it never manages to write them.
 func (r *resource) takeOver(ctx context.Context) error {
 	next := r.status
 	for _, id := range documentsOf(r.object) {
@@ -76,7 +76,7 @@ func (r *resource) takeOver(ctx context.Context) error {
 	return r.save(ctx, next)
 }
 
-// yield takes the documents of other owners out of the set, and names these.
+// yield removes the documents of other owners from the set, and returns those owners.
 func (r *resource) yield(set *manifest.Set) (owners []string) {
 	owned := func(id string) bool {
 		o := r.otherOwner(id)
@@ -91,9 +91,9 @@ func (r *resource) yield(set *manifest.Set) (owners []string) {
 	return owners
 }
 
-// writtenBy names the documents that the status of a resource lists, as KIND/NAME.
+// writtenBy returns the documents that a resource's status lists, as KIND/NAME.
 func writtenBy(o *unstructured.Unstructured) (ids []string) {
-	written, _, _ := unstructured.NestedSlice(o.Object, "status", "written") // a new one has none
+	written, _, _ := unstructured.NestedSlice(o.Object, "status", "written") // a new resource has none
 	for _, entry := range written {
 		w, _ := entry.(map[string]any)
 		ids = append(ids, fmt.Sprintf("%v/%v", w["kind"], w["name"]))

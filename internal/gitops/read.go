@@ -29,13 +29,13 @@ const (
 
 var kinds = []string{kindPackage, kindDeployment, kindCluster}
 
-// resourceOf is how paths of the API server name a kind.
+// resourceOf returns the name of a kind in the API server's paths.
 func resourceOf(kind string) schema.GroupVersionResource {
 	return schema.GroupVersionResource{Group: Group, Version: Version, Resource: strings.ToLower(kind) + "s"}
 }
 
-// Read reads the documents of a resource as the program reads files: numbers may stand for text.
-// Values that no cluster can run are let through: the server knows whether they are new.
+// Read parses the documents of a resource in the same way as files: numbers may stand for strings.
+// It allows values that no cluster can run, because only the server knows whether they are new.
 func Read(kind string, spec map[string]any) (set manifest.Set, err error) {
 	text, err := json.Marshal(spec)
 	if err != nil {
@@ -68,8 +68,8 @@ func Read(kind string, spec map[string]any) (set manifest.Set, err error) {
 	return set, err
 }
 
-// describesPackage tells whether an OPackage has more in it than deployments of a package that
-// is described elsewhere.
+// describesPackage reports whether an OPackage contains more than just deployments of a package
+// that is described elsewhere.
 func describesPackage(spec map[string]any) bool {
 	if _, deploys := spec["deployments"]; !deploys {
 		return true
@@ -77,7 +77,8 @@ func describesPackage(spec map[string]any) bool {
 	return slices.ContainsFunc([]string{"classes", "functions", "version", "dependencies", "disabled"}, func(name string) bool { return spec[name] != nil })
 }
 
-// documentsOf names what a resource describes, as KIND/NAME, also if it cannot be read.
+// documentsOf returns the documents that a resource describes, as KIND/NAME, even if the resource
+// is invalid.
 func documentsOf(object *unstructured.Unstructured) []string {
 	spec, _, err := unstructured.NestedMap(object.Object, "spec")
 	if err != nil {
@@ -107,15 +108,16 @@ func documentsOf(object *unstructured.Unstructured) []string {
 	return ids
 }
 
-// shortened says what Kubernetes did to a number that stands for text; "": nothing.
+// shortened explains how Kubernetes altered a number that stands for a string, or returns "" if it
+// did not.
 func shortened(kind string, spec map[string]any) string {
 	if _, isText := spec["version"].(string); kind != kindPackage || isText || spec["version"] == nil {
 		return ""
 	}
-	return fmt.Sprintf("version is the number %v to Kubernetes, which drops zeros at its end: put it in quotes", spec["version"])
+	return fmt.Sprintf("version is the number %v to Kubernetes, which drops trailing zeros: put it in quotes", spec["version"])
 }
 
-// problemsOf words all that is wrong with a spec.
+// problemsOf formats all problems of a spec.
 func problemsOf(err error) string {
 	found, ok := errors.AsType[*model.Error](err)
 	if !ok || len(found.Problems) == 0 {

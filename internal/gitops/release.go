@@ -9,8 +9,9 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// Release lets resources vanish that are being deleted and wait for a program that does not run
-// any more. Their documents stay. namespace may be "", for all. It calls released for each.
+// Release removes the finalizer from resources that are being deleted and are waiting for a
+// controller that no longer runs. Their documents are kept. An empty namespace means all
+// namespaces. It calls released for each resource.
 func Release(ctx context.Context, kubernetes dynamic.Interface, namespace string, released func(kind, namespace, name string)) error {
 	for _, kind := range kinds {
 		resources := kubernetes.Resource(resourceOf(kind))
@@ -18,7 +19,7 @@ func Release(ctx context.Context, kubernetes dynamic.Interface, namespace string
 		for {
 			list, err := resources.Namespace(namespace).List(ctx, metav1.ListOptions{Limit: 500, Continue: next})
 			if apierrors.IsNotFound(err) {
-				break // there are none of a kind that is not known
+				break // an unknown kind has no resources
 			}
 			if err != nil {
 				return fmt.Errorf("list the resources: %w", err)

@@ -23,25 +23,27 @@ func (r *resource) prune(ctx context.Context) (left []Written, again time.Durati
 		r.c.forget(r.timer(id))
 	}
 	dropped := slices.DeleteFunc(r.dropped(), func(w Written) bool {
-		// An OPackage with only deployments in it leaves its package to others, and still needs it.
+		// An OPackage with only deployments leaves its package to other resources, but still needs
+		// it.
 		return w.Kind != "deployment" && (r.keepsDocuments() || w.Name == fmt.Sprint(r.spec["name"]))
 	})
 	return r.retire(ctx, dropped, r.c.Grace)
 }
 
-// timer is the key of a document in controller.dropped.
+// timer returns the key of a document in controller.dropped.
 func (r *resource) timer(id string) string { return string(r.object.GetUID()) + " " + id }
 
 func (r *resource) keepsDocuments() bool { return r.object.GetAnnotations()[onDelete] == "keep" }
 
-// takeOverPause is after how long a resource looks whether the next owner has listed a document.
+// takeOverPause is the delay before a resource checks whether the next owner has listed a document.
 const takeOverPause = time.Second
 
-// retire leaves documents to their next owner, and deletes those that find none within the grace
-// period. left are those that the status must still list, also after an error; again is when to
-// look at them.
+// retire hands documents over to their next owner, and deletes those that find none within the
+// grace period. left holds the documents that the status must still list, even after an error.
+// again is when to check them next.
 func (r *resource) retire(ctx context.Context, documents []Written, grace time.Duration) (left []Written, again time.Duration, err error) {
-	// By the alphabet deployments come before their package, which can't go before them.
+	// In alphabetical order, deployments come before their package, which can't be deleted before
+	// them.
 	slices.SortStableFunc(documents, func(a, b Written) int { return strings.Compare(a.Kind, b.Kind) })
 	for _, w := range documents {
 		gone, pause := false, latest
@@ -69,7 +71,7 @@ func (r *resource) retire(ctx context.Context, documents []Written, grace time.D
 	return left, again, err
 }
 
-// delete deletes a document, and tells whether it is gone.
+// delete deletes a document, and reports whether it is gone.
 func (r *resource) delete(ctx context.Context, w Written) (gone bool, err error) {
 	switch w.Kind {
 	case "deployment":
@@ -85,7 +87,7 @@ func (r *resource) delete(ctx context.Context, w Written) (gone bool, err error)
 	return true, nil
 }
 
-// sooner is the smaller of two times; 0 is none.
+// sooner returns the shorter of two durations, where 0 means never.
 func sooner(a, b time.Duration) time.Duration {
 	if a == 0 {
 		return b
@@ -93,7 +95,7 @@ func sooner(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// droppedFor is for how long something is not described any more.
+// droppedFor returns the time since a document stopped being described.
 func (c *controller) droppedFor(key string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,9 +113,9 @@ func (c *controller) forget(key string) {
 	delete(c.dropped, key)
 }
 
-// undeploy deletes a deployment and tells whether its last unit is gone. One that belongs to
-// another package than that, if one is given, is somebody else's by now, and so is one that was
-// written again after it was deleted from here.
+// undeploy deletes a deployment, and reports whether its last unit is gone. It treats a deployment
+// as another owner's if it belongs to a package other than pkg (when given), or if it was written
+// again after this resource deleted it.
 func (r *resource) undeploy(ctx context.Context, key, pkg string) (gone bool, err error) {
 	d, err := r.api.GetDeployment(ctx, key)
 	if client.NotFound(err) || err == nil && pkg != "" && d.PackageName != pkg {
@@ -131,11 +133,12 @@ func (r *resource) undeploy(ctx context.Context, key, pkg string) (gone bool, er
 	return false, err
 }
 
-// deletionShare of the grace period is how long the documents of a deleted resource stay. Another
-// resource may have just begun to describe them, and its watch may tell that later.
+// deletionShare divides the grace period to give the time for which a deleted resource's documents
+// are kept. Another resource may have just started to describe them, and the watch may report that
+// late.
 const deletionShare = 10
 
-// remove deletes the documents of a resource that is being deleted, and then lets it go.
+// remove deletes the documents of a resource that is being deleted, and then removes its finalizer.
 func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	r.c.note(r.item, false)
 	if !r.held() {
@@ -149,7 +152,7 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 		return tryAgain, r.tell(ctx, r.status, isFalse(reasonDeleting, err.Error()), finding{}, true)
 	}
 	if undefined {
-		return 0, r.letGo(ctx, "the documents stay: not this resource is deleted, but the definition of all")
+		return 0, r.letGo(ctx, "the documents stay: the resource definition is being deleted, not just this resource")
 	}
 	documents, err := r.own(ctx)
 	if err != nil {
@@ -166,16 +169,16 @@ func (r *resource) remove(ctx context.Context) (time.Duration, error) {
 	case len(next.Written) == 0:
 		return 0, r.hold(ctx, false)
 	}
-	why := "looks whether another resource goes on with its documents"
+	why := "checking whether another resource takes over its documents"
 	if i := slices.IndexFunc(next.Written, func(w Written) bool { return w.From == goes }); i >= 0 {
-		why = "waits for the last unit of " + next.Written[i].id()
+		why = "waiting for the last unit of " + next.Written[i].id()
 	}
 	return again, r.tell(ctx, next, isFalse(reasonDeleting, why), finding{}, false)
 }
 
-// own are the documents that the resource has written. If the program ended before it could list
-// one, that one is as the resource says. This is asked when the deletion begins: a document that
-// appears later is somebody else's.
+// own returns the documents that the resource has written. If the program stopped before it could
+// list a document, that document is recognized because it matches the resource. own is called when
+// the deletion starts; a document that appears later has another owner.
 func (r *resource) own(ctx context.Context) ([]Written, error) {
 	listed := slices.Clone(r.status.Written)
 	set, err := Read(r.item.kind, r.spec)
@@ -184,7 +187,7 @@ func (r *resource) own(ctx context.Context) ([]Written, error) {
 	}
 	documents, err := r.compare(ctx, &set)
 	if model.CodeOf(err) == model.CodeForbidden {
-		return listed, nil // what may not be touched was not written
+		return listed, nil // without access, it cannot have been written
 	}
 	for _, f := range documents {
 		if f.exists && !f.write && r.written(f.kind, f.name) == nil && r.otherOwner(f.id()) == nil {
@@ -194,13 +197,15 @@ func (r *resource) own(ctx context.Context) ([]Written, error) {
 	return listed, err
 }
 
-// retiring tells whether the status lists what the deletion of the resource still waits for.
+// retiring reports whether the status lists the documents that the resource's deletion still waits
+// for.
 func (r *resource) retiring() bool {
 	stalled := meta.FindStatusCondition(r.status.Conditions, Stalled)
 	return stalled != nil && stalled.Status == metav1.ConditionFalse && stalled.Reason == reasonDeleting
 }
 
-// packageOf is the package that the resource says a deployment is of; "": it does not say.
+// packageOf returns a deployment's package according to the resource, or "" if the resource names
+// none.
 func (r *resource) packageOf(key string) string {
 	set, err := Read(r.item.kind, r.spec)
 	if err != nil {
@@ -214,7 +219,7 @@ func (r *resource) packageOf(key string) string {
 	return ""
 }
 
-// letGo lets the resource vanish without its documents.
+// letGo lets the resource be deleted, and keeps its documents.
 func (r *resource) letGo(ctx context.Context, why string) error {
 	r.record(ctx, "Released", why)
 	return r.hold(ctx, false)
@@ -222,7 +227,8 @@ func (r *resource) letGo(ctx context.Context, why string) error {
 
 var definitions = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 
-// undefined tells whether the definition of a kind is being deleted, and all resources with it.
+// undefined reports whether the definition of a kind is being deleted, and all its resources with
+// it.
 func (c *controller) undefined(ctx context.Context, kind string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -232,7 +238,7 @@ func (c *controller) undefined(ctx context.Context, kind string) (bool, error) {
 		return true, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("nothing is deleted before it is known that the definition %s stays: %w", resource.GroupResource(), err)
+		return false, fmt.Errorf("nothing is deleted until it is certain that the definition %s stays: %w", resource.GroupResource(), err)
 	}
 	return definition.GetDeletionTimestamp() != nil, nil
 }

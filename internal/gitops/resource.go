@@ -22,13 +22,14 @@ import (
 const (
 	// finalizer keeps a resource until its documents are gone.
 	finalizer = Group + "/documents"
-	// onDelete is the annotation that says what becomes of the documents: keep, or nothing.
+	// onDelete is the annotation that controls what happens to the documents. Its value is keep, or
+	// it is absent.
 	onDelete = Group + "/on-delete"
 	// manager is the name under which resources are changed.
 	manager = "oprc-pm-gitops"
 )
 
-// resource is one resource as it was read, while it is dealt with.
+// resource is a resource as it was read for one reconcile.
 type resource struct {
 	c      *controller
 	api    *client.Client
@@ -36,7 +37,7 @@ type resource struct {
 	object *unstructured.Unstructured
 	spec   map[string]any
 	status Status
-	// version is the newest of the resource that is known.
+	// version is the newest known version of the resource.
 	version string
 }
 
@@ -46,7 +47,7 @@ func (c *controller) resource(object *unstructured.Unstructured) (*resource, err
 		item: item{object.GetKind(), object.GetNamespace(), object.GetName()}, status: Status{ObservedGeneration: -1},
 		version: object.GetResourceVersion(),
 	}
-	r.spec, _, _ = unstructured.NestedMap(object.Object, "spec") // one that is no object describes nothing
+	r.spec, _, _ = unstructured.NestedMap(object.Object, "spec") // a spec that is not an object describes nothing
 	if status, ok := object.Object["status"].(map[string]any); ok {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(status, &r.status); err != nil {
 			return nil, fmt.Errorf("read the status: %w", err)
@@ -55,7 +56,7 @@ func (c *controller) resource(object *unstructured.Unstructured) (*resource, err
 	return r, nil
 }
 
-// written is what the status says of a document; nil: the resource has not written it.
+// written returns the status entry for a document, or nil if the resource has not written it.
 func (r *resource) written(kind, name string) *Written {
 	i := slices.IndexFunc(r.status.Written, func(w Written) bool { return w.Kind == kind && w.Name == name })
 	if i < 0 {
@@ -64,7 +65,7 @@ func (r *resource) written(kind, name string) *Written {
 	return &r.status.Written[i]
 }
 
-// dropped is what the resource has written and does not describe any more.
+// dropped returns the documents that the resource has written but no longer describes.
 func (r *resource) dropped() []Written {
 	described := documentsOf(r.object)
 	return slices.DeleteFunc(slices.Clone(r.status.Written), func(w Written) bool { return slices.Contains(described, w.id()) })
@@ -76,7 +77,7 @@ func (r *resource) client() dynamic.ResourceInterface {
 
 func (r *resource) held() bool { return slices.Contains(r.object.GetFinalizers(), finalizer) }
 
-// hold keeps the resource from vanishing before its documents, or lets it go.
+// hold adds or removes the finalizer that keeps the resource until its documents are gone.
 func (r *resource) hold(ctx context.Context, hold bool) error {
 	if r.held() == hold {
 		return nil
@@ -88,7 +89,7 @@ func (r *resource) hold(ctx context.Context, hold bool) error {
 	return err
 }
 
-// setFinalizer returns the resource as it is then, or last was.
+// setFinalizer returns the updated resource, or its last version if it is gone.
 func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, object *unstructured.Unstructured, hold bool) (*unstructured.Unstructured, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -96,7 +97,7 @@ func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, obje
 	if hold {
 		finalizers = append(finalizers, finalizer)
 	}
-	// The version is there so that nobody else's is lost.
+	// Include the version, so that concurrent changes to the finalizers are not lost.
 	change := map[string]any{"metadata": map[string]any{"finalizers": finalizers, "resourceVersion": object.GetResourceVersion()}}
 	body, err := json.Marshal(change)
 	if err != nil {
@@ -112,7 +113,7 @@ func setFinalizer(ctx context.Context, resources dynamic.ResourceInterface, obje
 	return after, nil
 }
 
-// save writes a status, unless it is there.
+// save writes a status, unless it is unchanged.
 func (r *resource) save(ctx context.Context, status Status) error {
 	if reflect.DeepEqual(status, r.status) {
 		return nil
@@ -131,7 +132,7 @@ func (r *resource) save(ctx context.Context, status Status) error {
 		}
 		now, err := r.c.read(ctx, r.item)
 		if apierrors.IsNotFound(err) || err == nil && now.object.GetUID() != r.object.GetUID() {
-			return nil // another one with this name has written nothing yet
+			return nil // a new resource with the same name has written nothing yet
 		}
 		if err != nil {
 			return err
@@ -140,7 +141,7 @@ func (r *resource) save(ctx context.Context, status Status) error {
 	}
 }
 
-// patchStatus writes a status if the resource is still of the version that was read.
+// patchStatus writes a status if the resource still has the version that was read.
 func (r *resource) patchStatus(ctx context.Context, status Status) error {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&status)
 	if err != nil {
@@ -148,7 +149,7 @@ func (r *resource) patchStatus(ctx context.Context, status Status) error {
 	}
 	for _, name := range []string{"conditions", "written", "class", "clusters", "revision"} {
 		if _, there := fields[name]; !there {
-			fields[name] = nil // else what was there stays
+			fields[name] = nil // otherwise the patch keeps the old value
 		}
 	}
 	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": r.version}, "status": fields})
@@ -164,15 +165,15 @@ func (r *resource) patchStatus(ctx context.Context, status Status) error {
 	return err
 }
 
-// maxMessage is what an event of Kubernetes takes.
+// maxMessage is the length limit for the message of a Kubernetes event.
 const maxMessage = 1024
 
-// record makes an event about the resource. One that is lost harms nobody.
+// record creates an event about the resource. Losing one is harmless.
 func (r *resource) record(ctx context.Context, reason, message string) {
 	if len(message) > maxMessage {
 		message = message[:maxMessage-3] + "..."
 	}
-	r.c.Logger.Info("a resource was told something", "message", message, "reason", reason, "kind", r.item.kind, "namespace", r.item.namespace, "name", r.item.name)
+	r.c.Logger.Info("event about a resource", "message", message, "reason", reason, "kind", r.item.kind, "namespace", r.item.namespace, "name", r.item.name)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	now := time.Now().UTC().Format(time.RFC3339)
@@ -187,6 +188,6 @@ func (r *resource) record(ctx context.Context, reason, message string) {
 	}}
 	events := schema.GroupVersionResource{Version: "v1", Resource: "events"}
 	if _, err := r.c.Kubernetes.Resource(events).Namespace(r.item.namespace).Create(ctx, event, metav1.CreateOptions{}); err != nil {
-		r.c.Logger.Warn("cannot make an event", "error", err)
+		r.c.Logger.Warn("cannot create an event", "error", err)
 	}
 }
