@@ -18,33 +18,33 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// Use is what an authority vouches for.
+// Use is the purpose of the certificates that an authority signs.
 type Use string
 
 const (
-	// Nodes of the control plane, to each other.
+	// Nodes identifies the nodes of the control plane to each other.
 	Nodes Use = "nodes"
-	// API is the nodes, to clients.
+	// API identifies the nodes to clients.
 	API Use = "api"
-	// Clients of the API, to nodes.
+	// Clients identifies clients of the API to the nodes.
 	Clients Use = "clients"
 )
 
-// Uses are all of them.
+// Uses lists all uses.
 var Uses = []Use{Nodes, API, Clients}
 
 const (
-	// AuthorityLife is that of authorities.
+	// AuthorityLife is the lifetime of authorities.
 	AuthorityLife = 10 * 365 * 24 * time.Hour
-	// CertificateLife is that of what they vouch for, if nothing else is asked for. Renewing
-	// interrupts nothing, so a year is for people who do it by hand.
+	// CertificateLife is the default lifetime of the certificates that they sign. Renewal causes no
+	// interruption; the lifetime is a year for the sake of people who renew by hand.
 	CertificateLife = 365 * 24 * time.Hour
-	// skew is how far clocks may differ: certificates begin so long before they are made.
+	// skew is how far clocks may differ. Certificates are backdated by this much.
 	skew = time.Hour
 )
 
-// NodeRole is the name that the nodes of a cluster have in their certificates: a certificate
-// of the same authority for anything else does not open their port.
+// NodeRole returns the name in the certificates of a control plane's nodes. A certificate from the
+// same authority for any other name does not grant access to their port.
 func NodeRole(cluster string) string { return "server." + cluster }
 
 // Pair is a certificate and its key, in PEM.
@@ -52,16 +52,16 @@ type Pair struct{ Cert, Key []byte }
 
 // Authority signs certificates.
 type Authority struct {
-	// Cert is its own.
+	// Cert is the authority's own certificate.
 	Cert *x509.Certificate
 	key  crypto.Signer
 }
 
-// NewAuthority makes an authority of a cluster.
+// NewAuthority creates an authority for a control plane.
 func NewAuthority(use Use, cluster string, now time.Time) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return Pair{}, fmt.Errorf("make key: %w", err)
+		return Pair{}, fmt.Errorf("generate key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{cluster}, CommonName: fmt.Sprintf("%s of %s", use, cluster)},
@@ -72,7 +72,7 @@ func NewAuthority(use Use, cluster string, now time.Time) (Pair, error) {
 	return pairOf(template, template, key, key)
 }
 
-// LoadAuthority reads what NewAuthority made, or an authority of another make.
+// LoadAuthority reads an authority created by NewAuthority or by another tool.
 func LoadAuthority(pair Pair) (*Authority, error) {
 	loaded, err := tls.X509KeyPair(secretfile.PEM(pair.Cert), secretfile.PEM(pair.Key))
 	if err != nil {
@@ -85,7 +85,7 @@ func LoadAuthority(pair Pair) (*Authority, error) {
 	return &Authority{Cert: loaded.Leaf, key: signer}, nil
 }
 
-// Cluster is the name of the cluster that the authority was made for, or "".
+// Cluster returns the name of the control plane that the authority was created for, or "".
 func (a *Authority) Cluster() string {
 	if len(a.Cert.Subject.Organization) != 1 {
 		return ""
@@ -93,11 +93,11 @@ func (a *Authority) Cluster() string {
 	return a.Cert.Subject.Organization[0]
 }
 
-// Issue makes a certificate with a key of its own.
+// Issue creates a certificate with a new key.
 func (a *Authority) Issue(subject Subject, now time.Time, life time.Duration) (Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return Pair{}, fmt.Errorf("make key: %w", err)
+		return Pair{}, fmt.Errorf("generate key: %w", err)
 	}
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: subject.Name}, KeyUsage: x509.KeyUsageDigitalSignature}
 	subject.into(template)
@@ -107,8 +107,8 @@ func (a *Authority) Issue(subject Subject, now time.Time, life time.Duration) (P
 	return pairOf(template, a.Cert, key, a.key)
 }
 
-// Renew makes a certificate that says what an earlier one said, of the same key, for a new
-// time. hosts, if any, take the place of those that it had.
+// Renew creates a certificate with the content and the key of an earlier one, and a new validity
+// period. hosts, if any, replace the earlier hosts.
 func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Time, life time.Duration) ([]byte, error) {
 	template := &x509.Certificate{
 		Subject: earlier.Subject, KeyUsage: earlier.KeyUsage, ExtKeyUsage: earlier.ExtKeyUsage,
@@ -126,20 +126,20 @@ func (a *Authority) Renew(earlier *x509.Certificate, hosts []string, now time.Ti
 	return certificate(template, a.Cert, earlier.PublicKey, a.key)
 }
 
-// Is tells whether a certificate is the authority's own, be it an earlier one.
+// Is reports whether a certificate is the authority's own, current or earlier.
 func (a *Authority) Is(cert *x509.Certificate) bool {
 	return bytes.Equal(cert.RawSubjectPublicKeyInfo, a.Cert.RawSubjectPublicKeyInfo)
 }
 
-// Signed tells whether the authority vouches for a certificate.
+// Signed reports whether the authority signed a certificate.
 func (a *Authority) Signed(cert *x509.Certificate) bool {
 	return cert.CheckSignatureFrom(a.Cert) == nil
 }
 
-// lasts sets the time of a certificate, which ends with its authority at the latest.
+// lasts sets the validity period of a certificate, which never outlasts its authority.
 func (a *Authority) lasts(template *x509.Certificate, now time.Time, life time.Duration) error {
 	if !now.Before(a.Cert.NotAfter) {
-		return fmt.Errorf("the authority %q ended on %s; renew it first", a.Cert.Subject.CommonName, day(a.Cert.NotAfter))
+		return fmt.Errorf("the authority %q expired on %s; renew it first", a.Cert.Subject.CommonName, day(a.Cert.NotAfter))
 	}
 	template.NotBefore, template.NotAfter = now.Add(-skew), now.Add(life)
 	if template.NotAfter.After(a.Cert.NotAfter) {
@@ -168,7 +168,7 @@ const (
 func certificate(template, parent *x509.Certificate, public crypto.PublicKey, signer crypto.Signer) ([]byte, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, signer)
 	if err != nil {
-		return nil, fmt.Errorf("make certificate: %w", err)
+		return nil, fmt.Errorf("create certificate: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: der}), nil
 }
@@ -192,7 +192,7 @@ func Certificates(data []byte) ([]*x509.Certificate, error) {
 	return found, nil
 }
 
-// UseOf tells what a certificate is good for; false: for nothing of this package's.
+// UseOf returns the use of a certificate, or false if it has none of this package's uses.
 func UseOf(cert *x509.Certificate) (Use, bool) {
 	server, client := slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth), slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
 	switch {
@@ -206,5 +206,5 @@ func UseOf(cert *x509.Certificate) (Use, bool) {
 	return "", false
 }
 
-// day is how people are told of times that are far off.
+// day formats a distant time as a date.
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Described is what a certificate says.
+// Described summarizes a certificate.
 type Described struct {
-	// For is what it is good for, in words; Name who shows it.
+	// For is its use, in words. Name identifies its holder.
 	For, Name string
-	// Names are those that whoever it is shown to looks for.
+	// Names are the names that a peer verifies.
 	Names []string
 	Ends  time.Time
-	// Due: it should be renewed.
+	// Due is true if it should be renewed.
 	Due bool
 }
 
-// Describe tells what a certificate says.
+// Describe summarizes a certificate.
 func Describe(cert *x509.Certificate, now time.Time) Described {
 	d := Described{Name: cert.Subject.CommonName, Ends: cert.NotAfter, Names: append([]string(nil), cert.DNSNames...), Due: Due(cert, now)}
 	for _, ip := range cert.IPAddresses {
@@ -32,11 +32,13 @@ func Describe(cert *x509.Certificate, now time.Time) Described {
 	return d
 }
 
-// dueBefore is how long before its end a certificate is to be renewed: early enough for people.
+// dueBefore is how long before its expiry a certificate should be renewed. It leaves people enough
+// time.
 const dueBefore = 30 * 24 * time.Hour
 
-// Due tells whether a certificate should have been renewed: it ends in less than 30 days, and
-// in less than a third of its life, so that those which live for days only are not always due.
+// Due reports whether a certificate should be renewed: it expires in less than 30 days, and has
+// less than a third of its lifetime left. The second condition keeps short-lived certificates from
+// always being due.
 func Due(cert *x509.Certificate, now time.Time) bool {
 	return cert.NotAfter.Sub(now) < min(dueBefore, cert.NotAfter.Sub(cert.NotBefore)/3)
 }

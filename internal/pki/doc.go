@@ -1,10 +1,10 @@
-// Package pki makes what the members of a control plane prove to each other who they are
-// with: three authorities, one for its nodes, one for its API and one for its clients, the
-// certificates that they vouch for, keys of gossip, and the folder that all of it is kept
-// in. What one authority vouches for proves nothing to whoever trusts another one.
+// Package pki creates the credentials with which the members of a control plane authenticate each
+// other: three authorities (for the nodes, the API and the clients), the certificates that they
+// sign, gossip keys, and the folder that holds it all. A certificate from one authority proves
+// nothing to a peer that trusts another.
 //
-// What must not come in: connections, settings of a node, and what a client may do. The
-// authorities' keys are for the folder alone, which is on no node.
+// This package must not deal with connections, node settings, or what a client may do. The
+// authorities' keys stay in the folder, which is not on any node.
 //
-// It starts no goroutine and holds no lock.
+// It starts no goroutines and holds no locks.
 package pki

@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// Names of files. Settings of a node name those in the folder of the node.
+// File names. A node's settings refer to the files in the node's folder.
 const (
 	NodeCert, NodeKey     = "node.crt", "node.key"
 	APICert, APIKey       = "api.crt", "api.key"
@@ -23,13 +23,13 @@ const (
 	certSuffix = ".crt"
 )
 
-// AuthorityCert is the name of the file with an authority's certificate.
+// AuthorityCert returns the name of the file with an authority's certificate.
 func AuthorityCert(use Use) string { return string(use) + "-ca" + certSuffix }
 
 func authorityKey(use Use) string { return string(use) + "-ca.key" }
 
-// Folder is where the authorities are, and below it one for each node and client, with all
-// that it needs and nothing else. No key in it is ever written over.
+// Folder holds the authorities, and a subfolder for each node and client with exactly the files
+// that it needs. Keys in it are never overwritten.
 type Folder struct {
 	Path string
 	Now  func() time.Time
@@ -39,8 +39,8 @@ func (f Folder) file(parts ...string) string {
 	return filepath.Join(append([]string{f.Path}, parts...)...)
 }
 
-// Init makes what is missing of the authorities and the first gossip key, and returns the
-// files that it made.
+// Init creates any missing authorities and the first gossip key, and returns the files that it
+// created.
 func (f Folder) Init(cluster string) (made []string, err error) {
 	if err := CheckName(cluster); err != nil {
 		return nil, fmt.Errorf("name of the cluster: %w", err)
@@ -51,7 +51,7 @@ func (f Folder) Init(cluster string) (made []string, err error) {
 	for _, use := range Uses {
 		switch authority, err := f.authority(use); {
 		case err == nil && authority.Cluster() != cluster:
-			return made, fmt.Errorf("%s is of the cluster %q, not of %q; take another folder", f.file(AuthorityCert(use)), authority.Cluster(), cluster)
+			return made, fmt.Errorf("%s belongs to the cluster %q, not to %q; use another folder", f.file(AuthorityCert(use)), authority.Cluster(), cluster)
 		case err == nil:
 			continue
 		case !errors.Is(err, fs.ErrNotExist):
@@ -77,13 +77,13 @@ func (f Folder) Init(cluster string) (made []string, err error) {
 	return made, nil
 }
 
-// authority reads one of the folder's.
+// authority reads one of the folder's authorities.
 func (f Folder) authority(use Use) (*Authority, error) {
 	certFile, keyFile := f.file(AuthorityCert(use)), f.file(authorityKey(use))
 	cert, certErr := os.ReadFile(certFile)
 	key, keyErr := os.ReadFile(keyFile)
 	if errors.Is(certErr, fs.ErrNotExist) != errors.Is(keyErr, fs.ErrNotExist) {
-		return nil, fmt.Errorf("of %s and %s only one is there; put the other one back", certFile, keyFile)
+		return nil, fmt.Errorf("only one of %s and %s exists; put the other one back", certFile, keyFile)
 	}
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return nil, err
@@ -95,17 +95,17 @@ func (f Folder) authority(use Use) (*Authority, error) {
 	return authority, nil
 }
 
-// known is authority for verbs that need one.
+// known is like authority, for commands that require the authority to exist.
 func (f Folder) known(use Use) (*Authority, error) {
 	authority, err := f.authority(use)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s has no authority for %s; make it with `oprc-pm tls init`: %w", f.Path, use, err)
+		return nil, fmt.Errorf("%s has no authority for %s; create it with `oprc-pm tls init`: %w", f.Path, use, err)
 	}
 	return authority, err
 }
 
-// Node makes the folder of a node, which clients reach under hosts: its certificates and
-// keys, the authorities that it trusts, without their keys, and the gossip keys.
+// Node creates the folder of a node that clients reach at hosts. It holds the node's certificates
+// and keys, the trusted authorities without their keys, and the gossip keys.
 func (f Folder) Node(name string, hosts []string, life time.Duration) error {
 	for _, host := range hosts {
 		if err := CheckHost(host); err != nil {
@@ -129,7 +129,7 @@ func (f Folder) Node(name string, hosts []string, life time.Duration) error {
 	}, AuthorityCert(Nodes), AuthorityCert(API), AuthorityCert(Clients), GossipFile)
 }
 
-// Client makes the folder of a client.
+// Client creates the folder of a client.
 func (f Folder) Client(name string, life time.Duration) error {
 	clients, err := f.known(Clients)
 	if err != nil {
@@ -138,14 +138,14 @@ func (f Folder) Client(name string, life time.Duration) error {
 	return f.member(name, life, []issue{{clients, Subject{Name: name, Use: Clients}, ClientCert, ClientKey}}, AuthorityCert(API))
 }
 
-// issue is a certificate to be made, and the files for it.
+// issue describes a certificate to create, and its files.
 type issue struct {
 	by        *Authority
 	subject   Subject
 	cert, key string
 }
 
-// member makes a folder with certificates, and copies of shared files.
+// member creates a folder with certificates and copies of shared files.
 func (f Folder) member(name string, life time.Duration, issues []issue, shared ...string) error {
 	if err := CheckName(name); err != nil {
 		return err
@@ -153,7 +153,7 @@ func (f Folder) member(name string, life time.Duration, issues []issue, shared .
 	for _, one := range issues {
 		key := f.file(name, one.key)
 		if _, err := os.Lstat(key); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s is there: `oprc-pm tls renew %s` makes new certificates for its keys; for new keys remove the folder",
+			return fmt.Errorf("%s already exists: `oprc-pm tls renew %s` creates new certificates for its keys; for new keys, remove the folder",
 				key, shell.Quote(f.file(name)))
 		}
 	}
@@ -181,7 +181,7 @@ func (f Folder) member(name string, life time.Duration, issues []issue, shared .
 	return nil
 }
 
-// writePair writes the key first: without it the certificate is worth nothing.
+// writePair writes the key first, because the certificate is useless without it.
 func writePair(pair Pair, cert, key string) error {
 	if err := writeNew(key, pair.Key); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Renew makes new certificates in place of those in a file, or in all files of a folder,
-// for the same keys. hosts, if any, are the new ones of the API's.
+// Renew replaces the certificates in a file, or in all files of a folder, with new ones for the
+// same keys. hosts, if any, are the new hosts of the API certificate.
 func (f Folder) Renew(path string, hosts []string, life time.Duration) (renewed []string, err error) {
 	for _, host := range hosts {
 		if err := CheckHost(host); err != nil {
@@ -34,7 +34,7 @@ func (f Folder) Renew(path string, hosts []string, life time.Duration) (renewed 
 		}
 	}
 	if len(renewed) == 0 {
-		return nil, fmt.Errorf("%s holds no certificate to renew; those of authorities are renewed by the name of their file in %s", path, f.Path)
+		return nil, fmt.Errorf("%s holds no certificate to renew; to renew an authority, name its file in %s", path, f.Path)
 	}
 	return renewed, nil
 }
@@ -74,8 +74,8 @@ func (f Folder) renewFile(file string, hosts []string, life time.Duration) (bool
 	return false, fmt.Errorf("none of the authorities in %s has signed the certificate of %q", f.Path, certs[0].Subject.CommonName)
 }
 
-// renewAuthority renews an authority where its key is. Elsewhere its certificate is a copy,
-// which is brought up to date.
+// renewAuthority renews an authority in the folder that holds its key. Anywhere else, its
+// certificate is a copy, and is just updated.
 func (f Folder) renewAuthority(authority *Authority, use Use, file string, data []byte) (bool, error) {
 	own := f.file(AuthorityCert(use))
 	if filepath.Clean(file) == own {
@@ -92,13 +92,15 @@ func (f Folder) renewAuthority(authority *Authority, use Use, file string, data 
 	return true, write(file, now)
 }
 
-// certificateFiles are the files of certificates that a path means: itself, or those in it.
+// certificateFiles returns the path itself if it is a file, or the certificate files in it if it is
+// a folder.
 func certificateFiles(path string) ([]string, error) {
 	files, err := Files(path)
 	return slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == GossipFile }), err
 }
 
-// Files are those that a path means: itself, or the certificates and gossip keys in it.
+// Files returns the path itself if it is a file, or the certificate and gossip key files in it if
+// it is a folder.
 func Files(path string) ([]string, error) {
 	info, err := os.Stat(path)
 	if err != nil {

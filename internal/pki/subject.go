@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Subject is who a certificate is for.
+// Subject describes the holder of a certificate.
 type Subject struct {
-	// Name is for people, and of a client who it is.
+	// Name is a readable name. For a client, it is also its identity.
 	Name string
 	Use  Use
-	// Cluster is whose node it is.
+	// Cluster is the control plane that the node belongs to.
 	Cluster string
-	// Hosts are the names and addresses under which clients reach it.
+	// Hosts are the names and addresses at which clients reach the node.
 	Hosts []string
 }
 
@@ -31,7 +31,8 @@ func (s Subject) into(template *x509.Certificate) {
 	}
 }
 
-// hostsInto names the hosts, and the own machine, from which a node is looked after.
+// hostsInto adds the hosts to the template, and also the local machine, from which a node is
+// administered.
 func (s Subject) hostsInto(template *x509.Certificate) {
 	template.DNSNames, template.IPAddresses = nil, nil
 	seen := map[string]bool{}
@@ -48,14 +49,14 @@ func (s Subject) hostsInto(template *x509.Certificate) {
 }
 
 const (
-	// maxName is the longest that a certificate's common name may be, and a bit less.
+	// maxName is slightly less than the maximum length of a certificate's common name.
 	maxName = 63
-	// maxHost is the longest name in DNS.
+	// maxHost is the maximum length of a DNS name.
 	maxHost = 253
 )
 
-// CheckName accepts what can be the name of a node, a client or a cluster: it becomes that of
-// a folder, too.
+// CheckName validates the name of a node, a client or a control plane. The name is also used for a
+// folder.
 func CheckName(name string) error {
 	if !plain(name, maxName) {
 		return fmt.Errorf("%q must be 1 to %d letters, digits, -, _ and ., and begin with a letter or digit", name, maxName)

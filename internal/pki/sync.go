@@ -7,31 +7,32 @@ import (
 	"time"
 )
 
-// Names of files in what Kubernetes mounts, as cert-manager calls them.
+// File names in Kubernetes mounts, as cert-manager names them.
 const (
 	mountedCert, mountedKey, mountedCA = "tls.crt", "tls.key", "ca.crt"
 )
 
-// Shared is what the nodes of a control plane in Kubernetes have in common, each part with its
-// files by name.
+// Shared is the material that the nodes of a control plane in Kubernetes share. Each part maps file
+// names to contents.
 type Shared struct {
-	// Authorities are for nobody but who makes the rest.
+	// Authorities are only for the component that creates the other parts.
 	Authorities map[string]string
-	// Nodes and API have a certificate, its key and its authority's certificate, Gossip the keys.
+	// Nodes and API each hold a certificate, its key and its authority's certificate. Gossip holds
+	// the gossip keys.
 	Nodes, API, Gossip map[string]string
 	// Public is for clients: the authority of the API.
 	Public map[string]string
 }
 
-// CompleteGossip makes the gossip key if there is none.
+// CompleteGossip creates the gossip key if there is none.
 func (s Shared) CompleteGossip() {
 	if s.Gossip[GossipFile] == "" {
 		s.Gossip[GossipFile] = NewGossipKey() + "\n"
 	}
 }
 
-// Complete makes what is missing and renews what is due, for the same keys: none is ever
-// replaced. Clients reach the API under hosts.
+// Complete creates what is missing and renews what is due. It never replaces a key. Clients reach
+// the API at hosts.
 func (s Shared) Complete(cluster string, hosts []string, now time.Time) error {
 	if err := CheckName(cluster); err != nil {
 		return fmt.Errorf("name of the cluster: %w", err)
@@ -63,14 +64,14 @@ func (s Shared) Complete(cluster string, hosts []string, now time.Time) error {
 	return nil
 }
 
-// authority reads an authority, renews it, or makes it, unless there are orphans: certificates of
-// one that is gone, which a new one would not vouch for.
+// authority reads, renews or creates an authority. It refuses to create one if there are orphans:
+// certificates of a lost authority, which a new one could not vouch for.
 func (s Shared) authority(use Use, cluster string, orphans bool, now time.Time) (*Authority, error) {
 	certName, keyName := AuthorityCert(use), authorityKey(use)
 	pair := Pair{Cert: []byte(s.Authorities[certName]), Key: []byte(s.Authorities[keyName])}
 	if len(pair.Cert) == 0 && len(pair.Key) == 0 {
 		if orphans {
-			return nil, fmt.Errorf("the authority for %s is gone, and its certificates are not: put %s and %s back, or delete these certificates, too, and then restart all nodes",
+			return nil, fmt.Errorf("the authority for %s is gone, but its certificates remain: put %s and %s back, or delete these certificates too, and then restart all nodes",
 				use, certName, keyName)
 		}
 		made, err := NewAuthority(use, cluster, now)
@@ -95,10 +96,10 @@ func (s Shared) authority(use Use, cluster string, orphans bool, now time.Time) 
 	return authority, nil
 }
 
-// member makes a certificate and its key among files, or renews what is there.
+// member creates a certificate and its key in files, or renews the existing certificate.
 func member(files map[string]string, by *Authority, subject Subject, now time.Time) error {
 	if (files[mountedCert] == "") != (files[mountedKey] == "") {
-		return fmt.Errorf("of %s and %s only one is there; put the other one back", mountedCert, mountedKey)
+		return fmt.Errorf("only one of %s and %s exists; put the other one back", mountedCert, mountedKey)
 	}
 	if files[mountedCert] == "" {
 		pair, err := by.Issue(subject, now, CertificateLife)
@@ -110,7 +111,7 @@ func member(files map[string]string, by *Authority, subject Subject, now time.Ti
 		return err
 	}
 	if !by.Signed(certs[0]) {
-		return fmt.Errorf("it is of another authority, %q: if that one is to stay, say so with tls.source", certs[0].Issuer.CommonName)
+		return fmt.Errorf("it is from another authority, %q: to keep that authority, set tls.source", certs[0].Issuer.CommonName)
 	}
 	if !Due(certs[0], now) && (len(subject.Hosts) == 0 || sameHosts(certs[0], subject.Hosts)) {
 		return nil
@@ -122,7 +123,7 @@ func member(files map[string]string, by *Authority, subject Subject, now time.Ti
 	return err
 }
 
-// sameHosts tells whether a certificate is for what one for these hosts would be for.
+// sameHosts reports whether a certificate covers the same names as a new one for these hosts would.
 func sameHosts(cert *x509.Certificate, hosts []string) bool {
 	var wanted x509.Certificate
 	Subject{Hosts: hosts}.hostsInto(&wanted)

@@ -14,27 +14,28 @@ import (
 )
 
 const (
-	// lookInterval is how often the files of certificates are looked at, whoever connects.
+	// lookInterval is the interval at which certificate files are checked, even without new
+	// connections.
 	lookInterval = 10 * time.Second
-	// warnInterval is how often is told that a certificate is due.
+	// warnInterval is the interval between warnings that a certificate is due.
 	warnInterval = 24 * time.Hour
 )
 
-// Watched is a certificate in use, with the authorities beside it.
+// Watched is a certificate in use, together with its authorities.
 type Watched struct {
 	Files  *secretfile.TLS
 	Use    Use
 	Logger *slog.Logger
 
-	// ending is what ends first, as it was found last.
+	// ending is the certificate that expires first, as of the last check.
 	ending atomic.Pointer[x509.Certificate]
 }
 
-// look finds what ends first: the certificate, or the last of the authorities.
+// look finds which expires first: the certificate, or the longest-lived of the authorities.
 func (w *Watched) look() {
 	state, err := w.Files.State()
 	if err != nil {
-		return // there never were files that can be used
+		return // the files have never been usable
 	}
 	first := state.Config.Certificates[0].Leaf
 	var last *x509.Certificate
@@ -51,7 +52,8 @@ func (w *Watched) look() {
 	w.ending.Store(first)
 }
 
-// Warning says that the certificate is due to be renewed, or nothing. It does no I/O.
+// Warning returns a warning if the certificate is due for renewal, and otherwise "". It does no
+// I/O.
 func (w *Watched) Warning() string {
 	now, cert := time.Now(), w.ending.Load()
 	if cert == nil || !Due(cert, now) {
@@ -64,7 +66,7 @@ func (w *Watched) Warning() string {
 	return fmt.Sprintf("the certificate of %q for %s %s on %s; renew it (oprc-pm tls renew)", cert.Subject.CommonName, w.Use, ends, day(cert.NotAfter))
 }
 
-// Run follows the files until ctx ends, and warns of the end of the certificate.
+// Run watches the files until ctx ends, and warns before the certificate expires.
 func (w *Watched) Run(ctx context.Context, set *metrics.Set) {
 	w.look()
 	set.GetOrCreateGauge(fmt.Sprintf(`oprc_tls_expiry_seconds{use=%q}`, w.Use), func() float64 {
