@@ -1,8 +1,8 @@
-// Package secretfile reads certificates, keys and other secrets from files that are
-// replaced while the program runs, and makes TLS settings of them. It reads a file when
-// it has changed and somebody wants it, so that a renewed certificate needs no restart.
+// Package secretfile reads certificates, keys and other secrets from files that may be replaced
+// while the program runs, and builds TLS settings from them. It rereads a changed file when the
+// content is next needed, so a renewed certificate needs no restart.
 //
-// What must not come in: who the secrets are shown to, and connections.
+// This package must not decide who receives the secrets, or handle connections.
 //
-// It starts no goroutine and holds no lock.
+// It starts no goroutines and holds no locks.
 package secretfile

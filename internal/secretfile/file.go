@@ -12,35 +12,33 @@ import (
 	"unicode/utf16"
 )
 
-// maxBytes bounds a file of secrets: a bundle of authorities is the largest that makes
-// sense.
+// maxBytes limits the size of a secret file. The largest sensible one is a bundle of authorities.
 const maxBytes = 4 << 20
 
-// File is a file whose content is wanted as it is now. It is read again
-// when it has changed, which is found out by asking for its size, time and
-// identity: a replaced file is noticed even within the clock's grain. Safe for
-// concurrent use; no lock is held while it reads.
+// File provides the current content of a file. It rereads the file when its size, modification time
+// or identity changes, so a replaced file is noticed even within the clock's resolution. It is safe
+// for concurrent use, and holds no lock while it reads.
 type File struct {
 	path  string
 	known atomic.Pointer[Content]
 }
 
-// Content is a file's content at one time. Its identity is its version: a
-// changed file gives another *Content, an unchanged one the same.
+// Content is a file's content at one point in time. The pointer serves as its version: a changed
+// file yields a new *Content, and an unchanged file the same one.
 type Content struct {
 	path string
 	info os.FileInfo
 	Data []byte
 }
 
-// Text is the content as a token or a password: without the end of the line that editors leave,
-// and the marks that some begin a file with. It may be in UTF-16, as some shells write.
+// Text returns the content as a token or a password, without the trailing newline or the byte order
+// mark that editors add. The file may be in UTF-16, as some shells write it.
 func (c *Content) Text() string { return Text(c.Data) }
 
-// Text is Content.Text for a file that was read already.
+// Text is Content.Text for data that has already been read.
 func Text(data []byte) string { return strings.TrimSpace(strings.TrimPrefix(decode(data), "\ufeff")) }
 
-// decode gives text in UTF-8 or, with a byte order mark, in UTF-16.
+// decode decodes UTF-8 or, if there is a byte order mark, UTF-16.
 func decode(data []byte) string {
 	order, wide := byteOrder(data)
 	if !wide || len(data)%2 != 0 {
@@ -53,7 +51,7 @@ func decode(data []byte) string {
 	return string(utf16.Decode(units))
 }
 
-// byteOrder reads the mark at the begin of UTF-16.
+// byteOrder reads the byte order mark at the start of UTF-16 text.
 func byteOrder(data []byte) (binary.ByteOrder, bool) {
 	switch {
 	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
@@ -72,7 +70,7 @@ func New(path string) *File {
 	return &File{path: path}
 }
 
-// Read returns the present content.
+// Read returns the current content.
 func (f *File) Read() (*Content, error) {
 	info, err := os.Stat(f.path)
 	if err != nil {
@@ -83,19 +81,19 @@ func (f *File) Read() (*Content, error) {
 		return known, nil
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("read %s: not a regular file", f.path) // opening a pipe would wait for its other end
+		return nil, fmt.Errorf("read %s: not a regular file", f.path) // opening a pipe would block until its other end is opened
 	}
 	fresh, err := readFile(f.path)
 	if err != nil {
 		return nil, err
 	}
 	if !f.known.CompareAndSwap(known, fresh) {
-		return f.known.Load(), nil // somebody was faster; one content, not two
+		return f.known.Load(), nil // another goroutine was faster; use its content
 	}
 	return fresh, nil
 }
 
-// ReadOptional returns nil where there is no file.
+// ReadOptional is like Read, but returns nil if there is no file.
 func (f *File) ReadOptional() (*Content, error) {
 	if f == nil {
 		return nil, nil
@@ -107,8 +105,8 @@ func (f *File) ReadOptional() (*Content, error) {
 	return content, err
 }
 
-// readFile takes what it compares later from the open file, so that content and
-// version belong together.
+// readFile takes the metadata for later comparisons from the open file, so that content and version
+// match.
 func readFile(path string) (*Content, error) {
 	file, err := os.Open(path)
 	if err != nil {

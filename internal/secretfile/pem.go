@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// PEM gives certificates and keys as the libraries read them, however they were saved. These
-// skip a block that does not begin a line, as the first after a byte order mark, the second of
-// two files that were joined without a line break, or one that is indented; and then whom it
-// names is not trusted. A certificate in DER, as Windows exports it, becomes one in PEM.
+// PEM normalizes certificates and keys, however they were saved, so that the libraries can read
+// them. The libraries skip a block that does not start a line: the first block after a byte order
+// mark, the second of two files joined without a line break, or an indented block. A skipped
+// authority would not be trusted. A certificate in DER, as Windows exports it, is converted to PEM.
 func PEM(data []byte) []byte {
 	if certificate, err := x509.ParseCertificate(data); err == nil {
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})
@@ -24,5 +24,5 @@ func PEM(data []byte) []byte {
 	return out.Bytes()
 }
 
-// PEM is the content as certificates and keys.
+// PEM returns the content as normalized certificates and keys.
 func (c *Content) PEM() []byte { return PEM(c.Data) }

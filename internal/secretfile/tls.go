@@ -13,30 +13,32 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// TLSConfig says whom a client trusts and what it shows to servers, or the other way round.
+// TLSConfig sets the authorities that a client or a server trusts, and the certificate that it
+// presents.
 type TLSConfig struct {
-	// ServerName is expected in a server's certificate. Empty: what the library that
-	// connects takes the server's name to be.
+	// ServerName is the name expected in a server's certificate. If empty, the connecting library
+	// chooses it.
 	ServerName string
-	// Insecure: any server is believed.
+	// Insecure trusts any server.
 	Insecure bool
-	// CAFile, CertFile and KeyFile must be there when they are named. Without KeyFile,
-	// CertFile holds the key as well.
+	// CAFile, CertFile and KeyFile must exist if they are set. Without KeyFile, CertFile also holds
+	// the key.
 	CAFile, CertFile, KeyFile string
-	// MustTrust: CAFile names somebody to trust. Otherwise an empty one stands for those
-	// that the system trusts, as some issuers leave it.
+	// MustTrust requires CAFile to contain an authority. Otherwise an empty file, which some
+	// issuers produce, means the system's authorities.
 	MustTrust bool
-	// OptionalCAFile, OptionalCertFile and OptionalKeyFile may be missing, and count where
-	// there is none of the above.
+	// OptionalCAFile, OptionalCertFile and OptionalKeyFile need not exist. They are used if the
+	// files above are not set.
 	OptionalCAFile, OptionalCertFile, OptionalKeyFile string
-	// CAPEM counts where no file says whom to trust; without either the system does.
+	// CAPEM is used if no file provides authorities. Without either, the system's authorities are
+	// used.
 	CAPEM string
-	// MustIdentify: there must be a client certificate.
+	// MustIdentify requires a client certificate.
 	MustIdentify bool
 }
 
-// TLS is settings for connections, made of files that may be replaced. A change gives
-// another *TLSState, and connections that are made with it.
+// TLS builds connection settings from files that may be replaced. A change yields a new *TLSState,
+// which new connections then use.
 type TLS struct {
 	cfg    TLSConfig
 	logger *slog.Logger
@@ -45,19 +47,19 @@ type TLS struct {
 	optCA, optCert, optKey *File
 
 	current atomic.Pointer[TLSState]
-	// refused is the newest set of files that could not be used, so that it is
-	// not complained about each time.
+	// refused is the newest set of unusable files. It prevents repeated warnings about the same
+	// files.
 	refused atomic.Pointer[tlsFiles]
 }
 
-// tlsFiles are the contents that a TLSState was made of; nil: no such file.
+// tlsFiles are the contents that a TLSState was built from. nil means that there is no such file.
 type tlsFiles struct{ ca, cert, key *Content }
 
-// TLSState is usable settings. It is not modified: whoever wants to, clones Config.
+// TLSState holds usable settings. It is immutable: clone Config to change it.
 type TLSState struct {
 	files  tlsFiles
 	Config *tls.Config
-	// Authorities are those that Config trusts, in PEM; none: the system's.
+	// Authorities are the authorities that Config trusts, in PEM. If empty, it trusts the system's.
 	Authorities []byte
 }
 
@@ -74,8 +76,8 @@ func NewTLS(cfg TLSConfig, logger *slog.Logger) *TLS {
 	return t
 }
 
-// State returns the settings for the files as they are now. Files that cannot be
-// used, as in the middle of a replacement, leave the last usable ones in force.
+// State returns the settings for the current files. If the files are unusable, for example in the
+// middle of a replacement, the last usable settings stay in effect.
 func (t *TLS) State() (*TLSState, error) {
 	current := t.current.Load()
 	files, err := t.read()
@@ -92,7 +94,7 @@ func (t *TLS) State() (*TLSState, error) {
 	}
 	t.refused.Store(nil)
 	if !t.current.CompareAndSwap(current, fresh) {
-		return t.current.Load(), nil // somebody was faster; one state, not two
+		return t.current.Load(), nil // another goroutine was faster; use its state
 	}
 	if current != nil {
 		t.logger.Info("tls material replaced")
@@ -100,8 +102,8 @@ func (t *TLS) State() (*TLSState, error) {
 	return fresh, nil
 }
 
-// Server is settings for a listener: each connection gets the files as they are then. The
-// authorities, if any, are those of clients, which need not show a certificate.
+// Server returns settings for a listener. Each connection uses the files as they are at that time.
+// The authorities, if any, verify client certificates, which are optional.
 func (t *TLS) Server() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		state, err := t.State()
@@ -112,7 +114,7 @@ func (t *TLS) Server() *tls.Config {
 		c.NextProtos = []string{"http/1.1"}
 		if c.RootCAs != nil {
 			c.ClientCAs, c.ClientAuth = c.RootCAs, tls.VerifyClientCertIfGiven
-			// A resumed session would outlive the authority that it was begun under.
+			// A resumed session would outlive the authority under which it was established.
 			c.SessionTicketsDisabled = true
 		}
 		return c, nil
@@ -124,7 +126,7 @@ func (t *TLS) orLast(current *TLSState, files tlsFiles, err error) (*TLSState, e
 		return nil, err
 	}
 	if refused := t.refused.Swap(&files); refused == nil || *refused != files {
-		t.logger.Warn("tls material cannot be used, the last one stays in force", "err", err)
+		t.logger.Warn("tls material cannot be used, the previous material stays in force", "err", err)
 	}
 	return current, nil
 }
@@ -155,7 +157,7 @@ func (t *TLS) build(files tlsFiles) (*TLSState, error) {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		ServerName: t.cfg.ServerName,
-		// A person asked for it, for this server.
+		// The user asked for this, for this server.
 		InsecureSkipVerify: t.cfg.Insecure, //nolint:gosec // see above
 	}
 	authorities, from := PEM([]byte(t.cfg.CAPEM)), "the authority's certificate"
@@ -183,7 +185,7 @@ func (t *TLS) build(files tlsFiles) (*TLSState, error) {
 	return &TLSState{files: files, Config: config, Authorities: authorities}, nil
 }
 
-// pairError names the files of a certificate and its key that cannot be used.
+// pairError returns an error that names the files of an unusable certificate and key.
 func pairError(cert, key *Content, err error) error {
 	if bytes.Contains(key.Data, []byte("ENCRYPTED")) {
 		return fmt.Errorf("read the certificate's key: %s is encrypted: write it without a passphrase (openssl pkey -in %s)", key.path, shell.Quote(key.path))
