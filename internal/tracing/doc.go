@@ -1,10 +1,10 @@
-// Package tracing makes the spans of traces and sends them to a collector, by OTLP over
-// HTTP. It decides what is traced: what the sender of a request says, or a share of those
-// that say nothing.
+// Package tracing creates trace spans and sends them to a collector, with OTLP over HTTP. It also
+// decides which requests are traced: it follows the caller's decision, and samples a fraction of
+// the requests that carry none.
 //
-// A nil *Tracer and a nil *Span do nothing, and cost one comparison: callers need no other
-// way for nodes that trace nothing.
+// A nil *Tracer and a nil *Span do nothing and cost one comparison, so callers need no special case
+// for nodes without tracing.
 //
-// Nothing here waits for the collector but Close. Ended spans go into a bounded queue, and one
-// goroutine of the library sends them; what finds no room is dropped and counted.
+// Only Close waits for the collector. Ended spans go into a bounded queue, and one goroutine of the
+// library sends them. If the queue is full, spans are dropped and counted.
 package tracing

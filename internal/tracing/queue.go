@@ -11,27 +11,27 @@ import (
 )
 
 const (
-	// maxWaiting is how many ended spans wait for the collector, some megabytes.
+	// maxWaiting is how many ended spans may wait for the collector. They take a few megabytes.
 	maxWaiting = 4096
-	// warnEvery is how often the log tells that the collector takes nothing.
+	// warnEvery is the interval between warnings that the collector accepts nothing.
 	warnEvery = 10 * time.Minute
 )
 
-// queue stands before the library's, which drops what it has no room for without telling how
-// much: it lets only so many spans in that there always is room. As an exporter it stands behind
-// that queue, too, and knows so which have left.
+// queue sits in front of the library's queue, which drops spans without counting them when it is
+// full. It admits only as many spans as always fit. It also sits behind that queue, as the
+// exporter, and so knows which spans have left.
 type queue struct {
 	sdk.SpanProcessor
 	waiting atomic.Int64
 
 	exporter sdk.SpanExporter
-	// ended is over when nothing is sent any more.
+	// ended is canceled when sending stops.
 	ended   context.Context
 	giveUp  context.CancelFunc
 	address string
 	logger  *slog.Logger
-	// warned is when the log told of a failure; zero: the last spans were taken. lost counts
-	// those since then. They are of the one goroutine that sends.
+	// warned is when a failure was last logged, or zero if the last spans were accepted. lost
+	// counts the spans lost since then. Only the sending goroutine uses them.
 	warned time.Time
 	lost   int
 
@@ -60,7 +60,7 @@ func (q *queue) OnEnd(s sdk.ReadOnlySpan) {
 	q.SpanProcessor.OnEnd(s)
 }
 
-// sender is the queue as the exporter behind it.
+// sender is the queue in its role as the exporter.
 type sender struct{ *queue }
 
 // ExportSpans implements sdk.SpanExporter. It returns no errors: the library would write them
@@ -80,14 +80,14 @@ func (s sender) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error
 	s.lost += len(spans)
 	if time.Since(s.warned) >= warnEvery {
 		s.warned = time.Now()
-		s.logger.Warn("the collector takes no traces; requests are not held up by that", "collector", s.address, "lost_spans", s.lost, "err", err)
+		s.logger.Warn("the collector does not accept traces; this does not delay requests", "collector", s.address, "lost_spans", s.lost, "err", err)
 	}
 	return nil
 }
 
 func (s sender) recovered() {
 	if !s.warned.IsZero() {
-		s.logger.Info("the collector takes traces again", "collector", s.address, "lost_spans", s.lost)
+		s.logger.Info("the collector accepts traces again", "collector", s.address, "lost_spans", s.lost)
 		s.warned, s.lost = time.Time{}, 0
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// Names of attributes. Those without oprc are OpenTelemetry's.
+// Attribute names. Those without oprc are defined by OpenTelemetry.
 const (
 	Method     = "http.request.method"
 	Route      = "http.route"
@@ -21,14 +21,15 @@ const (
 	RequestID  = "oprc.request_id"
 	Leader     = "oprc.leader"
 	Index      = "oprc.index"
-	// Commands is how many share a log entry.
+	// Commands is the number of commands that share a log entry.
 	Commands = "oprc.commands"
 )
 
-// Span is one that has begun. It is for one goroutine.
+// Span is a started span. It is not safe for concurrent use.
 type Span struct{ span trace.Span }
 
-// TraceParent is the W3C trace context for what happens on behalf of the span; "" without one.
+// TraceParent returns the W3C trace context for work done on behalf of the span, or "" for a nil
+// span.
 func (s *Span) TraceParent() string {
 	if s == nil {
 		return ""
@@ -37,7 +38,7 @@ func (s *Span) TraceParent() string {
 	return "00-" + c.TraceID().String() + "-" + c.SpanID().String() + "-" + c.TraceFlags().String()
 }
 
-// TraceID is the id of the whole trace; "" without one.
+// TraceID returns the id of the whole trace, or "" for a nil span.
 func (s *Span) TraceID() string {
 	if s == nil {
 		return ""
@@ -45,28 +46,28 @@ func (s *Span) TraceID() string {
 	return s.span.SpanContext().TraceID().String()
 }
 
-// Text says something about the span; an empty value says nothing.
+// Text sets a string attribute, unless the value is empty.
 func (s *Span) Text(name, value string) {
 	if s != nil && value != "" {
 		s.span.SetAttributes(attribute.String(name, value))
 	}
 }
 
-// Number says something about the span.
+// Number sets an integer attribute.
 func (s *Span) Number(name string, value int64) {
 	if s != nil {
 		s.span.SetAttributes(attribute.Int64(name, value))
 	}
 }
 
-// Fail marks the span as one that failed. Passwords in URLs are not sent.
+// Fail marks the span as failed. Passwords in URLs are not sent.
 func (s *Span) Fail(why string) {
 	if s != nil {
 		s.span.SetStatus(codes.Error, config.MaskURLs(why))
 	}
 }
 
-// End ends the span, as failed if there is an error.
+// End ends the span, and marks it as failed if err is not nil.
 func (s *Span) End(err error) {
 	if s == nil {
 		return
@@ -77,8 +78,8 @@ func (s *Span) End(err error) {
 	s.span.End()
 }
 
-// IDOf is the id of the whole trace that a W3C trace context belongs to; "" where it is none, or
-// none that is recorded.
+// IDOf returns the id of the trace that a W3C trace context belongs to, or "" if the context is
+// invalid or not sampled.
 func IDOf(traceParent string) string {
 	if caller := trace.SpanContextFromContext(within(traceParent)); caller.IsSampled() {
 		return caller.TraceID().String()
@@ -86,7 +87,7 @@ func IDOf(traceParent string) string {
 	return ""
 }
 
-// PassOn is a caller's W3C trace context as it is sent on; "" where it is malformed.
+// PassOn returns a caller's W3C trace context for forwarding, or "" if it is malformed.
 func PassOn(traceParent string) string {
 	if traceParent == "" {
 		return ""

@@ -22,13 +22,13 @@ import (
 type Config struct {
 	// Collector is the URL that spans are sent to.
 	Collector string
-	// Ratio is the share of requests that are traced, of those that do not say.
+	// Ratio is the fraction of requests without a trace context that are traced.
 	Ratio float64
-	// Node and Version are told with each span.
+	// Node and Version are sent with each span.
 	Node, Version string
 }
 
-// Tracer begins spans. Its methods may be called from many goroutines.
+// Tracer starts spans. It is safe for concurrent use.
 type Tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
@@ -36,9 +36,9 @@ type Tracer struct {
 	queue    *queue
 }
 
-// New makes a tracer, which the caller must close; nil when there is no collector. It does not
-// wait for that. Variables of OpenTelemetry (headers, certificates, the name of the service)
-// are heeded.
+// New creates a tracer, which the caller must close. It returns nil if no collector is configured,
+// and does not wait for the collector. It honors OpenTelemetry's variables (headers, certificates,
+// the service name).
 func New(cfg Config, logger *slog.Logger, set *metrics.Set) (*Tracer, error) {
 	if cfg.Collector == "" {
 		return nil, nil
@@ -50,11 +50,11 @@ func New(cfg Config, logger *slog.Logger, set *metrics.Set) (*Tracer, error) {
 		attribute.String("service.version", cfg.Version),
 	), resource.WithFromEnv())
 	if err != nil {
-		logger.Warn("the environment describes this node to no avail", "variable", "OTEL_RESOURCE_ATTRIBUTES", "err", err)
+		logger.Warn("cannot use the resource attributes in the environment", "variable", "OTEL_RESOURCE_ATTRIBUTES", "err", err)
 	}
 	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(cfg.Collector))
 	if err != nil {
-		return nil, fmt.Errorf("make what sends traces to %s: %w", cfg.Collector, err)
+		return nil, fmt.Errorf("create the trace exporter for %s: %w", cfg.Collector, err)
 	}
 	t := &Tracer{queue: newQueue(exporter, cfg.Collector, logger, set)}
 	t.provider = sdk.NewTracerProvider(sdk.WithResource(about), sdk.WithSampler(sdk.AlwaysSample()), sdk.WithSpanProcessor(t.queue))
@@ -70,21 +70,21 @@ func (t *Tracer) SetRatio(ratio float64) {
 	}
 }
 
-// Close sends what waits, as far as that is possible until ctx ends.
+// Close sends as many of the queued spans as it can before ctx ends.
 func (t *Tracer) Close(ctx context.Context) error {
 	if t == nil {
 		return nil
 	}
 	defer context.AfterFunc(ctx, t.queue.giveUp)()
-	// The library, given a context that ends, would leave its goroutine behind.
+	// The library would leak its goroutine if the context were canceled.
 	if err := t.provider.Shutdown(context.WithoutCancel(ctx)); err != nil {
 		return fmt.Errorf("stop sending traces: %w", err)
 	}
 	return nil
 }
 
-// Request begins the span of a request from outside, whose W3C trace context is traceParent,
-// if it has one. It is nil for a request that is not traced.
+// Request starts the span of an incoming request. traceParent is the request's W3C trace context,
+// if any. It returns nil if the request is not traced.
 func (t *Tracer) Request(name string, traceParent []byte) *Span {
 	if t == nil {
 		return nil
@@ -100,20 +100,20 @@ func (t *Tracer) Request(name string, traceParent []byte) *Span {
 	return t.begin(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
 }
 
-// Part is what is done on behalf of a request that is traced.
+// Part is work that is done on behalf of a traced request.
 type Part struct {
 	Name string
-	// Begun is when it began; zero: now.
+	// Begun is its start time. Zero means now.
 	Begun time.Time
-	// Calls another program.
+	// Calls is true if it calls another program.
 	Calls bool
-	// Late: so long after the request that it gets a trace of its own, with a link to the
+	// Late is true if it runs so long after the request that it gets its own trace, linked to the
 	// request's.
 	Late bool
 }
 
-// Part begins the span of a part of what traceParent stands for. It is nil where that is no
-// trace context, or none that is traced.
+// Part starts a span for a part of the work that traceParent identifies. It returns nil if
+// traceParent is invalid or not sampled.
 func (t *Tracer) Part(traceParent string, part Part) *Span {
 	if t == nil || traceParent == "" {
 		return nil
@@ -141,7 +141,7 @@ func (t *Tracer) begin(ctx context.Context, name string, options ...trace.SpanSt
 	return &Span{span}
 }
 
-// within returns a context that stands for what a trace context tells of.
+// within returns a context that carries the given trace context.
 func within(traceParent string) context.Context {
 	return propagation.TraceContext{}.Extract(context.Background(), propagation.MapCarrier{"traceparent": traceParent})
 }
