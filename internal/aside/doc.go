@@ -1,7 +1,6 @@
-// Package aside runs this program once more beside a node, for work that must not harm it: the
-// process has lower priority, a bound for its memory and one for its time, an empty
-// environment, and it ends with the node however that ends.
+// Package aside runs a second instance of this program next to a node, for work that must not harm
+// the node. The process has a lower priority, a memory limit, a time limit and an empty
+// environment, and it stops with the node, however the node exits.
 //
-// What it works on comes through pipes. Run owns all goroutines and has joined them when it
-// returns.
+// Its input arrives through pipes. Run owns all goroutines, and waits for them before it returns.
 package aside

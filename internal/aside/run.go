@@ -14,13 +14,13 @@ import (
 	"time"
 )
 
-// Job is what is run.
+// Job describes a process to run.
 type Job struct {
-	// Args are those of the program; File(n) in them stands for what the nth of Files writes.
+	// Args are the program's arguments. File(n) in them refers to the output of the nth of Files.
 	Args  []string
 	Stdin []byte
 	Files []func(w io.Writer) error
-	// Memory is how much the process may have, in bytes.
+	// Memory is the memory limit of the process, in bytes.
 	Memory uint64
 }
 
@@ -30,26 +30,26 @@ type Result struct {
 	Code           int
 }
 
-// ErrMemory says that the process needed more memory than it may have.
+// ErrMemory means that the process exceeded its memory limit.
 var ErrMemory = errors.New("it needs more memory than the node can spare")
 
 const (
-	// maxOutput bounds what is kept of each output.
+	// maxOutput limits how much of each output is kept.
 	maxOutput = 64 << 20
-	// firstFile is the descriptor of the first of Files: those before are standard.
+	// firstFile is the descriptor of the first of Files. Lower ones are the standard streams.
 	firstFile = 3
 	// lastWords is how long pipes may stay open after the process has ended.
 	lastWords = 2 * time.Second
-	// ownShare is how much of its memory the process tries to do with, in percent: what its
-	// runtime does not count is beside it.
+	// ownShare is the percentage of the memory limit that the process aims to stay within. The rest
+	// is for memory that its runtime does not count.
 	ownShare = 85
 )
 
-// File is the name under which the process reads what the nth of Job.Files writes.
+// File returns the path from which the process reads the output of the nth of Job.Files.
 func File(n int) string { return "/dev/fd/" + strconv.Itoa(firstFile+n) }
 
-// Run runs a job to its end, or until ctx ends: then it returns the cause of that. A process
-// that ended by itself is no error, whatever its code.
+// Run runs a job to completion. If ctx ends first, it returns the context's cause. A process that
+// exits by itself is not an error, whatever its exit code.
 func Run(ctx context.Context, job Job) (Result, error) {
 	cmd := exec.CommandContext(ctx, self(), job.Args...)
 	cmd.Env = []string{
@@ -61,7 +61,7 @@ func Run(ctx context.Context, job Job) (Result, error) {
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, stderr, lastWords
 	var writing sync.WaitGroup
 	defer writing.Wait()
-	// What is written ends with the process.
+	// The writers stop when the process exits.
 	pipes := make([]*os.File, 0, len(job.Files))
 	defer func() {
 		for _, w := range pipes {
@@ -71,7 +71,7 @@ func Run(ctx context.Context, job Job) (Result, error) {
 	for range job.Files {
 		r, w, err := os.Pipe()
 		if err != nil {
-			return Result{}, fmt.Errorf("make a pipe: %w", err)
+			return Result{}, fmt.Errorf("create a pipe: %w", err)
 		}
 		defer func() { _ = r.Close() }()
 		cmd.ExtraFiles, pipes = append(cmd.ExtraFiles, r), append(pipes, w)
@@ -79,7 +79,7 @@ func Run(ctx context.Context, job Job) (Result, error) {
 	failures := make([]error, len(job.Files))
 	err := inBackground(cmd, job.Memory, func() {
 		for i, write := range job.Files {
-			_ = cmd.ExtraFiles[i].Close() // the process has it, and nobody else
+			_ = cmd.ExtraFiles[i].Close() // only the child keeps this end open
 			writing.Go(func() { failures[i] = errors.Join(write(pipes[i]), pipes[i].Close()) })
 		}
 	})
@@ -94,17 +94,17 @@ func Run(ctx context.Context, job Job) (Result, error) {
 		return Result{}, fmt.Errorf("run %s: %w", cmd.Path, err)
 	}
 	result := Result{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), Code: cmd.ProcessState.ExitCode()}
-	if result.Code < 0 { // by a signal: the system has no memory left
+	if result.Code < 0 { // killed by a signal: the system is out of memory
 		return result, ErrMemory
 	}
 	writing.Wait()
 	if result.Code != 0 {
-		return result, nil // a process that refuses does not read on
+		return result, nil // a process that refuses its input stops reading
 	}
 	return result, errors.Join(failures...)
 }
 
-// bounded keeps what is written, up to a bound.
+// bounded buffers what is written, up to a limit.
 type bounded struct{ bytes.Buffer }
 
 func (b *bounded) Write(p []byte) (int, error) {

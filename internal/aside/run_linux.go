@@ -10,32 +10,32 @@ import (
 	"time"
 )
 
-// self is the program that runs, also after its file was replaced by another release.
+// self returns the path of the running program, even after another release has replaced its file.
 func self() string { return "/proc/self/exe" }
 
 const (
-	// niceness of the process: what the node does goes first.
+	// niceness is the nice value of the process, so that the node's work has priority.
 	niceness = 15
-	// lookEvery is how often its memory is looked at.
+	// lookEvery is the interval at which its memory is checked.
 	lookEvery = 50 * time.Millisecond
 )
 
-// inBackground runs a command to its end; started is called once it runs. It has a thread of
-// its own, for two reasons: priority is that of a thread, which its children take over, and the
-// system ends the child when this thread ends, which it does with the node at the latest.
+// inBackground runs a command to completion, and calls started once it is running. It uses a
+// dedicated thread, for two reasons: priority is set per thread and inherited by its children, and
+// the system kills the child when this thread exits, which it does with the node at the latest.
 func inBackground(cmd *exec.Cmd, memory uint64, started func()) (err error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	ended := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // for good: the thread ends with the goroutine
-		// Who may not lower his priority runs as he is.
+		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
+		// If the priority cannot be lowered, run with the current one.
 		_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, niceness)
 		if err := cmd.Start(); err != nil {
 			ended <- err
 			return
 		}
-		// Where memory runs out all the same, this process ends and not the node. It may be
-		// that the system does not let it say so.
+		// If memory runs out anyway, the system should kill this process and not the node. The
+		// system may not allow this setting.
 		_ = os.WriteFile("/proc/"+strconv.Itoa(cmd.Process.Pid)+"/oom_score_adj", []byte("1000"), 0)
 		started()
 		exceeded := make(chan bool)
@@ -51,7 +51,7 @@ func inBackground(cmd *exec.Cmd, memory uint64, started func()) (err error) {
 	return <-ended
 }
 
-// watch ends a process that has more memory than it may, and reports whether it did.
+// watch kills the process if it exceeds its memory limit, and reports whether it did.
 func watch(p *os.Process, memory uint64, done <-chan struct{}) bool {
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -67,7 +67,7 @@ func watch(p *os.Process, memory uint64, done <-chan struct{}) bool {
 	}
 }
 
-// residentOf is how much memory a process has; 0: it has ended.
+// residentOf returns the resident memory of a process, or 0 if it has exited.
 func residentOf(pid int) uint64 {
 	text, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/statm")
 	fields := bytes.Fields(text)

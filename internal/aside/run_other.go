@@ -7,7 +7,7 @@ import (
 	"os/exec"
 )
 
-// self is the program that runs.
+// self returns the path of the running program.
 func self() string {
 	path, err := os.Executable()
 	if err != nil {
@@ -16,8 +16,8 @@ func self() string {
 	return path
 }
 
-// inBackground runs a command to its end. Only Linux tells how much memory another process has:
-// elsewhere GOMEMLIMIT is what bounds it, and it outlives a killed node until its input ends.
+// inBackground runs a command to completion. Only Linux reports the memory use of another process.
+// On other systems only GOMEMLIMIT limits it, and it outlives a killed node until its input ends.
 func inBackground(cmd *exec.Cmd, _ uint64, started func()) error {
 	if err := cmd.Start(); err != nil {
 		return err
