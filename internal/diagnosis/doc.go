@@ -1,7 +1,8 @@
-// Package diagnosis is what a node can tell of its inside to whoever looks after it: its last
-// log lines, profiles, facts of the machine, and all of that in one report. It has no
-// documents, nothing of the environment, and masks what looks like a secret.
+// Package diagnosis gives operators a view inside a node: its last log lines, profiles, facts about
+// the machine, and a report that combines them all. The report contains no documents and no
+// environment variables, and anything that looks like a secret is masked.
 //
-// Who may ask is for httpapi. The runtime makes one profile at a time in a whole process, so
-// there is one lock for that; the lines of a log have another one, held to copy a pointer.
+// Access control is left to httpapi. The runtime records only one profile at a time per process, so
+// there is one lock for that. The log lines have another lock, which is held only to copy a
+// pointer.
 package diagnosis

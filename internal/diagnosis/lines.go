@@ -8,22 +8,23 @@ import (
 )
 
 const (
-	// KeptLines is how many lines of a log are kept, and keptLineBytes how much of each.
+	// KeptLines is the number of log lines that are kept, and keptLineBytes the maximum length of
+	// each.
 	KeptLines     = 1000
 	keptLineBytes = 4 << 10
 )
 
-// Lines passes the lines of a log on, and keeps the last of them. It must be made by KeepLines.
+// Lines forwards log lines and keeps the most recent ones. Create it with KeepLines.
 type Lines struct {
 	out io.Writer
 
 	mu sync.Mutex // guards the fields below
-	// kept is a ring: next is the oldest once there are KeptLines.
+	// kept is a ring buffer. Once it holds KeptLines, next is the index of the oldest line.
 	kept [][]byte
 	next int
 }
 
-// KeepLines makes one over the writer of a log.
+// KeepLines wraps the writer of a log in a Lines.
 func KeepLines(out io.Writer) *Lines { return &Lines{out: out} }
 
 // Write implements io.Writer. Each call is a line.

@@ -14,15 +14,15 @@ import (
 	"strings"
 )
 
-// told are files of Linux that say how a process and its machine are. None holds anything of
-// the environment or the command line.
+// told lists the Linux files that describe the state of a process and its machine. None of them
+// contains the environment or the command line.
 var told = []string{
 	"/proc/version", "/proc/uptime", "/proc/loadavg", "/proc/meminfo",
 	"/proc/pressure/cpu", "/proc/pressure/memory", "/proc/pressure/io",
 	"/proc/self/status", "/proc/self/limits", "/proc/self/io",
 }
 
-// grouped are files of a control group of version 2, and of the groups of version 1.
+// grouped lists the files of a version 2 control group, and of the version 1 groups.
 var (
 	grouped = []string{
 		"cpu.max", "cpu.stat", "cpu.pressure", "memory.max", "memory.high", "memory.current", "memory.peak", "memory.swap.current",
@@ -37,8 +37,8 @@ var (
 
 const groupRoot = "/sys/fs/cgroup"
 
-// Machine tells how the process, its control group and its machine are. What a system does not
-// have is left out.
+// Machine writes the state of the process, its control group and its machine. Anything that the
+// system does not provide is omitted.
 func Machine(_ context.Context, w io.Writer) error {
 	_, _ = fmt.Fprintf(w, "system %s/%s\nprocessors %d, used %d\ngoroutines %d\nmemory limit of the runtime %d\n",
 		runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.GOMAXPROCS(0), runtime.NumGoroutine(), debug.SetMemoryLimit(-1))
@@ -54,8 +54,8 @@ func Machine(_ context.Context, w io.Writer) error {
 	return nil
 }
 
-// groupFiles are the files of the control groups of this process. In a container they are at
-// the root, whatever the process is told of its place.
+// groupFiles returns the files of this process's control groups. In a container they are at the
+// root, regardless of the path that is reported to the process.
 func groupFiles() []string {
 	membership, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -83,7 +83,7 @@ func groupFiles() []string {
 	return files
 }
 
-// Files lists what is in a folder, with sizes and times, and nothing of what is inside.
+// Files lists the files in a directory, with sizes and times, but without their content.
 func Files(dir string) func(context.Context, io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
 		return filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
@@ -95,7 +95,7 @@ func Files(dir string) func(context.Context, io.Writer) error {
 				info, err = entry.Info()
 			}
 			if errors.Is(err, fs.ErrNotExist) && name != dir {
-				return nil // it went while others were listed
+				return nil // deleted during the listing
 			}
 			if err != nil {
 				return err

@@ -16,16 +16,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// MostProfiled is how long may be looked for one profile.
+// MostProfiled is the maximum duration of a profile.
 const MostProfiled = time.Minute
 
 const (
-	// blockedNanoseconds of waiting make one sample, and so does one of contended locks.
+	// The profiles take one sample per blockedNanoseconds of blocking, and sample a fraction of
+	// contended locks.
 	blockedNanoseconds = 10_000
 	contended          = 10
 )
 
-// spanned are the profiles that are made over a time; begin switches on what they are made of.
+// spanned holds the profiles that are recorded over a period. Each function turns on the sampling
+// that its profile needs.
 var spanned = map[string]func(w io.Writer) (end func() error, err error){
 	"cpu": func(w io.Writer) (func() error, error) {
 		return func() error { pprof.StopCPUProfile(); return nil }, pprof.StartCPUProfile(w)
@@ -40,15 +42,15 @@ var spanned = map[string]func(w io.Writer) (end func() error, err error){
 	},
 }
 
-// instant are those that tell of the moment, or of the whole life of the process.
+// instant lists the profiles that describe the current moment or the whole life of the process.
 var instant = []string{"allocs", "goroutine", "heap", "threadcreate"}
 
-// Profiles are the names of all that there are.
+// Profiles returns the names of all profiles.
 func Profiles() []string {
 	return slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(spanned)), instant...)))
 }
 
-// CheckProfile refuses a profile that there is not, and one that would take too long.
+// CheckProfile refuses an unknown profile, and one that would take too long.
 func CheckProfile(name string, span time.Duration) error {
 	if !slices.Contains(Profiles(), name) {
 		return model.Errorf(model.CodeInvalid, "there is no profile %q, only %s", name, strings.Join(Profiles(), ", "))
@@ -59,17 +61,18 @@ func CheckProfile(name string, span time.Duration) error {
 	return nil
 }
 
-// profiling is held while a profile is made: each costs something, and two spoil each other.
+// profiling is held while a profile is recorded. Profiling has a cost, and concurrent profiles
+// distort each other.
 var profiling sync.Mutex
 
-// Profile writes a profile of this process, in the format of pprof. Those that need a time are
-// made over span. There is one at a time.
+// Profile writes a profile of this process, in pprof format. Profiles that cover a period are
+// recorded over span. Only one profile can run at a time.
 func Profile(ctx context.Context, w io.Writer, name string, span time.Duration) error {
 	if err := CheckProfile(name, span); err != nil {
 		return err
 	}
 	if !profiling.TryLock() {
-		return model.Errorf(model.CodeConflict, "another profile is being made; there is one at a time")
+		return model.Errorf(model.CodeConflict, "another profile is being recorded; only one can run at a time")
 	}
 	defer profiling.Unlock()
 	begin := spanned[name]
@@ -97,10 +100,12 @@ func writeProfile(name string, w io.Writer) error {
 	return nil
 }
 
-// manyGoroutines is how many may be told one by one: the process stands still meanwhile.
+// manyGoroutines is the maximum number of goroutines that are listed individually, because the
+// process is paused meanwhile.
 const manyGoroutines = 10_000
 
-// Goroutines writes where each goroutine is, and since when, or of very many how many are where.
+// Goroutines writes the stack of each goroutine and how long it has been waiting. If there are very
+// many, it writes only a count per stack.
 func Goroutines(_ context.Context, w io.Writer) error {
 	detail := 2
 	if runtime.NumGoroutine() > manyGoroutines {

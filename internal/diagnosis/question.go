@@ -2,41 +2,41 @@ package diagnosis
 
 import "time"
 
-// What a node can be asked.
+// The topics that a node can be asked about.
 const (
 	// AboutReport is everything at once, as a tar.
 	AboutReport = "report"
 	// AboutProfile is one profile, in the format of pprof.
 	AboutProfile = "profile"
-	// AboutLogLevel changes how much the node logs, for a while.
+	// AboutLogLevel changes the node's log level temporarily.
 	AboutLogLevel = "log-level"
-	// AboutWebhooks is how the webhooks do, and AboutWebhookTest sends an event to one. The leader
-	// knows: it sends.
+	// AboutWebhooks is the status of the webhooks, and AboutWebhookTest sends an event to one. Both
+	// go to the leader, which sends the events.
 	AboutWebhooks    = "webhooks"
 	AboutWebhookTest = "webhook-test"
 	// AboutModule is a module of a script, if the node has it.
 	AboutModule = "module"
 )
 
-// Question is what a node is asked about itself. Nodes send it to each other.
+// Question is a request for information about a node. Nodes forward it to each other.
 type Question struct {
 	About string `json:"about"`
-	// Profile is which one, see Profiles.
+	// Profile is the name of the profile; see Profiles.
 	Profile string `json:"profile,omitempty"`
-	// Level of the log; "" is that of the settings.
+	// Level is the log level. "" means the configured level.
 	Level string `json:"level,omitempty"`
-	// Webhook is the one to test.
+	// Webhook is the webhook to test.
 	Webhook string `json:"webhook,omitempty"`
-	// Module is the id of one.
+	// Module is the id of a module.
 	Module string `json:"module,omitempty"`
-	// For is how long the level holds, or how long is looked for a profile or a report.
+	// For is how long the level applies, or how long a profile or a report is recorded.
 	For time.Duration `json:"for,omitempty"`
 }
 
-// LogLevel is the answer about the level of a log.
+// LogLevel is the response to a question about the log level.
 type LogLevel struct {
 	Node  string `json:"node"`
 	Level string `json:"level"`
-	// Until says when the level of the settings is back; nil: it holds now.
+	// Until is when the configured level returns, or nil if it is in effect now.
 	Until *time.Time `json:"until,omitempty"`
 }

@@ -14,19 +14,19 @@ import (
 // Part is a file of a report.
 type Part struct {
 	Name string
-	// Write fills it. What it has written before an error is kept.
+	// Write writes the content. Output written before an error is kept.
 	Write func(ctx context.Context, w io.Writer) error
 }
 
-// problemsName is the file that says which parts are missing or broken off.
+// problemsName is the file that lists the missing and incomplete parts.
 const problemsName = "problems.txt"
 
-// binary parts hold no text that could be masked, and none that came from outside.
+// binary reports whether a part is binary. Such parts contain no text that could be masked, and
+// none that came from outside.
 func binary(name string) bool { return strings.HasSuffix(name, ".pprof") }
 
-// Report makes the parts, one after the other, and puts them into a tar. mask hides the secrets
-// that the caller knows. A part that fails is told of in the report; only the end of ctx is an
-// error.
+// Report writes the parts, one after another, into a tar archive. mask hides the secrets that the
+// caller knows. A failed part is noted in the report; only the end of ctx is an error.
 func Report(ctx context.Context, mask func(text string) string, parts []Part) ([]byte, error) {
 	var out bytes.Buffer
 	archive := tar.NewWriter(&out)
@@ -66,7 +66,7 @@ func Report(ctx context.Context, mask func(text string) string, parts []Part) ([
 	return out.Bytes(), nil
 }
 
-// credentials are tokens of this program, and whatever is sent as Authorization.
+// credentials matches this program's tokens and any Authorization value.
 var credentials = regexp.MustCompile(`\b(oprc[_][0-9a-z]+_)[0-9A-Za-z]{20,}|(?i)\b((?:bearer|basic) )[-A-Za-z0-9._~+/=]{8,}`)
 
 func maskTokens(text string) string { return credentials.ReplaceAllString(text, "$1$2********") }
