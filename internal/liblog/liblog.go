@@ -1,6 +1,6 @@
-// Package liblog lets the libraries of the Raft node log through log/slog, at levels
-// that suit an operator. It knows nothing of what they do. What it makes may be used
-// from many goroutines.
+// Package liblog routes the logs of the Raft node's libraries through log/slog, at levels that suit
+// an operator. It knows nothing about what the libraries do. Its loggers are safe for concurrent
+// use.
 package liblog
 
 import (
@@ -19,13 +19,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// hclogBridge lets the Raft libraries log through slog. Their info messages are
-// about every step of an election and every connection: below what an operator
-// wants, so they become debug.
+// hclogBridge lets the Raft libraries log through slog. Their info messages cover every election
+// step and every connection, which is more detail than an operator wants, so they become debug
+// messages.
 //
-// A peer that is down makes the library complain several times a second for as
-// long as it is. Of such a complaint the first is logged, and then one in
-// complaintPeriod, with the number of those left out.
+// While a peer is down, the library complains several times a second. The first such complaint is
+// logged, and then one per complaintPeriod, with the number that were suppressed.
 type hclogBridge struct {
 	out        *slog.Logger
 	name       string
@@ -33,12 +32,12 @@ type hclogBridge struct {
 	complaints *complaints
 }
 
-// complaintPeriod spaces equal complaints about one peer.
+// complaintPeriod is the minimum time between identical complaints about one peer.
 const complaintPeriod = 30 * time.Second
 
 var _ hclog.Logger = (*hclogBridge)(nil)
 
-// New is a logger for a library that wants an hclog.Logger; name is its component.
+// New returns a logger for a library that needs an hclog.Logger. name is its component.
 func New(out *slog.Logger, name string) hclog.Logger {
 	return &hclogBridge{out: out.With("component", name), name: name, complaints: newComplaints(complaintPeriod)}
 }
@@ -135,15 +134,15 @@ func (b *hclogBridge) StandardWriter(*hclog.StandardLoggerOptions) io.Writer {
 	return &lineWriter{out: b.out, complaints: b.complaints}
 }
 
-// Lines is a logger for a library that wants one of the standard library.
+// Lines returns a logger for a library that needs a standard log.Logger.
 func Lines(out *slog.Logger) *log.Logger {
 	return log.New(&lineWriter{out: out, complaints: newComplaints(complaintPeriod)}, "", 0)
 }
 
 // lineWriter turns lines such as "[WARN] memberlist: text" into records.
 //
-// A packet that cannot be read is worth a line, and not one for each of its successors: what
-// is said of one address again and again is spaced as complaints are.
+// An unreadable packet deserves one log line, but the packets after it do not. Repeated messages
+// about one address are therefore throttled like complaints.
 type lineWriter struct {
 	out        *slog.Logger
 	complaints *complaints
@@ -176,7 +175,7 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// complaints counts messages about peers that say the same again.
+// complaints counts repeated messages about peers.
 type complaints struct {
 	period time.Duration
 	mu     sync.Mutex // guards seen
@@ -188,15 +187,15 @@ type complaint struct {
 	left   int
 }
 
-// maxComplaints bounds the table; beyond it is begun anew.
+// maxComplaints limits the size of the table. When it is full, it is cleared.
 const maxComplaints = 256
 
 func newComplaints(period time.Duration) *complaints {
 	return &complaints{period: period, seen: make(map[string]*complaint)}
 }
 
-// pass reports whether a message is to be logged, and how many like it were not
-// since the last one. A message that names no peer always is.
+// pass reports whether a message should be logged, and how many similar ones were suppressed since
+// the last. A message that names no peer is always logged.
 func (c *complaints) pass(msg string, args []any) (left int, ok bool) {
 	peer := peerOf(args)
 	if peer == "" {
@@ -221,7 +220,7 @@ func (c *complaints) pass(msg string, args []any) (left int, ok bool) {
 	return left, true
 }
 
-// peerOf is the server that the arguments of a message of the library name.
+// peerOf returns the server that is named in the arguments of a library message.
 func peerOf(args []any) string {
 	for i := 0; i+1 < len(args); i += 2 {
 		switch args[i] {
