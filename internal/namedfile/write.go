@@ -1,8 +1,9 @@
-// Package namedfile writes the files that people name, as they mean it: a file appears or
-// changes only when its new content is whole; links to it, its permissions and its owner
-// stay; and what is no regular file (a pipe, a terminal, /dev/null) is written into.
+// Package namedfile writes files at paths that users give, in the way that they expect. A file
+// appears or changes only once its new content is complete. Links to it, its permissions and its
+// owner are preserved. Anything that is not a regular file (a pipe, a terminal, /dev/null) is
+// written to directly.
 //
-// It does not know what it writes, and starts no goroutine.
+// The package does not interpret the content, and starts no goroutines.
 package namedfile
 
 import (
@@ -17,11 +18,11 @@ import (
 	"syscall"
 )
 
-// partSuffix ends the names of files that are not whole yet.
+// partSuffix is the suffix of files that are not complete yet.
 const partSuffix = ".partial"
 
-// Write makes what write writes the content of the file at path. A file that was not there
-// gets the permissions perm, less the umask.
+// Write replaces the content of the file at path with the output of write. A new file gets the
+// permissions perm, minus the umask.
 func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	there, err := os.Stat(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -36,7 +37,7 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	}
 	part, err := writePart(target, perm, write)
 	if there != nil && errors.Is(err, fs.ErrPermission) {
-		// The file may be changed, and its folder not.
+		// The file is writable, but its directory is not.
 		part, err = writePart(filepath.Join(os.TempDir(), filepath.Base(target)), perm, write)
 	}
 	if err != nil {
@@ -50,18 +51,18 @@ func Write(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	if there == nil {
 		return errors.Join(err, os.Remove(part))
 	}
-	// It has other names, another owner, or is a mount of its own.
+	// The file has hard links or another owner, or is a mount point.
 	if err := copyInto(target, part); err != nil {
-		return fmt.Errorf("%w (what was to be written is in %s)", err, part)
+		return fmt.Errorf("%w (the new content is in %s)", err, part)
 	}
 	return os.Remove(part)
 }
 
-// Check says why Write would fail for a path, before long work whose result is to go there. It
-// changes nothing.
+// Check reports why Write would fail for a path. Call it before long work whose result goes there.
+// It changes nothing.
 func Check(path string) error {
 	if there, err := os.Stat(path); err == nil && !there.Mode().IsRegular() && !there.IsDir() {
-		return nil // to open and close a pipe would end its reader
+		return nil // opening and closing a pipe would send EOF to its reader
 	}
 	trial := errors.New("only a trial")
 	if err := Write(path, 0o600, func(io.Writer) error { return trial }); !errors.Is(err, trial) {
@@ -70,8 +71,8 @@ func Check(path string) error {
 	return nil
 }
 
-// WriteNew is Write for a file that must not be there yet: otherwise that one stays, and the
-// error is fs.ErrExist.
+// WriteNew is like Write, but the file must not exist yet. An existing file is kept, and the error
+// is fs.ErrExist.
 func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error {
 	if _, err := os.Lstat(path); err == nil {
 		return &fs.PathError{Op: "create", Path: path, Err: fs.ErrExist}
@@ -80,7 +81,7 @@ func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error 
 	if err != nil {
 		return err
 	}
-	// Of several that write it at once only one gets the name.
+	// Of several concurrent writers, only one gets the name.
 	claim, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, perm) //nolint:gosec // the user names it
 	if err != nil {
 		return errors.Join(err, os.Remove(part))
@@ -91,14 +92,13 @@ func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error 
 	return nil
 }
 
-// isOpen tells whether a path names something that a process has open.
+// isOpen reports whether a path refers to a file that a process has open.
 func isOpen(path string) bool {
 	absolute, err := filepath.Abs(path)
 	return err == nil && (strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/"))
 }
 
-// writeInto writes into what is there. What is written to an open file comes after what it
-// holds.
+// writeInto writes directly into an existing file. It appends to a file that a process has open.
 func writeInto(path string, write func(io.Writer) error) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0) //nolint:gosec // the user names it
 	if err != nil {
@@ -107,15 +107,15 @@ func writeInto(path string, write func(io.Writer) error) error {
 	return errors.Join(write(file), file.Close())
 }
 
-// maxLinks is how many links are followed, as kernels do.
+// maxLinks is the maximum number of links to follow, as in the kernel.
 const maxLinks = 40
 
-// follow returns what a path leads to, also when that is not there yet.
+// follow returns the target of a path, even if the target does not exist yet.
 func follow(path string) (string, error) {
 	for range maxLinks {
 		to, err := os.Readlink(path)
 		switch {
-		case errors.Is(err, syscall.EINVAL), errors.Is(err, fs.ErrNotExist): // no link
+		case errors.Is(err, syscall.EINVAL), errors.Is(err, fs.ErrNotExist): // not a link
 			return filepath.Clean(path), nil
 		case err != nil:
 			return "", err
@@ -148,8 +148,8 @@ func writePart(target string, perm fs.FileMode, write func(io.Writer) error) (st
 	return part, nil
 }
 
-// takeAttributes gives part the permissions and the owner of the file that it is to
-// replace. Where that cannot be, or the file has other names, it must not be replaced.
+// takeAttributes gives part the permissions and the owner of the file that it will replace. If that
+// fails, or the file has hard links, it returns false, and the file must not be replaced.
 func takeAttributes(part string, there fs.FileInfo) bool {
 	old, ok := there.Sys().(*syscall.Stat_t)
 	if !ok || old.Nlink > 1 {
@@ -165,7 +165,7 @@ func takeAttributes(part string, there fs.FileInfo) bool {
 	return os.Chmod(part, there.Mode()) == nil
 }
 
-// copyInto replaces the content of a file, and only that.
+// copyInto replaces only the content of a file.
 func copyInto(target, part string) error {
 	in, err := os.Open(part) //nolint:gosec // made here
 	if err != nil {
