@@ -1,5 +1,6 @@
-// Package ownersocket is the Unix socket in a node's data directory, for both ends. Who can
-// open it is the directory's owner, or might as well be. It holds nothing but its listener.
+// Package ownersocket implements both ends of the Unix socket in a node's data directory. Anyone
+// who can open the socket is the directory's owner, or has equivalent rights. The package holds no
+// state except its listener.
 package ownersocket
 
 import (
@@ -14,22 +15,22 @@ import (
 	"syscall"
 )
 
-// Name is what the socket is called in a data directory.
+// Name is the socket's file name in a data directory.
 const Name = "admin.sock"
 
-// mode lets nobody else open it.
+// mode lets only the owner open the socket.
 const mode = 0o600
 
-// longest is how long the path of a socket may be on every system: macOS takes 103 bytes, Linux
-// 107. A longer one is reached through a link.
+// longest is the longest socket path that works on every system: macOS allows 103 bytes, Linux 107.
+// A longer path is reached through a link.
 const longest = 103
 
-// Listen makes the socket in a directory. One that a process has left behind is replaced, one
-// that a process listens at is not.
+// Listen creates the socket in a directory. It replaces a stale socket, but not one that a process
+// is listening on.
 func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	path := filepath.Join(dir, Name)
 	if c, err := Dial(ctx, path); err == nil {
-		return nil, errors.Join(fmt.Errorf("%s belongs to another process that runs", path), c.Close())
+		return nil, errors.Join(fmt.Errorf("%s belongs to another process that is running", path), c.Close())
 	}
 	if err := removeSocket(path); err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 		return nil, err
 	}
 	defer done()
-	// The mode is that of the descriptor from the start: nobody slips in before it is set.
+	// Set the mode on the descriptor first, so that nobody can connect before it applies.
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { _ = syscall.Fchmod(int(fd), mode) })
 	}}
@@ -48,7 +49,7 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 		return nil, fmt.Errorf("listen at %s: %w", path, err)
 	}
 	if u, ok := l.(*net.UnixListener); ok {
-		u.SetUnlinkOnClose(false) // it knows the short path only
+		u.SetUnlinkOnClose(false) // it knows only the short path
 	}
 	if err := os.Chmod(path, mode); err != nil {
 		return nil, errors.Join(err, l.Close(), os.Remove(path))
@@ -56,16 +57,16 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	return &listener{Listener: l, path: path}, nil
 }
 
-// removeSocket removes what was left behind, if it is a socket.
+// removeSocket removes a leftover file, if it is a socket.
 func removeSocket(path string) error {
 	info, err := os.Lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("look for a socket: %w", err)
+		return fmt.Errorf("check for a socket: %w", err)
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("%s is no socket: move it away", path)
+		return fmt.Errorf("%s is not a socket: move it away", path)
 	}
 	return os.Remove(path)
 }
@@ -85,13 +86,14 @@ func Dial(ctx context.Context, path string) (net.Conn, error) {
 	return c, nil
 }
 
-// dialError names the path as the caller knows it. Callers see by its type that nothing was sent.
+// dialError returns an error with the path as the caller gave it. Its type tells callers that
+// nothing was sent.
 func dialError(path string, err error) error {
 	return &net.OpError{Op: "dial", Net: "unix", Addr: &net.UnixAddr{Name: path, Net: "unix"}, Err: err}
 }
 
-// shortened is the path, or a shorter one through a link to its directory. done removes the
-// link; call it after the path was used.
+// shortened returns the path, or a shorter one through a link to its directory. done removes the
+// link; call it after using the path.
 func shortened(path string) (short string, done func(), err error) {
 	if len(path) <= longest {
 		return path, func() {}, nil
@@ -102,9 +104,9 @@ func shortened(path string) (short string, done func(), err error) {
 	}
 	temp, err := os.MkdirTemp("", "oprc-")
 	if err != nil {
-		return "", nil, fmt.Errorf("make a link to %s, whose path is too long for a socket: %w", dir, err)
+		return "", nil, fmt.Errorf("create a link to %s, whose path is too long for a socket: %w", dir, err)
 	}
-	done = func() { _ = os.RemoveAll(temp) } // the system empties that folder, too
+	done = func() { _ = os.RemoveAll(temp) } // the system cleans up that directory anyway
 	link := filepath.Join(temp, "d")
 	short = filepath.Join(link, filepath.Base(path))
 	if len(short) > longest {
