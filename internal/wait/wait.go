@@ -1,8 +1,7 @@
-// Package wait holds the two things that every loop with a clock needs: a pause
-// that a context ends, and a spread of pauses so that many loops do not act at
-// the same moment.
+// Package wait provides two things that every timed loop needs: a pause that a context can cancel,
+// and jitter, so that many loops do not act at the same moment.
 //
-// It starts no goroutine and holds no lock.
+// It starts no goroutines and holds no locks.
 package wait
 
 import (
@@ -11,8 +10,8 @@ import (
 	"time"
 )
 
-// For waits for d, and reports whether it could: false tells that ctx ended
-// before. Without a time to wait, zero or less, it only looks at ctx.
+// For waits for d, and returns false if ctx ends first. If d is zero or negative, it only checks
+// ctx.
 func For(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
@@ -27,8 +26,8 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Jitter spreads d evenly over plus and minus a share of it; the share is between
-// 0, which leaves d as it is, and 1.
+// Jitter returns a uniformly random duration within plus or minus share of d. share is between 0,
+// which leaves d unchanged, and 1.
 func Jitter(d time.Duration, share float64) time.Duration {
 	return d + time.Duration((2*rand.Float64()-1)*share*float64(d))
 }
