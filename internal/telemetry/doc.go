@@ -1,3 +1,3 @@
-// Package telemetry is what all metrics have in common: their names, types and descriptions
-// in one table, and the buckets of histograms.
+// Package telemetry holds what all metrics share: one table of their names, types and descriptions,
+// and the buckets of histograms.
 package telemetry

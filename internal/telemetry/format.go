@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Kind is what can be asked of a metric.
+// Kind is the type of a metric.
 type Kind string
 
-// The kinds there are, as both text formats name them.
+// The kinds, as both text formats name them.
 const (
 	Counter   Kind = "counter"
 	Gauge     Kind = "gauge"
@@ -20,7 +20,7 @@ const (
 type Metric struct {
 	Name string
 	Kind Kind
-	// Labels are for people: names and values, in Markdown.
+	// Labels documents the label names and values, in Markdown.
 	Labels string
 	Help   string
 }
@@ -47,8 +47,9 @@ const (
 	OpenMetricsType = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 )
 
-// Describe adds to samples, a line each, what they are: before the first of each metric of the
-// table. open writes OpenMetrics, otherwise it is the text format of Prometheus.
+// Describe takes samples, one per line, and inserts the help and the type before the first sample
+// of each metric in the table. If open is true, it writes OpenMetrics, and otherwise the Prometheus
+// text format.
 func Describe(samples []byte, open bool) []byte {
 	var out bytes.Buffer
 	out.Grow(len(samples) + len(samples)/2)
@@ -73,8 +74,8 @@ func Describe(samples []byte, open bool) []byte {
 	return out.Bytes()
 }
 
-// withoutSpaces takes out the spaces between labels, as the library writes them in some metrics
-// of the process. OpenMetrics allows none, and Prometheus drops the whole answer for one.
+// withoutSpaces removes the spaces that the library writes between labels in some process metrics.
+// OpenMetrics allows none, and Prometheus drops the whole response if it finds one.
 func withoutSpaces(line []byte) []byte {
 	if !bytes.Contains(line, []byte(", ")) {
 		return line
@@ -103,7 +104,7 @@ func withoutSpaces(line []byte) []byte {
 func describe(out *bytes.Buffer, m Metric, open bool) {
 	name := m.Name
 	if open && m.Kind == Counter {
-		name = strings.TrimSuffix(name, "_total") // there it belongs to the sample alone
+		name = strings.TrimSuffix(name, "_total") // in OpenMetrics, only the sample has this suffix
 	}
 	help := strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(m.Help)
 	if open {
