@@ -8,19 +8,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Under load some requests are refused, but never those by which others find out how
-// this node is: a probe that fails for load has the node restarted or taken out, and
-// the load goes to the next one. So a few connections beyond the bound are taken, on
-// which only probes are answered.
+// Under load some requests are refused, but never health probes: a probe that fails because of load
+// gets the node restarted or taken out of service, and the load moves to the next node. So the
+// server accepts a few connections beyond its limit, and answers only probes on them.
 
 const (
-	// spareConns are the connections beyond MaxConns.
+	// spareConns is the number of connections accepted beyond MaxConns.
 	spareConns = 64
-	// sparePatience is how long a crowded connection may take for its request.
+	// sparePatience is how long a connection beyond the limit has to send its request.
 	sparePatience = 5 * time.Second
 )
 
-// probes are the operations that are never refused for load.
+// probes are the operations that are never refused because of load.
 var probes = map[string]bool{"health": true, "livez": true, "readyz": true, "metrics": true}
 
 var (
@@ -28,7 +27,7 @@ var (
 	headerForwarded    = []byte("Forwarded")
 )
 
-// admit refuses a request for which there is no room. inFlight includes it.
+// admit refuses a request if the node has no capacity for it. inFlight includes this request.
 func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
 	if c := lazyOf(rq.ctx.Conn()); c != nil {
 		if c.exposed {
@@ -48,11 +47,11 @@ func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
 	return nil
 }
 
-// admitCrowded judges the first request of a connection beyond a bound.
+// admitCrowded checks the first request of a connection that exceeds a limit.
 func (s *Server) admitCrowded(rq request, r *servedRoute, c *lazyConn) error {
 	h := &rq.ctx.Request.Header
 	if c.crowding == crowdedByOne && (len(h.PeekBytes(headerForwardedFor)) > 0 || len(h.PeekBytes(headerForwarded)) > 0) {
-		// The address is that of a proxy, which speaks for many.
+		// The address belongs to a proxy, which forwards for many clients.
 		c.crowding = uncrowded
 		return nil
 	}
@@ -66,15 +65,15 @@ func (s *Server) admitCrowded(rq request, r *servedRoute, c *lazyConn) error {
 	return model.Errorf(model.CodeUnavailable, "there are more than %d connections (server.max_conns); try again", s.live.Load().MaxConns)
 }
 
-// servedRoute is a route with its figures.
+// servedRoute is a route with its metrics.
 type servedRoute struct {
 	route
 	metrics *routeMetrics
 	probe   bool
 	viewed  bool
-	// tenants may call it, see tenantRoutes.
+	// tenants is true if tenants may call the route, see tenantRoutes.
 	tenants bool
-	// operation is method and path, the name of its spans.
+	// operation is the method and path; it is the name of the route's spans.
 	operation string
 }
 
@@ -82,7 +81,7 @@ func serve(rt route, m *routeMetrics) *servedRoute {
 	return &servedRoute{route: rt, metrics: m, probe: probes[rt.name], viewed: viewed[rt.name], tenants: tenantRoutes[rt.name], operation: rt.method + " " + rt.path}
 }
 
-// wrap is the way of every request to the handler of its route.
+// wrap adds the steps that every request passes before it reaches its route's handler.
 func (s *Server) wrap(r *servedRoute) fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) { s.handle(request{s: s, ctx: ctx}, r) }
 }

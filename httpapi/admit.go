@@ -16,32 +16,32 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Every request passes permit, whatever its route: who sends it, and whether that one may do
-// this at all. What a read shows is looked at again in the view that it is answered from
-// (see scope.go), so that a right that was taken away is gone on every node.
+// Every request passes through permit, whatever its route: permit authenticates the caller and
+// checks that the operation is allowed at all. A read is checked again in the view that it is
+// answered from (see scope.go), so that a revoked right is gone on every node.
 
-// challenge tells clients how to say who they are.
+// challenge tells clients how to authenticate.
 const challenge = `Bearer realm="oprc-pm"`
 
-// errPlain is for credentials that others may have read.
+// errPlain is returned for credentials that were sent unencrypted.
 var errPlain = errors.New("the credentials came over plain HTTP, where others can read them: replace them (oprc-pm token rotate), and use HTTPS")
 
-// errNoAdmin is for requests to a closed node before there are any tokens.
-// (The first admin would keep the tokens of a backup from coming back.)
+// errNoAdmin is returned by a node that requires tokens before any exist. (The message suggests a
+// restore first: once an admin exists, a backup's tokens are not restored.)
 var errNoAdmin = model.Errorf(model.CodeUnauthenticated, "this needs a token, and no admin exists yet: "+
 	"on the machine of this node, run `oprc-pm cluster snapshot restore FILE --data-dir DIR` if there is a backup, "+
 	"or else `oprc-pm access init --data-dir DIR`; DIR is the node's data directory")
 
-// refusals are the words for refusal.why.
+// refusals lists the values of refusal.why.
 var refusals = []string{whyNobody, whyBad, whyPlain, whyNoRight}
 
-// refusal is why a request is not answered: what the client hears, and the word for metrics.
+// refusal describes why a request is refused: the error for the client, and the label for metrics.
 type refusal struct {
 	why string
 	err error
 }
 
-// Words for refusal.why.
+// Values of refusal.why.
 const (
 	whyNobody  = "no_credentials"
 	whyBad     = "bad_credentials"
@@ -49,7 +49,7 @@ const (
 	whyNoRight = "no_right"
 )
 
-// permit finds out who sends a request, and refuses it when that one may not do this.
+// permit authenticates the caller, and refuses the request if the caller may not make it.
 func (s *Server) permit(rq request, r *servedRoute) error {
 	if owner := s.owner(rq.ctx.Conn()); owner != nil {
 		rq.ctx.SetUserValue(callerKey{}, owner)
@@ -61,9 +61,9 @@ func (s *Server) permit(rq request, r *servedRoute) error {
 	case r.resource == access.Public, mode == config.AuthOff && !guarded:
 		return nil
 	case mode == config.AuthOff:
-		what := "who may do what is told and changed"
+		what := "access rights can be read and changed"
 		if r.resource == access.Insides {
-			what = "nodes tell of their insides"
+			what = "a node's internals can be read"
 		}
 		return model.Errorf(model.CodeForbidden, "while auth.mode is off, %s only through the socket of a node: "+
 			"on its machine, add --data-dir DIR (or --server unix://DIR/admin.sock), where DIR is the node's cluster.data_dir", what)
@@ -86,7 +86,7 @@ func (s *Server) permit(rq request, r *servedRoute) error {
 	return refused.err
 }
 
-// challenge asks for credentials, or for others.
+// challenge asks for credentials, or for different ones if some were sent.
 func (rq request) challenge(shown bool) {
 	value := challenge
 	if shown {
@@ -96,8 +96,8 @@ func (rq request) challenge(shown bool) {
 	rq.ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, value)
 }
 
-// judge returns why a request is to be refused, or nil. An error says that this cannot be
-// found out now.
+// judge returns the reason to refuse a request, or nil. An error means that it cannot decide right
+// now.
 func (s *Server) judge(rq request, r *servedRoute) (*refusal, error) {
 	caller, err := s.recognize(rq, r)
 	switch {
@@ -115,7 +115,7 @@ func (s *Server) judge(rq request, r *servedRoute) (*refusal, error) {
 	return refusalOf(whyNoRight, rq.may(caller, r)), nil
 }
 
-// refusalOf is nil when there is no reason to refuse.
+// refusalOf returns nil if there is no reason to refuse.
 func refusalOf(why string, err error) *refusal {
 	if err == nil {
 		return nil
@@ -127,7 +127,7 @@ func unauthenticated(err error) error {
 	return &model.Error{Code: model.CodeUnauthenticated, Message: err.Error(), Err: err}
 }
 
-// recognize finds out whose credentials were shown; nil: there are none.
+// recognize returns the owner of the request's credentials, or nil if there are none.
 func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error) {
 	if shown := rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization); len(shown) > 0 {
 		scheme, token, _ := bytes.Cut(shown, []byte(" "))
@@ -137,7 +137,8 @@ func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error)
 		return s.bearer(rq, r, bytes.TrimSpace(token))
 	}
 	if token := rq.shownCookie(); token != nil {
-		// Caches on the way know that of the header Authorization, and not of a cookie.
+		// Caches treat a response as private if the request had an Authorization header, but not if
+		// it had a cookie.
 		rq.ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "private")
 		return s.bearer(rq, r, token)
 	}
@@ -149,11 +150,11 @@ func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error)
 	return nil, nil
 }
 
-// bearer finds out whose token was shown.
+// bearer returns the owner of a token.
 func (s *Server) bearer(rq request, r *servedRoute, token []byte) (*identity.Caller, error) {
 	known := s.guard.Known(identity.HashOf(token))
 	if known != nil && r.viewed && s.cfg.Auth == config.AuthEnforce {
-		return known, nil // the view that the answer is from is asked
+		return known, nil // checked again in the view that the response is read from
 	}
 	ctx := rq.deadline(s.live.Load().RequestTimeout)
 	defer ctx.release()
@@ -166,13 +167,13 @@ func (s *Server) bearer(rq request, r *servedRoute, token []byte) (*identity.Cal
 	}
 	found, err := s.guard.Find(ctx, string(token))
 	if identity.Refused(err) {
-		wrong.Allow() // counts it
+		wrong.Allow() // counts the failure
 	}
 	return found, err
 }
 
-// may refuses what a caller has no right to. What he may not read is answered as if it were
-// not there.
+// may refuses a request that the caller has no right to make. An object that the caller may not
+// read is reported as not found.
 func (rq request) may(c *identity.Caller, r *servedRoute) error {
 	if mayCall(c, r) {
 		return nil
@@ -192,8 +193,8 @@ func (rq request) may(c *identity.Caller, r *servedRoute) error {
 		needed, c.Principal, who, needed, shell.Quote(c.Principal), rq.projectFlag(c, r))
 }
 
-// projectFlag keeps a suggested grant to the project that a request is about, if a role there
-// is enough: without the flag it would hold in all projects.
+// projectFlag limits a suggested grant to the request's project, if a role there is enough. Without
+// the flag the grant would apply to all projects.
 func (rq request) projectFlag(c *identity.Caller, r *servedRoute) string {
 	project := string(rq.ctx.Request.Header.Peek(headerProject))
 	if project == "" && len(c.Projects) > 0 {
@@ -205,8 +206,8 @@ func (rq request) projectFlag(c *identity.Caller, r *servedRoute) string {
 	return " --project " + project
 }
 
-// isPrivate tells whether nobody else could read the request on its way, as far as this
-// platform reaches: what comes to a trusted proxy is its own affair.
+// isPrivate reports whether the request was safe from eavesdropping within this platform. The hop
+// from the client to a trusted proxy is the proxy's responsibility.
 func (s *Server) isPrivate(ctx *fasthttp.RequestCtx) bool {
 	if ctx.IsTLS() {
 		return true

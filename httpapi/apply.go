@@ -13,36 +13,37 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// application is a text of any number of documents that is to be stored, or looked at.
+// application is a manifest with any number of documents, to be stored or dry-run.
 type application struct {
 	manifest.Set
-	// at leads from KIND/NAME to where the text describes it.
+	// at maps KIND/NAME to its position in the manifest.
 	at map[string]place
-	// problems do not keep the text from being stored.
+	// problems do not prevent the manifest from being stored.
 	problems []model.Problem
-	// functions finds mistakes about them.
+	// functions finds mistakes in the use of functions.
 	functions manifest.Functions
-	// force and takeOver are as for a single document.
+	// force and takeOver mean the same as for a single document.
 	force, takeOver bool
 }
 
-// place is a part of a document of the text.
+// place is a position in one document of the manifest.
 type place struct {
 	document model.Manifest
 	path     string
 }
 
-// applyAnswer says what becomes of all that a text describes.
+// applyAnswer reports the outcome for every object in a manifest.
 type applyAnswer struct {
-	// Stored: it is done; else it is what would be.
+	// Stored is true if the changes were made, and false for a dry run.
 	Stored bool           `json:"stored"`
 	Things []appliedThing `json:"things"`
-	// Problems are what to know besides: fields without effect, switches that stay.
+	// Problems are warnings: fields that have no effect, switches that keep their value.
 	Problems []model.Problem `json:"problems"`
 }
 
-// handleApply stores all that a text describes, or with ?dry_run=true tells what that would do.
-// If-Match with the ETag of a dry run refuses when what that showed has changed since.
+// handleApply stores every object in a manifest, or with ?dry_run=true reports what that would do.
+// If If-Match carries the ETag of a dry run, the request is refused when the dry run's result has
+// changed since.
 func (s *Server) handleApply(rq request) error {
 	key, pre, err := rq.writeOptions()
 	if err != nil {
@@ -68,9 +69,9 @@ func (s *Server) handleApply(rq request) error {
 			return err
 		}
 		moved := pre.version != 0 && pre.version != found.version && !slices.Contains(pre.others, found.version)
-		// A request that is sent again finds what it has stored itself, and nothing is left to do.
+		// A retried request finds its own changes already stored, and has nothing left to do.
 		if moved && (dryRun || key == "" || len(found.changes(true)) > 0) {
-			return model.Errorf(model.CodeFailedPrecondition, "what this changes is not as it was shown: somebody changed it since, and nothing was stored; look at it again")
+			return model.Errorf(model.CodeFailedPrecondition, "something changed since the preview, so nothing was stored; review the changes again")
 		}
 		answer, err := rq.foretell(a, found)
 		if err != nil {
@@ -85,14 +86,14 @@ func (s *Server) handleApply(rq request) error {
 			answer.Stored = true
 			return rq.answerLarge(&answer)
 		}
-		// What the control plane notes of a deployment makes a new version of it, too.
+		// A status update by the control plane also creates a new version of a deployment.
 		if pre.version == 0 || attempt == maxChanges || model.CodeOf(err) != model.CodeFailedPrecondition {
 			return a.locate(err)
 		}
 	}
 }
 
-// readApplication reads the body, and refuses kinds that the caller may not change.
+// readApplication reads the body, and refuses kinds of objects that the caller may not change.
 func (rq request) readApplication() (*application, error) {
 	a := &application{at: map[string]place{}, problems: []model.Problem{}}
 	strict, _, err := rq.queryBool("strict")
@@ -119,12 +120,12 @@ func (rq request) readApplication() (*application, error) {
 	}
 	for _, m := range documents {
 		if len(m.Projects) > 0 {
-			return nil, invalidField(fmt.Sprintf("document %d: projects", m.Index), "are taken by oprc-pm import only")
+			return nil, invalidField(fmt.Sprintf("document %d: projects", m.Index), "are accepted only by oprc-pm import")
 		}
 		a.add(m)
 	}
 	if a.Empty() {
-		return nil, invalidField("body", "there is no package and no deployment in it, nor a cluster")
+		return nil, invalidField("body", "contains no package, deployment or cluster")
 	}
 	wrong := a.Twice()
 	for i := range wrong {
@@ -149,7 +150,7 @@ func (rq request) readApplication() (*application, error) {
 	return a, rq.mayApply(a)
 }
 
-// add adds a document, and remembers where it is.
+// add adds a document and remembers its position.
 func (a *application) add(m model.Manifest) {
 	a.Add(m)
 	a.functions.Add(m)
@@ -173,7 +174,7 @@ func (a *application) add(m model.Manifest) {
 	}
 }
 
-// line is where the text describes a field of a thing, or what is around it.
+// line returns the manifest line of an object's field, or of the nearest enclosing field.
 func (a *application) line(id, field string) int {
 	at, known := a.at[id]
 	if !known {
@@ -188,14 +189,14 @@ func (a *application) ineffective(id string, texts []string) {
 	}
 }
 
-// locate says of which part of the text the store speaks that has refused it.
+// locate adds the position in the manifest to an error from the store.
 func (a *application) locate(err error) error {
 	if err == nil {
 		return nil
 	}
 	refused := *asModelError(err)
 	a.Each(func(kind, name string) {
-		// Refusals begin with what they are about.
+		// The store's errors begin with the object's kind and name.
 		if !strings.HasPrefix(refused.Message, fmt.Sprintf("%s %q", kind, name)) {
 			return
 		}
@@ -213,7 +214,7 @@ func (a *application) locate(err error) error {
 	return &refused
 }
 
-// mayApply refuses a text that speaks of what the caller may not change.
+// mayApply refuses a manifest that contains objects the caller may not change.
 func (rq request) mayApply(a *application) error {
 	caller := callerOf(rq.ctx)
 	if rq.s.cfg.Auth != config.AuthEnforce || caller == nil {
@@ -242,8 +243,8 @@ func (rq request) mayApply(a *application) error {
 	return nil
 }
 
-// changing is the request as one that changes a kind of thing: who loses that right before the
-// change is made does not make it.
+// changing marks the request as a change to this kind of resource. If the caller loses that right
+// before the change is made, the change fails.
 func (rq request) changing(resource access.Resource) request {
 	route := *rq.route
 	route.resource, route.verb = resource, access.Write
@@ -251,8 +252,8 @@ func (rq request) changing(resource access.Resource) request {
 	return rq
 }
 
-// store makes the changes: each cluster, then packages and deployments at once, then runtime
-// states. With exactly, none is made to a document that has changed since it was looked at.
+// store makes the changes: each cluster, then packages and deployments together, then runtime
+// states. With exactly, it does not touch a document that has changed since it was read.
 func (rq request) store(f foresight, key string, exactly bool) error {
 	var done []string
 	for _, change := range f.changes(exactly) {
@@ -261,7 +262,7 @@ func (rq request) store(f foresight, key string, exactly bool) error {
 			if len(done) == 0 {
 				return change.refused(err)
 			}
-			// Doing it again does what is left.
+			// A retry completes the remaining changes.
 			e := *asModelError(err)
 			e.Message = fmt.Sprintf("%s: %s; stored before: %s", change.what, e.Message, model.NameList(done))
 			if e.Code == model.CodeFailedPrecondition {

@@ -9,20 +9,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// appliedThing is what becomes of something that a text describes.
+// appliedThing is the outcome for one object in a manifest.
 type appliedThing struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Outcome is created, updated or unchanged.
 	Outcome string `json:"outcome"`
-	// Line is where the text describes it.
+	// Line is the object's line in the manifest.
 	Line int `json:"line,omitzero"`
-	// Diff leads from what is stored to the text; empty: nothing differs.
+	// Diff compares the stored object with the manifest. It is empty if they are equal.
 	Diff string `json:"diff"`
-	// Plan is what becomes of the units of a deployment.
+	// Plan describes what happens to the units of a deployment.
 	Plan *appliedPlan `json:"plan,omitzero"`
-	// Rolls is how many deployments of a package get other units, and Others what becomes of
-	// those that the text does not describe. Omitted were not looked at.
+	// Rolls is how many of a package's deployments get new units. Others has the plans for those
+	// that are not in the manifest, and Omitted counts those that were not planned.
 	Rolls   int           `json:"rolls,omitzero"`
 	Others  []appliedPlan `json:"others,omitzero"`
 	Omitted int           `json:"omitted,omitzero"`
@@ -32,7 +32,7 @@ type appliedThing struct {
 type appliedPlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
-	// Reason and Message say why there is no plan, Shortfall what is missing.
+	// Reason and Message explain why there is no plan. Shortfall describes what is missing.
 	Reason    string        `json:"reason,omitzero"`
 	Message   string        `json:"message,omitzero"`
 	Shortfall string        `json:"shortfall,omitzero"`
@@ -40,7 +40,7 @@ type appliedPlan struct {
 	Changes   []plan.Change `json:"changes"`
 }
 
-// foretell plans what was foreseen, and words it.
+// foretell plans the predicted changes and builds the response.
 func (rq request) foretell(a *application, f foresight) (applyAnswer, error) {
 	answer := applyAnswer{Things: make([]appliedThing, 0, len(f.things)), Problems: slices.Clone(a.problems)}
 	if err := rq.awaitInventory(f.index); err != nil {
@@ -100,7 +100,7 @@ func (rq request) foretell(a *application, f foresight) (applyAnswer, error) {
 	return answer, nil
 }
 
-// unknownTargets tells of targets that are no clusters, neither now nor by the text.
+// unknownTargets reports targets that match no cluster, either stored or in the manifest.
 func (a *application) unknownTargets(s *Server) []model.Problem {
 	var problems []model.Problem
 	for i := range a.Deployments {
@@ -114,7 +114,7 @@ func (a *application) unknownTargets(s *Server) []model.Problem {
 	return problems
 }
 
-// shorten leaves out what the plan could not know: clusters that come with the same text.
+// shorten omits what the plan could not know about: clusters that the same manifest adds.
 func (a *application) shorten(p planAnswer) appliedPlan {
 	short := appliedPlan{ID: p.ID, Would: p.Would, Waits: p.Waits, Changes: p.Changes}
 	if short.Changes == nil {

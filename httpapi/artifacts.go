@@ -18,15 +18,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A module is named by its hash, so whoever has its name may have it: units, which have no
-// token, fetch it when they start. Each node keeps those that came to it; one that it lacks it
-// gets from the others and keeps as well. Which there are is told from the scripts, which all
-// nodes have, and from the node's own files.
+// A module is named by its hash, so anyone who knows the name may download it: units, which have no
+// token, fetch it when they start. Each node keeps the modules that it received. If it lacks one,
+// it fetches it from the other nodes and keeps it too. The list of modules comes from the scripts,
+// which all nodes have, and from the node's own files.
 
 const (
 	artifactPath = "/api/v1/artifacts/"
 	contentWASM  = "application/wasm"
-	// peerPatience is for asking one node for a module.
+	// peerPatience is the timeout for fetching a module from one node.
 	peerPatience = 30 * time.Second
 )
 
@@ -34,12 +34,12 @@ const (
 type scripting struct {
 	compiler *scripts.Compiler
 	modules  scripts.Modules
-	// base is the URL below which units find modules.
+	// base is the base URL from which units download modules.
 	base  string
 	peers *http.Client
 }
 
-// newScripting returns nil where there is no compiler.
+// newScripting returns nil if no compiler is configured.
 func newScripting(cfg Config) *scripting {
 	if cfg.Scripts.CompilerURL == "" {
 		return nil
@@ -60,10 +60,10 @@ func (s *scripting) close() {
 
 func (s *scripting) urlOf(module string) string { return s.base + "/" + module }
 
-// scripting returns what scripts need, or why there are none.
+// scripting returns the support for scripts, or an error that explains why it is unavailable.
 func (rq request) scripting() (*scripting, error) {
 	if rq.s.scripts == nil {
-		return nil, model.Errorf(model.CodeUnavailable, "this node knows no compiler: name it in the setting scripts.compiler_url (OPRC_COMPILER_URL)")
+		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
 	}
 	return rq.s.scripts, nil
 }
@@ -79,7 +79,7 @@ type artifactAnswer struct {
 	BuiltAt        *time.Time `json:"built_at,omitempty"`
 }
 
-// handleListArtifacts answers with the modules, sorted by id.
+// handleListArtifacts returns the modules, sorted by id.
 func (s *Server) handleListArtifacts(rq request) error {
 	scripting, err := rq.scripting()
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *Server) handleListArtifacts(rq request) error {
 		return err
 	}
 	sizes := map[string]int64{}
-	if !s.isTenant(callerOf(rq.ctx)) { // nobody knows whose the others are
+	if !s.isTenant(callerOf(rq.ctx)) { // the remaining modules have no known owner
 		if sizes, err = scripting.modules.Sizes(); err != nil {
 			return err
 		}
@@ -118,20 +118,20 @@ func (s *Server) handleListArtifacts(rq request) error {
 	slices.SortFunc(list, func(a, b artifactAnswer) int {
 		return cmp.Or(strings.Compare(a.ID, b.ID), strings.Compare(a.SourcePackage, b.SourcePackage), strings.Compare(a.SourceFunction, b.SourceFunction))
 	})
-	// Two sources may give the same module: it is one.
+	// Two sources may compile to the same module; list it once.
 	return rq.answerValue(slices.CompactFunc(list, func(a, b artifactAnswer) bool { return a.ID == b.ID }))
 }
 
-// moduleID reads the id of the path.
+// moduleID reads the id from the path.
 func (rq request) moduleID() (string, error) {
 	id, err := rq.pathParam("id")
 	if err == nil && !scripts.IsID(strings.ToLower(id)) {
-		err = invalidField("id", "%q is no id of a module: that is a SHA-256 of 64 hexadecimal digits", printable([]byte(id)))
+		err = invalidField("id", "%q is not a module id: an id is a SHA-256 of 64 hexadecimal digits", printable([]byte(id)))
 	}
 	return strings.ToLower(id), err
 }
 
-// handleGetArtifact answers with a module; with ?here=true only if this node has it.
+// handleGetArtifact returns a module. With ?here=true it does not ask other nodes.
 func (s *Server) handleGetArtifact(rq request) error {
 	scripting, err := rq.scripting()
 	if err != nil {
@@ -161,7 +161,7 @@ func (s *Server) handleGetArtifact(rq request) error {
 	return nil
 }
 
-// fetchModule gets a module from another node, and keeps it; nil: none has it.
+// fetchModule fetches a module from another node and keeps it. It returns nil if no node has it.
 func (s *Server) fetchModule(id string) ([]byte, error) {
 	if s.deps.Members == nil {
 		return nil, nil
@@ -182,15 +182,15 @@ func (s *Server) fetchModule(id string) ([]byte, error) {
 			continue
 		}
 		if _, err := s.scripts.modules.Keep(module); err != nil {
-			s.deps.Logger.Warn("a module is not kept", "module", id, "err", err)
+			s.deps.Logger.Warn("cannot store a module", "module", id, "err", err)
 		}
 		return module, nil
 	}
 	return nil, nil
 }
 
-// askForModule asks a node, over the port of the nodes where they have one: their API may be
-// closed to each other.
+// askForModule fetches a module from a node. It uses the peer port if there is one, because nodes
+// may have no access to each other's API.
 func (s *Server) askForModule(ctx context.Context, member storage.Member, id string) ([]byte, error) {
 	if s.deps.Inspect != nil {
 		module, err := s.deps.Inspect(ctx, member.ID, diagnosis.Question{About: diagnosis.AboutModule, Module: id})
@@ -201,10 +201,10 @@ func (s *Server) askForModule(ctx context.Context, member storage.Member, id str
 	return s.scripts.fetchFrom(ctx, member.HTTPAddr, id)
 }
 
-// Module returns a module that this node has, for others.
+// Module returns a locally stored module, for other nodes.
 func (s *Server) Module(id string) ([]byte, error) {
 	if s.scripts == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node knows no compiler")
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node has no compiler configured")
 	}
 	module, err := s.scripts.modules.Read(id)
 	if err == nil && module == nil {
@@ -228,9 +228,9 @@ func (s *scripting) fetchFrom(ctx context.Context, addr, id string) ([]byte, err
 	case err != nil:
 		return nil, err
 	case response.StatusCode != http.StatusOK:
-		return nil, fmt.Errorf("it answers %d", response.StatusCode)
+		return nil, fmt.Errorf("the node returned status %d", response.StatusCode)
 	case scripts.IDOf(module) != id:
-		return nil, fmt.Errorf("what it has is no module %s", id)
+		return nil, fmt.Errorf("the node's response is not module %s", id)
 	}
 	return module, nil
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// anonymous is who sends a request that says nothing about that.
+// anonymous is the principal of a request without credentials.
 const anonymous = "anonymous"
 
-// sender tells who sent a request, and the id of what he showed.
+// sender returns the caller's principal and the id of the caller's credential.
 func sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
 	who := IdentityOf(ctx)
 	if who.Principal == "" {
@@ -25,16 +25,16 @@ func sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
 	return who.Principal, who.Credential
 }
 
-// credentialSocket is what callers at the node's own socket show.
+// credentialSocket is the credential of callers on the node's own socket.
 const credentialSocket = "socket"
 
-// backupRoutes copy everything, or put it back.
+// backupRoutes save or restore the whole state.
 var backupRoutes = map[string]bool{"saveSnapshot": true, "restoreSnapshot": true, "runSnapshot": true}
 
-// loginRoutes sign somebody in or out.
+// loginRoutes sign a user in or out.
 var loginRoutes = map[string]bool{"login": true, "finishLogin": true, "logout": true}
 
-// intend records a change before it is made, where none may be made without its record.
+// intend records a change before it is made, if the settings forbid unrecorded changes.
 func (s *Server) intend(rq request, r *servedRoute) error {
 	if s.deps.Audit == nil || r.verb != access.Write || !s.deps.Audit.Intends() {
 		return nil
@@ -42,10 +42,10 @@ func (s *Server) intend(rq request, r *servedRoute) error {
 	if !s.deps.Audit.Refuses() && s.deps.Audit.Note(rq.record(r, audit.Intent)) {
 		return nil
 	}
-	return model.Errorf(model.CodeUnavailable, "this node cannot record who changes what, and so makes no changes (audit.on_full is refuse); nothing was changed, reads go on")
+	return model.Errorf(model.CodeUnavailable, "this node cannot write its audit log, so it refuses changes (audit.on_full is refuse); nothing was changed, and reads still work")
 }
 
-// audit records a request that was answered, if it is one of those that are.
+// audit records a finished request, if requests of its kind are audited.
 func (s *Server) audit(rq request, r *servedRoute) {
 	var event audit.Event
 	_, credential := sender(rq.ctx)
@@ -68,14 +68,14 @@ func (s *Server) audit(rq request, r *servedRoute) {
 	record := rq.record(r, event)
 	record.Status = rq.ctx.Response.StatusCode()
 	if r.verb == access.Write {
-		// Of a read it says how new the answer is.
+		// For a read, the index shows how recent the response is.
 		record.Index, _ = strconv.ParseUint(string(rq.ctx.Response.Header.PeekBytes(headerIndex)), 10, 64)
 	}
 	s.deps.Audit.Note(record)
 }
 
-// record is what is known of a request. Of what was sent it has the operation and the name of
-// what that is about, and nothing else: there are secrets in the rest.
+// record builds the audit record of a request. From the request's content it takes only the
+// operation and the object's name, because the rest may contain secrets.
 func (rq request) record(r *servedRoute, event audit.Event) audit.Record {
 	record := audit.Record{Event: event, RequestID: rq.id(), TraceID: rq.span.TraceID(), Route: r.name, Name: rq.auditedName(r)}
 	record.Principal, record.Credential = sender(rq.ctx)
@@ -88,14 +88,14 @@ func (rq request) record(r *servedRoute, event audit.Event) audit.Record {
 // auditedName is the key under which a request keeps the name of what it changes.
 type auditedName struct{}
 
-// isAbout notes what a request changes for the record; "": what its path says.
+// isAbout sets the object name for the audit record. "" means the name in the path.
 func (rq request) isAbout(name string) {
 	if rq.s.deps.Audit != nil && name != "" {
 		rq.ctx.SetUserValue(auditedName{}, name)
 	}
 }
 
-// auditedName is what a request is about: what it changed, or what its path says.
+// auditedName returns the name of the object that a request changed, or else the name in its path.
 func (rq request) auditedName(r *servedRoute) string {
 	if name, ok := rq.ctx.UserValue(auditedName{}).(string); ok {
 		return name
@@ -107,12 +107,12 @@ func (rq request) auditedName(r *servedRoute) string {
 	parameter, _, _ = bytes.Cut(parameter, []byte("}"))
 	name, err := rq.pathParam(string(parameter))
 	if err != nil {
-		return "" // no name that anything has
+		return "" // not a valid name
 	}
 	return name
 }
 
-// nameOf is the name of the document that a command of a client changes.
+// nameOf returns the name of the document that a client's command changes.
 func nameOf(command storage.Command) string {
 	switch c := command.(type) {
 	case storage.PutPackage:
@@ -145,7 +145,7 @@ func nameOf(command storage.Command) string {
 	return ""
 }
 
-// nameOfAccess is the id of a token, the name of a project, or what a grant says.
+// nameOfAccess returns the id of a token, the name of a project, or the content of a grant.
 func nameOfAccess(r storage.AccessRecord) string {
 	if storage.IsGrantRecord(r.Key) {
 		if g, err := model.ParseGrant(r.Document); err == nil {
@@ -156,11 +156,12 @@ func nameOfAccess(r storage.AccessRecord) string {
 	return name
 }
 
-// grantInWords is who has which role where, as `oprc-pm access grant` takes it. The id of a grant says
-// nothing to who reads the record when it is gone.
+// grantInWords formats a grant as the arguments of `oprc-pm access grant`. Once a grant is deleted,
+// its id means nothing to a reader of the audit log.
 func grantInWords(g model.Grant) string { return string(g.Role) + " " + g.Subject() + " " + g.Project }
 
-// handleListAuditHashes tells what the cluster knows of the nodes' audit records.
+// handleListAuditHashes returns the hashes that the control plane stores of the nodes' audit
+// records.
 func (s *Server) handleListAuditHashes(rq request) error {
 	opts, err := rq.readOptions()
 	if err != nil {

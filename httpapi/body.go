@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// maxWarnings bounds the Warning headers of one answer.
+	// maxWarnings limits the Warning headers of one response.
 	maxWarnings = 8
-	// maxWarningBytes bounds the field name in each.
+	// maxWarningBytes limits the field name in each warning.
 	maxWarningBytes = 96
 )
 
-// decodeBody decodes and validates the body as its content type says. Fields
-// that the model does not know are accepted with a warning, unless ?strict=true.
+// decodeBody decodes and validates the body according to its content type. Unknown fields are
+// accepted with a warning, unless ?strict=true.
 //
-// A document with values that no cluster can run is returned beside the error that says so,
-// see allowStored.
+// If a document has values that no cluster can run, decodeBody returns both the document and the
+// error, see allowStored.
 func decodeBody[T any](rq request, decode func([]byte, model.Format) (T, []string, error)) (T, error) {
 	var none T
 	format, err := rq.bodyFormat()
@@ -52,7 +52,7 @@ func decodeBody[T any](rq request, decode func([]byte, model.Format) (T, []strin
 	return doc, err
 }
 
-// beginsAsYAML matches a comment, a dash or a key without quotes: no JSON document begins so.
+// beginsAsYAML matches a comment, a dash or an unquoted key. No JSON document begins that way.
 var beginsAsYAML = regexp.MustCompile(`^\s*(#|-|\w+:)`)
 
 // bodyFormat chooses the decoder: JSON or YAML. No content type means JSON.
@@ -62,7 +62,7 @@ func (rq request) bodyFormat() (model.Format, error) {
 		return model.JSON, model.Errorf(codeUnsupportedMediaType, "header Content-Encoding: %s is not supported", printable(encoding))
 	}
 	if string(header.ContentType()) == contentJSON && bytes.HasPrefix(rq.ctx.PostBody(), []byte("{")) {
-		return model.JSON, nil // without a copy of what nearly everybody sends
+		return model.JSON, nil // the common case, without a copy
 	}
 	full := string(header.ContentType())
 	kind, _, _ := strings.Cut(full, ";")
@@ -88,8 +88,8 @@ func (rq request) bodyFormat() (model.Format, error) {
 		"header Content-Type: %s is not supported; send application/json or application/yaml", printable([]byte(full)))
 }
 
-// warnUnknown names what of a request has no effect in Warning headers. suggest ends each
-// sentence with what was probably meant.
+// warnUnknown adds Warning headers for the parts of a request that have no effect. suggest appends
+// what was probably meant to each warning.
 func (rq request) warnUnknown(what string, unknown []string, suggest func(name string) string) {
 	for i, path := range unknown {
 		if i == maxWarnings {
@@ -100,22 +100,22 @@ func (rq request) warnUnknown(what string, unknown []string, suggest func(name s
 	}
 }
 
-// warnFunctions tells of mistakes about functions that a document shows.
+// warnFunctions warns about mistakes in a document's use of functions.
 func (rq request) warnFunctions(m model.Manifest) {
 	var functions manifest.Functions
 	functions.Add(m)
 	rq.warnMistakes(functions.Problems())
 }
 
-// warnNamed tells of functions that a deployment names and its package doesn't have. This node has
-// seen the package by now: the deployment was stored, or planned.
+// warnNamed warns about functions that a deployment names but its package doesn't define. This node
+// has the package by now, because the deployment was stored or planned.
 func (rq request) warnNamed(d model.Deployment) {
 	if len(d.Functions) == 0 {
 		return
 	}
 	var functions manifest.Functions
 	functions.Add(model.Manifest{Deployments: []model.Deployment{d}})
-	// An error costs no more than the warning.
+	// On an error, only the warning is lost.
 	_, _ = rq.look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		rq.warnMistakes(functions.StoredProblems(context.Background(), storedIn{r}))
 		return nil
@@ -129,22 +129,23 @@ func (rq request) warnMistakes(problems []model.Problem) {
 			return
 		}
 		_, where, _ := strings.Cut(p.Path, ": ")
-		rq.warn(where + ": " + strings.ReplaceAll(p.Message, `"`, "'")) // a header can't hold them
+		rq.warn(where + ": " + strings.ReplaceAll(p.Message, `"`, "'")) // a header can't contain double quotes
 	}
 }
 
-// warnIneffective tells of fields that are stored and that nothing heeds.
+// warnIneffective warns about fields that are stored but have no effect.
 func (rq request) warnIneffective(texts []string) {
 	for _, text := range texts {
 		rq.warn(text)
 	}
 }
 
-// warningsKey holds the warnings of a request as they were worded: a header takes ASCII only.
+// warningsKey holds a request's warnings in their original wording, because a header allows only
+// ASCII.
 type warningsKey struct{}
 
-// withWarnings repeats the Warning headers so far in an answer, which is a JSON object: few
-// programs look at headers.
+// withWarnings copies the Warning headers set so far into the response, which is a JSON object. Few
+// programs read headers.
 func (rq request) withWarnings(answer []byte) []byte {
 	warnings, _ := rq.ctx.UserValue(warningsKey{}).([]string)
 	for _, name := range rq.unknownParameters() {
@@ -160,7 +161,7 @@ func (rq request) withWarnings(answer []byte) []byte {
 	return append(answer[:len(answer)-1], "]}\n"...)
 }
 
-// warn tells of something that the request asks for and that is not done.
+// warn reports a part of the request that is ignored.
 func (rq request) warn(text string) {
 	before, _ := rq.ctx.UserValue(warningsKey{}).([]string)
 	rq.ctx.SetUserValue(warningsKey{}, append(before, text))
@@ -177,7 +178,7 @@ func headerSafe(text string) string {
 	}, text)
 }
 
-// requireName checks that the document names what the path names.
+// requireName checks that the name in the document matches the name in the path.
 func requireName(field, inBody, inPath string) error {
 	if inBody == inPath {
 		return nil

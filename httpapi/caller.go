@@ -7,18 +7,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Identity says who sent a request.
+// Identity describes the caller of a request.
 type Identity struct {
-	// Principal is how he is called, as token:ID or local:UID; "": nobody that is known.
+	// Principal is the caller's name, such as token:ID or local:UID. It is empty for an unknown
+	// caller.
 	Principal string
-	// Credential is the id of what he showed, which is no secret.
+	// Credential is the id of the caller's credential. It is not secret.
 	Credential string
-	// Role is the highest that he has for all projects; "": none.
+	// Role is the caller's highest role that applies to all projects, or "".
 	Role model.Role
 }
 
-// IdentityOf tells who sent the request of ctx, from the moment it was admitted until it is
-// answered. With auth.mode off only callers at the node's socket are known.
+// IdentityOf returns the caller of the request in ctx. It is valid from admission until the
+// response is sent. With auth.mode off, only callers on the node's socket are known.
 func IdentityOf(ctx *fasthttp.RequestCtx) Identity {
 	c := callerOf(ctx)
 	if c == nil {
@@ -27,7 +28,7 @@ func IdentityOf(ctx *fasthttp.RequestCtx) Identity {
 	return Identity{Principal: c.Principal, Credential: c.Credential, Role: c.Role}
 }
 
-// callerKey is where a request keeps who sent it.
+// callerKey is the key under which a request keeps its caller.
 type callerKey struct{}
 
 func callerOf(ctx *fasthttp.RequestCtx) *identity.Caller {

@@ -10,11 +10,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The catalogues list what is inside packages. They decode package by package,
-// outside the store's view, and keep the stored form of each item.
+// The catalogs list the contents of packages. They decode one package at a time, outside the
+// store's view, and keep the stored form of each item.
 
-// handleListClasses answers with the classes of all packages, their keys
-// rewritten to <package>.<class>.
+// handleListClasses returns the classes of all packages, with their keys rewritten to
+// <package>.<class>.
 func (s *Server) handleListClasses(rq request) error {
 	return rq.answerCatalogue(func(dst []byte, pkg cataloguePackage, filter string) ([]byte, error) {
 		for _, class := range pkg.Classes {
@@ -30,7 +30,7 @@ func (s *Server) handleListClasses(rq request) error {
 	})
 }
 
-// handleListFunctions answers with the functions of all packages, as they are.
+// handleListFunctions returns the functions of all packages, unchanged.
 func (s *Server) handleListFunctions(rq request) error {
 	return rq.answerCatalogue(func(dst []byte, pkg cataloguePackage, filter string) ([]byte, error) {
 		for _, function := range pkg.Functions {
@@ -55,8 +55,8 @@ type cataloguePackage struct {
 	Functions []jsontext.Value `json:"functions"`
 }
 
-// answerCatalogue lists what items makes of every package, or of ?package=, with
-// ?filter= as a substring of the key.
+// answerCatalogue lists the results of items for every package, or only for ?package=. ?filter=
+// matches a substring of the key.
 func (rq request) answerCatalogue(items func(dst []byte, pkg cataloguePackage, filter string) ([]byte, error)) error {
 	only, err := rq.queryName("package")
 	if err != nil {

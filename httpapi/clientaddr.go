@@ -11,10 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// clientAddr is where a request comes from: who opened the connection or, where that is a
-// trusted proxy, whom it speaks for. Each proxy appends to X-Forwarded-For whom it heard, so
-// the last entry that is no trusted proxy is the client; what stands before it is only what
-// that one says. The zero address is a caller at a socket.
+// clientAddr returns the client's address: the peer of the connection or, if the peer is a trusted
+// proxy, the client that it forwards for. Each proxy appends its own peer to X-Forwarded-For, so
+// the client is the last entry that is not a trusted proxy. Earlier entries are only that client's
+// claims. The zero address means a caller on a Unix socket.
 func (s *Server) clientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	from := peerAddr(ctx)
 	trusted := *s.proxies.Load()
@@ -25,7 +25,7 @@ func (s *Server) clientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	for _, entry := range slices.Backward(entries) {
 		addr, ok := parseForwarded(entry)
 		if !ok {
-			break // the proxy did not say; it is the last one that is known
+			break // the proxy gave no valid address, so it is the last known hop
 		}
 		if from = addr; !isTrusted(trusted, addr) {
 			break
@@ -34,7 +34,7 @@ func (s *Server) clientAddr(ctx *fasthttp.RequestCtx) netip.Addr {
 	return from
 }
 
-// forwardedFor joins the header's lines as they came, which are one list.
+// forwardedFor joins the header's lines, in the order received, into one list.
 func forwardedFor(ctx *fasthttp.RequestCtx) string {
 	lines := ctx.Request.Header.PeekAll(string(headerForwardedFor))
 	if len(lines) == 1 {
@@ -47,7 +47,7 @@ func forwardedFor(ctx *fasthttp.RequestCtx) string {
 	return strings.Join(texts, ",")
 }
 
-// parseForwarded reads one entry: an address, with a port where the proxy adds one.
+// parseForwarded parses one entry: an address, with a port if the proxy adds one.
 func parseForwarded(entry string) (netip.Addr, bool) {
 	entry = strings.TrimSpace(entry)
 	if addr, err := netip.ParseAddr(strings.Trim(entry, "[]")); err == nil {
@@ -68,7 +68,7 @@ func isTrusted(proxies []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
-// networkOf is what one sender can choose addresses from: with IPv6 that is a whole /64.
+// networkOf returns the range of addresses that one client controls. For IPv6 that is a whole /64.
 func networkOf(addr netip.Addr) netip.Addr {
 	if !addr.Is6() {
 		return addr
@@ -80,7 +80,7 @@ func networkOf(addr netip.Addr) netip.Addr {
 	return network.Addr()
 }
 
-// trustProxies takes over which proxies may say for whom they speak.
+// trustProxies sets the proxies whose forwarding headers are trusted.
 func (s *Server) trustProxies(networks []string) {
 	var trusted []netip.Prefix
 	for _, text := range networks {

@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleListClusters answers with the clusters and what is known of their
-// health. It waits for no CRM, unless the client asks it to.
+// handleListClusters returns the clusters and their last known health. It waits for the CRMs only
+// if the client asks for that.
 func (s *Server) handleListClusters(rq request) error {
 	clusters, err := rq.clusters()
 	if err != nil {
@@ -53,8 +53,7 @@ func (rq request) clusters() ([]model.ClusterInfo, error) {
 	return clusters, nil
 }
 
-// handleGetCluster answers with a cluster as it is stored, and what is known of
-// it now.
+// handleGetCluster returns a stored cluster and its last known status.
 func (s *Server) handleGetCluster(rq request) error {
 	info, err := rq.cluster()
 	if err != nil {
@@ -81,7 +80,7 @@ func (s *Server) handleClusterHealth(rq request) error {
 	return rq.answerHealth(info.Health)
 }
 
-// cluster reads the cluster of the path, as fresh as the request asks.
+// cluster reads the cluster named in the path, as fresh as the request asks.
 func (rq request) cluster() (model.ClusterInfo, error) {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -105,13 +104,13 @@ func (rq request) cluster() (model.ClusterInfo, error) {
 	return info, nil
 }
 
-// catchUp is how long a read of the clusters waits for what this node has
-// applied, so that the answer can say its index. It is a matter of microseconds.
+// catchUp is how long a read of the clusters waits for the inventory to reach this node's applied
+// index, so that the response can report that index. It normally takes microseconds.
 const catchUp = 100 * time.Millisecond
 
-// awaitClusters brings the view of the clusters to where the request asks:
-// ?min_index=, or a ?consistency= that is given. Without either the view is
-// taken as it is, which is what this node has applied. It also reads ?refresh=.
+// awaitClusters waits until the view of the clusters satisfies ?min_index= or an explicit
+// ?consistency=. Without either, it uses the current view, which reflects what this node has
+// applied. It also reads ?refresh=.
 func (rq request) awaitClusters() (refresh bool, err error) {
 	if refresh, _, err = rq.queryBool("refresh"); err != nil {
 		return false, err
@@ -144,21 +143,21 @@ func (rq request) awaitClusters() (refresh bool, err error) {
 	return refresh, nil
 }
 
-// awaitInventory waits until what is told of the clusters includes the index.
+// awaitInventory waits until the view of the clusters includes the index.
 func (rq request) awaitInventory(index uint64) error {
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
 	if err := rq.s.deps.Clusters.WaitFor(ctx, index); err != nil {
-		return &model.Error{Code: model.CodeUnavailable, Message: "what this node knows of the clusters is behind", Err: err}
+		return &model.Error{Code: model.CodeUnavailable, Message: "this node's view of the clusters is behind", Err: err}
 	}
 	return nil
 }
 
-// maxRefreshes bounds how many clusters one request asks at once.
+// maxRefreshes limits how many clusters one request probes at once.
 const maxRefreshes = 32
 
-// refreshAll asks every CRM how it is and puts the answers in clusters. It
-// returns those that did not answer; their health stays what was known.
+// refreshAll probes every CRM and stores the results in clusters. It returns the clusters that did
+// not respond; they keep their last known health.
 func (rq request) refreshAll(clusters []model.ClusterInfo) []model.ClusterFailure {
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
@@ -186,13 +185,13 @@ func (rq request) refreshAll(clusters []model.ClusterInfo) []model.ClusterFailur
 	return failed
 }
 
-// clusterFailed makes sure that an error of a CRM says of which.
+// clusterFailed makes sure that an error from a CRM names its cluster.
 func clusterFailed(name string, err error) *model.ClusterFailure {
 	var known *model.ClusterFailure
 	if errors.As(err, &known) {
 		return known
 	}
-	f := &model.ClusterFailure{Cluster: name, Code: model.CodeClusterFailed, Message: "its CRM could not be asked", Err: err}
+	f := &model.ClusterFailure{Cluster: name, Code: model.CodeClusterFailed, Message: "its CRM is unreachable", Err: err}
 	if errors.Is(err, context.DeadlineExceeded) {
 		f.Code, f.Message = model.CodeClusterTimeout, "no answer in time"
 	}
@@ -202,11 +201,11 @@ func clusterFailed(name string, err error) *model.ClusterFailure {
 const (
 	headerFailedClusters = "X-Oprc-Failed-Clusters"
 	headerFailedCount    = "X-Oprc-Failed-Count"
-	// maxFailedShown bounds how many clusters the header names.
+	// maxFailedShown limits how many clusters the header names.
 	maxFailedShown = 100
 )
 
-// setFailedClusters marks a partial answer with those that it lacks:
+// setFailedClusters lists the clusters that are missing from a partial response:
 // name=class,name=class.
 func (rq request) setFailedClusters(failed []model.ClusterFailure) {
 	if len(failed) == 0 {
@@ -222,7 +221,7 @@ func (rq request) setFailedClusters(failed []model.ClusterFailure) {
 	h.Set(headerFailedCount, strconv.Itoa(len(failed)))
 }
 
-// handleListMembers answers with the servers of the cluster.
+// handleListMembers returns the members of the control plane.
 func (s *Server) handleListMembers(rq request) error {
 	members := []storage.Member{}
 	if s.deps.Members != nil {
@@ -237,7 +236,7 @@ func (s *Server) handleListMembers(rq request) error {
 	return rq.answerValue(members)
 }
 
-// answerValue answers 200 with a value as JSON; a nil slice is an empty array.
+// answerValue responds with 200 and a value as JSON. A nil slice becomes an empty array.
 func (rq request) answerValue(v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {

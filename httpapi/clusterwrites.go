@@ -25,8 +25,8 @@ func (s *Server) handlePutCluster(rq request) error {
 	return rq.storeCluster(name, storage.Upsert)
 }
 
-// storeCluster stores the cluster in the body; inPath, when not empty, is what
-// its name must be.
+// storeCluster stores the cluster in the body. If inPath is not empty, the cluster must have that
+// name.
 func (rq request) storeCluster(inPath string, mode storage.PutMode) error {
 	key, pre, err := rq.putOptions()
 	if err != nil {
@@ -54,7 +54,7 @@ func (rq request) storeCluster(inPath string, mode storage.PutMode) error {
 		if pre.version, err = rq.followStored(&c, asked); err != nil {
 			return err
 		}
-		if pre.version != asked { // it is not the client's, and another one when he sends it again
+		if pre.version != asked { // the version is not the client's, and it differs when the client retries
 			id = changeID(key, "put", pre.version)
 		}
 	}
@@ -76,9 +76,10 @@ func (rq request) storeCluster(inPath string, mode storage.PutMode) error {
 	return rq.answerCluster(c.Name, createdOr200(res.Outcome), outcomeWord(res.Outcome), res)
 }
 
-// followStored carries over to c who manages the cluster that it is to replace, and what was
-// found out about it. One of the configuration is not replaced, but it may be cordoned and
-// drained; the version that was looked at, which is returned, must then still be there.
+// followStored copies the manager and the detected facts from the stored cluster to c, its
+// replacement. A cluster from the configuration cannot be replaced, only cordoned and drained. In
+// that case followStored returns the version that it read, which must still be current at the
+// write.
 func (rq request) followStored(c *model.Cluster, ifMatch uint64) (uint64, error) {
 	present, found, err := rq.storedCluster(c.Name)
 	if err != nil || !found {
@@ -94,10 +95,10 @@ func (rq request) followStored(c *model.Cluster, ifMatch uint64) (uint64, error)
 	return ifMatch, onlySwitched(present, c)
 }
 
-// onlySwitched refuses what changes more of a cluster of the configuration than whether it is
-// cordoned and drained.
+// onlySwitched refuses any change to a cluster from the configuration, except cordoning and
+// draining.
 func onlySwitched(present model.Cluster, c *model.Cluster) error {
-	// That the document does not say something changes nothing.
+	// Omitting these fields from the document is not a change.
 	c.ManagedBy, c.Detected = model.ManagedByConfig, present.Detected
 	present.Cordoned, present.Draining = c.Cordoned, c.Draining
 	before, err := model.EncodeCluster(present)
@@ -132,8 +133,8 @@ func (rq request) storedCluster(name string) (c model.Cluster, found bool, err e
 	return c, found, err
 }
 
-// answerCluster answers a write of a cluster, once this node tells of it: who
-// wrote can then read it here.
+// answerCluster responds to a write of a cluster once this node's view includes it, so that the
+// client can read its own write here.
 func (rq request) answerCluster(name string, code int, word string, res storage.Result) error {
 	rq.s.seeWrite(res.Index)
 	rq.setETag(res.ResourceVersion)
@@ -141,8 +142,8 @@ func (rq request) answerCluster(name string, code int, word string, res storage.
 	return rq.answerJSON(code, rq.withWarnings(append(body, '}', '\n')))
 }
 
-// seeWrite waits a moment until what this node tells of the clusters includes a
-// write. The write is done, whether it does or not.
+// seeWrite waits briefly until this node's view of the clusters includes a write. The write has
+// succeeded either way.
 func (s *Server) seeWrite(index uint64) {
 	ctx, cancel := context.WithTimeout(s.base, catchUp)
 	defer cancel()
@@ -170,12 +171,12 @@ func (s *Server) handleDrainCluster(rq request) error {
 	return rq.changeCluster("draining", func(c *model.Cluster) { c.Draining = true })
 }
 
-// maxChanges is how often a document is read, changed and stored while others
-// change it in between.
+// maxChanges limits the attempts to read, change and store a document that others change
+// concurrently.
 const maxChanges = 8
 
-// changeCluster changes the cluster of the path, whoever manages it. word is the
-// status of the answer.
+// changeCluster changes the cluster named in the path, regardless of its manager. word is the
+// status in the response.
 func (rq request) changeCluster(word string, change func(*model.Cluster)) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -199,7 +200,7 @@ func (rq request) changeCluster(word string, change func(*model.Cluster)) error 
 		case !found:
 			return pre.explain(clusterMissing(name))
 		case begun != 0 && c.ResourceVersion > begun:
-			// It was made, and its answer lost. What others did since stays.
+			// The change was made, but its response was lost. Keep any later changes.
 			rq.setIndex(c.ResourceVersion)
 			return rq.answerCluster(name, fasthttp.StatusOK, "unchanged", storage.Result{Index: c.ResourceVersion, ResourceVersion: c.ResourceVersion})
 		}
@@ -224,8 +225,8 @@ func (rq request) changeCluster(word string, change func(*model.Cluster)) error 
 	}
 }
 
-// changeID is the id of a command that changes a version of a document. A later
-// version is another change: the one before has been made, or refused.
+// changeID returns the id of a command that changes one version of a document. A later version gets
+// a new id, because the earlier change has already been applied or refused.
 func changeID(key, what string, version uint64) string {
 	return requestID(key, what+"@"+strconv.FormatUint(version, 10))
 }
@@ -271,17 +272,17 @@ func (s *Server) handleDeleteCluster(rq request) error {
 	return nil
 }
 
-// comesBack warns of a deletion that will not last.
+// comesBack warns that a deletion will not last.
 const comesBack = "The cluster is deleted, but the configuration of this node still names it: " +
-	"it comes back when a node with that configuration starts to lead, at the latest after a restart. Take it out of the configuration first"
+	"it comes back when a node with that configuration becomes the leader, at the latest after a restart. Remove it from the configuration first"
 
-// maxNamed is how many deployments the refusal to delete a cluster names.
+// maxNamed is how many deployments are listed when the deletion of a cluster is refused.
 const maxNamed = 5
 
-// checkUnnamed refuses while deployments name the cluster in target_envs, also
-// when it is drained: without it they are not what they ask for, and what stands
-// in for it has nothing to stand in for. A deployment that comes to name it
-// between the look and the delete is told so by its conditions.
+// checkUnnamed refuses while any deployment names the cluster in target_envs, even if the cluster
+// is drained. Without the cluster, those deployments cannot reach their desired state, and their
+// substitute clusters have nothing to substitute for. If a deployment adds the cluster between this
+// check and the delete, its conditions report the problem.
 func (rq request) checkUnnamed(cluster string) error {
 	var named []string
 	more := 0
@@ -289,7 +290,7 @@ func (rq request) checkUnnamed(cluster string) error {
 		named, more = nil, 0
 		doc, err := r.Get(storage.ClusterKey(cluster))
 		if err != nil || doc == nil {
-			return err // the command says what is missing
+			return err // the command reports what is missing
 		}
 		return storage.ByEnvironment.Scan(r, cluster, "", func(key string) (bool, error) {
 			d, found, err := readDeployment(r, key)
@@ -310,5 +311,5 @@ func (rq request) checkUnnamed(cluster string) error {
 	if more > 0 {
 		list += fmt.Sprintf(" and %d more", more)
 	}
-	return model.Errorf(model.CodeConflict, "cluster %q is named in target_envs by %s: take it off them first, or force the deletion", cluster, list)
+	return model.Errorf(model.CodeConflict, "cluster %q is named in target_envs by %s: remove it from them first, or force the deletion", cluster, list)
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// compressFrom is the size from which a list is compressed for clients that take that. What
-// is smaller goes into a few packets anyway.
+// compressFrom is the size from which a list is compressed for clients that accept compression.
+// Smaller lists fit in a few packets anyway.
 const compressFrom = 16 << 10
 
-// packers are expensive to make.
+// packers pools gzip writers, which are expensive to create.
 var packers = sync.Pool{New: func() any {
 	packer, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 	return packer
 }}
 
-// takesPacked reports whether an answer may be compressed, and says so in its header.
+// takesPacked reports whether the response may be compressed, and if so sets Content-Encoding.
 func takesPacked(ctx *fasthttp.RequestCtx) bool {
 	if !ctx.IsGet() || !ctx.Request.Header.HasAcceptEncoding("gzip") {
 		return false
@@ -30,8 +30,8 @@ func takesPacked(ctx *fasthttp.RequestCtx) bool {
 	return true
 }
 
-// shrink compresses a large answer. Documents with a tag stay as they are: the tag is one of
-// their bytes. Streams are made compressed, see packed.
+// shrink compresses a large response. Documents with an ETag stay uncompressed, because the ETag
+// describes their exact bytes. Streams are compressed as they are written, see packed.
 func shrink(ctx *fasthttp.RequestCtx) {
 	r := &ctx.Response
 	if r.IsBodyStream() || len(r.Body()) < compressFrom {
@@ -49,8 +49,8 @@ func shrink(ctx *fasthttp.RequestCtx) {
 	r.SetBodyRaw(out.Bytes())
 }
 
-// packed compresses a body for clients that take that. The library would do it, too, but send
-// a body that breaks off as a whole one.
+// packed compresses a body for clients that accept compression. The library could do that too, but
+// it would make a truncated body look complete.
 func (rq request) packed(body io.ReadCloser) io.ReadCloser {
 	if !takesPacked(rq.ctx) {
 		return body
@@ -65,7 +65,7 @@ type packedStream struct {
 	io.ReadCloser
 	packer *gzip.Writer
 	piece  []byte
-	// ready is what is compressed and not read yet.
+	// ready holds the compressed bytes that have not been read yet.
 	ready bytes.Buffer
 	ended bool
 }

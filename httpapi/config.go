@@ -8,38 +8,38 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// Config bounds what clients can use up. Sizes are bytes.
+// Config limits the resources that clients can use. Sizes are in bytes.
 type Config struct {
-	// API is what can be set, see internal/config.
+	// API holds the user's settings, see internal/config.
 	config.API
-	// Auth is what is done about requests without a right.
+	// Auth decides what happens to unauthorized requests.
 	Auth config.AuthMode
-	// Field: clients of the field's package manager are answered as it would, see field.go.
+	// Field makes the API respond like the platform's legacy package manager, see field.go.
 	Field bool
-	// StaticDir holds web pages that have the place of the console, see pages.go.
+	// StaticDir holds web pages that are served in place of the console, see pages.go.
 	StaticDir string
-	// Gateway is where requests for objects are passed on to.
+	// Gateway is where requests for objects are forwarded.
 	Gateway config.Gateway
-	// Scripts is how scripts are built, and where modules are.
+	// Scripts configures how scripts are built and where modules are stored.
 	Scripts config.Scripts
-	// MaxRestoreBytes is MaxBodyBytes for a backup that is to be restored.
+	// MaxRestoreBytes replaces MaxBodyBytes for the upload of a backup to restore.
 	MaxRestoreBytes int
-	// DeleteCascade is what deleting a package does where ?cascade= does not say.
+	// DeleteCascade is the default for ?cascade= when a package is deleted.
 	DeleteCascade bool
-	// ApplyDeployments is whether the deployments inside a package are made where
-	// ?apply_deployments= does not say.
+	// ApplyDeployments is the default for ?apply_deployments=, which creates the deployments
+	// embedded in a package.
 	ApplyDeployments bool
 
-	// Linger is for how long, while the server shuts down, a connection without a
-	// request is kept open for the next one.
+	// Linger is how long an idle connection stays open for another request while the server shuts
+	// down.
 	Linger time.Duration
 	// MaxWait caps ?wait=.
 	MaxWait time.Duration
-	// MaxWaiters is how many requests wait with ?wait= at once. Further ones are
-	// answered at once with what is known. Less than MaxInFlight, so that waiting
-	// clients cannot take every place.
+	// MaxWaiters is how many requests may wait with ?wait= at once. Further requests get the
+	// current state immediately. It is less than MaxInFlight, so that waiting clients cannot occupy
+	// every slot.
 	MaxWaiters int
-	// DefaultPage is how many items a list without ?limit returns; 0 is all.
+	// DefaultPage is how many items a list without ?limit returns; 0 means all.
 	DefaultPage int
 	// MaxPage caps ?limit=.
 	MaxPage int
@@ -47,9 +47,9 @@ type Config struct {
 	// that fits is a consistent view of one index; a longer one is read and sent
 	// chunk by chunk.
 	ListChunkBytes int
-	// WatchHeartbeat is how often a silent watch stream tells its index.
+	// WatchHeartbeat is how often an idle watch stream sends its index.
 	WatchHeartbeat time.Duration
-	// WatchWriteTimeout cuts a watch stream whose client does not read.
+	// WatchWriteTimeout closes a watch stream whose client does not read.
 	WatchWriteTimeout time.Duration
 }
 
@@ -75,7 +75,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns all that is wrong with c.
+// Validate returns all errors in c.
 func (c Config) Validate() error {
 	errs := []error{config.Check("", &c.API)}
 	check := func(ok bool, name, must string) {

@@ -8,44 +8,43 @@ import (
 	"sync"
 )
 
-// connections holds what must be closed at the end of a shutdown that took too
-// long. (fasthttp would leave such connections to their time-outs.)
+// connections tracks what must be closed when a shutdown takes too long. (fasthttp would leave such
+// connections open until they time out.)
 type connections struct {
 	// mu guards the fields below.
 	mu        sync.Mutex
 	closed    bool
 	listeners []net.Listener
-	// open are the connections, each with the address of its client.
+	// open maps each connection to its client's address.
 	open map[net.Conn]netip.Addr
-	// most and mostOfOne bound them, all together and of one address; 0 is no bound.
+	// most limits the connections in total, and mostOfOne per address; 0 means no limit.
 	most, mostOfOne int
 	ofOne           map[netip.Addr]int
-	// none is closed when the last of open has gone; nil while nobody waits for it.
+	// none is closed when open becomes empty. It is nil while nothing waits for that.
 	none chan struct{}
 }
 
-// bound sets how many connections there may be, all together and of one address. Those that
-// are open stay.
+// bound sets the connection limits, in total and per address. Open connections stay open.
 func (c *connections) bound(most, mostOfOne int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.most, c.mostOfOne = most, mostOfOne
-	// Whether addresses are counted hangs on mostOfOne.
+	// Addresses are counted only if mostOfOne is set.
 	c.ofOne = map[netip.Addr]int{}
 	for conn := range c.open {
 		c.open[conn] = c.count(conn)
 	}
 }
 
-// full tells whether there is no place for another connection, not even a spare one.
+// full reports whether there is no room for another connection, not even a spare one.
 func (c *connections) full() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.most > 0 && len(c.open) >= c.most+spareConns
 }
 
-// count counts a connection among those of its client's address, which it returns, if that is
-// bounded. mu must be held.
+// count adds a connection to the count for its client's address and returns that address, if there
+// is a limit per address. mu must be held.
 func (c *connections) count(conn net.Conn) netip.Addr {
 	if c.mostOfOne <= 0 {
 		return netip.Addr{}
@@ -59,7 +58,7 @@ func (c *connections) count(conn net.Conn) netip.Addr {
 	return from
 }
 
-// listen notes l, or reports false after closeListeners.
+// listen registers l. It returns false after closeListeners.
 func (c *connections) listen(l net.Listener) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,24 +75,24 @@ func (c *connections) closeListeners() {
 	c.listeners = nil
 	c.mu.Unlock()
 	for _, l := range listeners {
-		// The only error is that it is closed already.
+		// The only possible error is that it is already closed.
 		_ = l.Close()
 	}
 }
 
-// crowding says which bound a connection is beyond.
+// crowding identifies the limit that a connection exceeds.
 type crowding uint8
 
 const (
 	// uncrowded connections are served as usual.
 	uncrowded crowding = iota
-	// crowdedByOne: its client address has too many.
+	// crowdedByOne means that the client's address has too many connections.
 	crowdedByOne
-	// crowded: there are too many.
+	// crowded means that the server has too many connections.
 	crowded
 )
 
-// add notes a connection.
+// add registers a connection.
 func (c *connections) add(conn net.Conn) crowding {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,7 +125,7 @@ func (c *connections) remove(conn net.Conn) {
 	}
 }
 
-// gone is closed once no connection is open.
+// gone returns a channel that is closed once no connection is open.
 func (c *connections) gone() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -142,7 +141,7 @@ func (c *connections) gone() <-chan struct{} {
 	return none
 }
 
-// closeAll closes every connection under its handler.
+// closeAll closes every connection, even if its handler is still running.
 func (c *connections) closeAll() {
 	c.mu.Lock()
 	conns := slices.Collect(maps.Keys(c.open))

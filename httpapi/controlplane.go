@@ -11,37 +11,36 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ClusterAdmin looks after the servers of the control plane itself. Errors are
-// *model.Error.
+// ClusterAdmin manages the servers of the control plane itself. Errors are *model.Error.
 type ClusterAdmin interface {
-	// Health is how the leader sees the servers.
+	// Health returns the leader's view of the servers.
 	Health(ctx context.Context) (storage.ClusterState, error)
-	// Leave takes this node out of the cluster; it stops soon after, and stays away until
-	// Join asks it back.
+	// Leave removes this node from the control plane. The node stops soon after, and does not
+	// rejoin until Join invites it back.
 	Leave(ctx context.Context, force bool) error
-	// LeaveUntilStart is Leave of a node that is back when it is started again.
+	// LeaveUntilStart is like Leave, but the node rejoins when it is restarted.
 	LeaveUntilStart(ctx context.Context) error
-	// Remove takes the server with an id or name out of the cluster.
+	// Remove removes the server with the given id or name from the control plane.
 	Remove(ctx context.Context, ref string, force bool) error
 	// Resolve finds the id of a server by its id or name.
 	Resolve(ref string) (string, error)
-	// TransferLeadership makes the server with the id the leader, or any for "".
+	// TransferLeadership makes the server with the given id the leader; "" means any server.
 	TransferLeadership(ctx context.Context, id string) error
-	// Join meets the nodes at addresses of their gossip.
+	// Join contacts other nodes at their gossip addresses.
 	Join(ctx context.Context, addrs []string) error
-	// Compact makes the files of this node smaller.
+	// Compact shrinks this node's files.
 	Compact(ctx context.Context) (storage.Compaction, error)
 }
 
-// admin returns who looks after the servers; not every driver has some.
+// admin returns the ClusterAdmin. Not every storage driver has servers to manage.
 func (rq request) admin() (ClusterAdmin, error) {
 	if rq.s.deps.Admin == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node's storage driver has no servers to look after; storage.type raft has")
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node's storage driver has no servers to manage; that requires storage.type raft")
 	}
 	return rq.s.deps.Admin, nil
 }
 
-// handleControlPlaneHealth answers with how the leader sees the servers.
+// handleControlPlaneHealth returns the leader's view of the servers.
 func (s *Server) handleControlPlaneHealth(rq request) error {
 	admin, err := rq.admin()
 	if err != nil {
@@ -56,8 +55,7 @@ func (s *Server) handleControlPlaneHealth(rq request) error {
 	return rq.answerValue(state)
 }
 
-// handleCompact makes the files of this node smaller. That takes longer than other
-// requests may.
+// handleCompact shrinks this node's files. That takes longer than the usual request timeout.
 func (s *Server) handleCompact(rq request) error {
 	admin, err := rq.admin()
 	if err != nil {
@@ -72,10 +70,10 @@ func (s *Server) handleCompact(rq request) error {
 	return rq.answerValue(result)
 }
 
-// compactTimeout is how long a compaction is waited for.
+// compactTimeout is the timeout for a compaction.
 const compactTimeout = 10 * time.Minute
 
-// serverOutcome is the answer to what was done about a server.
+// serverOutcome is the response to an operation on a server.
 type serverOutcome struct {
 	// Status is leaving, removed, transferred or joined.
 	Status string `json:"status"`
@@ -83,7 +81,7 @@ type serverOutcome struct {
 	Leader string `json:"leader,omitempty"`
 }
 
-// handleLeave takes this node out of the cluster. The node answers, and stops.
+// handleLeave removes this node from the control plane. The node responds, then stops.
 func (s *Server) handleLeave(rq request) error {
 	return rq.administer(func(ctx context.Context, admin ClusterAdmin) (serverOutcome, error) {
 		force, _, err := rq.queryBool("force")
@@ -95,7 +93,7 @@ func (s *Server) handleLeave(rq request) error {
 		case err != nil:
 			return serverOutcome{}, err
 		case back && force:
-			return serverOutcome{}, invalidField("until_start", "until_start and force do not go together")
+			return serverOutcome{}, invalidField("until_start", "until_start and force cannot be combined")
 		case back:
 			err = admin.LeaveUntilStart(ctx)
 		default:
@@ -105,7 +103,7 @@ func (s *Server) handleLeave(rq request) error {
 	})
 }
 
-// handleRemoveMember takes a server out of the cluster, by id or name.
+// handleRemoveMember removes a server from the control plane, by id or name.
 func (s *Server) handleRemoveMember(rq request) error {
 	return rq.administer(func(ctx context.Context, admin ClusterAdmin) (serverOutcome, error) {
 		ref, err := rq.pathParam("name")
@@ -140,10 +138,10 @@ func (s *Server) handleTransferLeader(rq request) error {
 	})
 }
 
-// maxJoinAddrs bounds how many addresses one request names.
+// maxJoinAddrs limits the addresses in one request.
 const maxJoinAddrs = 64
 
-// handleJoin makes this node meet others.
+// handleJoin makes this node contact other nodes to join them.
 func (s *Server) handleJoin(rq request) error {
 	return rq.administer(func(ctx context.Context, admin ClusterAdmin) (serverOutcome, error) {
 		var body struct {
@@ -164,7 +162,7 @@ func (s *Server) handleJoin(rq request) error {
 	})
 }
 
-// administer does something about the servers and answers with what it was.
+// administer runs an operation on the servers and responds with its outcome.
 func (rq request) administer(do func(ctx context.Context, admin ClusterAdmin) (serverOutcome, error)) error {
 	admin, err := rq.admin()
 	if err != nil {
@@ -179,7 +177,7 @@ func (rq request) administer(do func(ctx context.Context, admin ClusterAdmin) (s
 	return rq.answerValue(outcome)
 }
 
-// smallBody reads an optional JSON object that has no members beyond v's.
+// smallBody reads an optional JSON object into v, and rejects unknown members.
 func (rq request) smallBody(v any) error {
 	body, err := model.Text(rq.ctx.PostBody())
 	if err != nil {
@@ -191,7 +189,7 @@ func (rq request) smallBody(v any) error {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(v); err != nil {
-		return invalidField("body", "the body is not the JSON object that is wanted: %v", err)
+		return invalidField("body", "the body is not the expected JSON object: %v", err)
 	}
 	if _, err := decoder.Token(); err != io.EOF {
 		return invalidField("body", "the body holds more than one JSON object")

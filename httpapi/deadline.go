@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// deadlineContext is a context with a deadline that costs a timer only when
-// somebody asks for Done. Most reads and many writes are answered without
-// waiting, and never do.
+// deadlineContext is a context with a deadline that creates its timer only when Done is called.
+// Most reads and many writes finish without waiting, and never call it.
 type deadlineContext struct {
 	base     context.Context
 	deadline time.Time
 
-	// mu guards inner and cancel, which exist from the first call of Done on.
+	// mu guards inner and cancel, which are created by the first call of Done.
 	mu     sync.Mutex
 	inner  context.Context
 	cancel context.CancelFunc
@@ -25,8 +24,8 @@ func newDeadlineContext(base context.Context, deadline time.Time) *deadlineConte
 	return &deadlineContext{base: base, deadline: deadline}
 }
 
-// release frees the timer. A context that was released without ever having been
-// waited for ends with its deadline.
+// release frees the timer. If Done was never called before the release, the context expires at its
+// deadline.
 func (c *deadlineContext) release() {
 	c.mu.Lock()
 	cancel := c.cancel

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// removeFromCluster takes a cluster off the targets of a deployment, so that its
-// unit there is removed and the others stay.
+// removeFromCluster removes a cluster from a deployment's targets, so that its unit there is
+// deleted and its other units stay.
 func (rq request) removeFromCluster(cluster string) error {
 	wait, err := rq.queryWait()
 	if err != nil {
@@ -37,13 +37,13 @@ func (rq request) removeFromCluster(cluster string) error {
 	return rq.answerJSON(code, appendDeletion(nil, d.Key, message, cluster, []string{cluster}))
 }
 
-// errNoDeployment: there is none of the name.
+// errNoDeployment means that no deployment has the name.
 var errNoDeployment = errors.New("the deployment does not exist")
 
-// onlyIn reports whether a deployment has no other cluster than this one: it targets no
-// other, or targets none and is placed in no other. Then to delete it there is to delete
-// it. version is the one that was looked at, or 0 if it is being deleted already. Without a
-// deployment the error is errNoDeployment.
+// onlyIn reports whether this is the deployment's only cluster: it targets no other, or it has no
+// targets and is placed in no other. Deleting it from that cluster then deletes it entirely.
+// version is the version that was read, or 0 if the deployment is already being deleted. If the
+// deployment does not exist, the error is errNoDeployment.
 func (rq request) onlyIn(name, cluster string) (version uint64, only bool, err error) {
 	_, err = rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
 		d, found, err := readDeployment(r, name)
@@ -65,8 +65,8 @@ func (rq request) onlyIn(name, cluster string) (version uint64, only bool, err e
 	return version, only, err
 }
 
-// dropTarget removes a cluster from the explicit targets. A deployment that does
-// not ask to be there stays as it is: its unit is on its way out, or gone.
+// dropTarget removes a cluster from the explicit targets. If the deployment does not ask for that
+// cluster, it stays unchanged: its unit there is being removed, or already gone.
 func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 	conflict := func(format string, args ...any) error {
 		e := model.Errorf(model.CodeConflict, format, args...)
@@ -80,14 +80,15 @@ func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 			return err
 		}
 		if planned {
-			return conflict("deployment %q does not name cluster %q in target_envs; where it runs is planned: cordon or drain the cluster, or change placement",
+			return conflict("deployment %q does not name cluster %q in target_envs; the planner chooses its clusters: cordon or drain the cluster, or change placement",
 				d.Key, cluster)
 		}
 		return knownCluster(r, d.Key, cluster)
 	}
 	if len(d.TargetEnvs) == 1 {
-		// The others went since onlyIn looked. Without targets it would be placed anywhere.
-		return conflict("%q is the only target left of deployment %q: try again", cluster, d.Key)
+		// The other targets were removed since onlyIn checked. Without targets, the deployment
+		// could be placed anywhere.
+		return conflict("%q is the only remaining target of deployment %q: try again", cluster, d.Key)
 	}
 	d.TargetEnvs = slices.Delete(slices.Clone(d.TargetEnvs), i, i+1)
 	delete(d.EnvTemplates, cluster)
@@ -98,9 +99,9 @@ func dropTarget(r storage.Reader, d *model.Deployment, cluster string) error {
 	return nil
 }
 
-// plannedOnto reports whether planning may choose a cluster that a deployment does
-// not name: it names none, or an environment of the cluster, or the cluster stands
-// in for a target.
+// plannedOnto reports whether the planner may choose a cluster that a deployment does not name. It
+// may if the deployment has no targets, if it targets one of the cluster's environments, or if the
+// cluster substitutes for a target.
 func plannedOnto(r storage.Reader, d *model.Deployment, cluster string) (bool, error) {
 	standsIn := slices.ContainsFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster && p.For != "" })
 	if len(d.TargetEnvs) == 0 || standsIn {
@@ -117,9 +118,8 @@ func plannedOnto(r storage.Reader, d *model.Deployment, cluster string) (bool, e
 	return slices.ContainsFunc(d.TargetEnvs, func(env string) bool { return slices.Contains(c.Environments, env) }), nil
 }
 
-// knownCluster reports a name that is no cluster: to say that the deployment was
-// taken off it would hide a typing error. One that is gone and of which units are
-// still recorded is known.
+// knownCluster returns an error for an unknown cluster name, because reporting success would hide a
+// typo. A deleted cluster counts as known while units are still recorded for it.
 func knownCluster(r storage.Reader, key, cluster string) error {
 	doc, err := r.Get(storage.ClusterKey(cluster))
 	if err != nil || doc != nil {

@@ -31,8 +31,8 @@ func (s *Server) handleGetDeployment(rq request) error {
 	return rq.answerDocument("deployment", storage.DeploymentPrefix, key)
 }
 
-// answerView answers with the summary of a deployment or, as YAML that can be applied, with
-// what the user wrote of it.
+// answerView responds with a deployment's summary, or with its desired state as YAML that can be
+// applied.
 func (rq request) answerView(key, view string) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -56,7 +56,7 @@ func (rq request) answerView(key, view string) error {
 	return rq.answerWish(d)
 }
 
-// answerWish answers with what a user wrote of a deployment, as YAML.
+// answerWish responds with a deployment's desired state, as YAML.
 func (rq request) answerWish(d model.Deployment) error {
 	text, err := wishOf(d)
 	if err != nil {
@@ -65,7 +65,7 @@ func (rq request) answerWish(d model.Deployment) error {
 	return rq.answerYAML(text)
 }
 
-// wishOf is what a user wrote of a deployment, as YAML.
+// wishOf returns the fields of a deployment that the user wrote, as YAML.
 func wishOf(d model.Deployment) ([]byte, error) {
 	members, err := model.EncodeDeployment(d)
 	if err != nil {
@@ -74,8 +74,8 @@ func wishOf(d model.Deployment) ([]byte, error) {
 	return yamlOf(members)
 }
 
-// handlePostDeployment creates or replaces: existing clients know no other
-// status than 200 here.
+// handlePostDeployment creates or replaces a deployment. Existing clients accept only status 200
+// here.
 func (s *Server) handlePostDeployment(rq request) error {
 	return rq.storeDeployment("", func(storage.Outcome) int { return fasthttp.StatusOK })
 }
@@ -88,8 +88,8 @@ func (s *Server) handlePutDeployment(rq request) error {
 	return rq.storeDeployment(key, createdOr200)
 }
 
-// storeDeployment stores the desired state in the body, and waits for the
-// outcome when asked to. inPath, when not empty, is what its key must be.
+// storeDeployment stores the desired state in the body, and waits for the outcome on request. If
+// inPath is not empty, the deployment must have that key.
 func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int) error {
 	key, pre, err := rq.putOptions()
 	if err != nil {
@@ -153,14 +153,14 @@ func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int)
 	return rq.answerWhenSettled(answer, res, code(res.Outcome), wait)
 }
 
-// answerWhenSettled waits for the deployment to run or to be known down. When
-// the time is up first, the answer is 202: the wish is stored, not yet reality.
+// answerWhenSettled waits until the deployment is running or known to be down. If the wait times
+// out, it responds with 202: the desired state is stored but not yet reached.
 func (rq request) answerWhenSettled(answer deploymentAnswer, res storage.Result, code int, wait time.Duration) error {
 	last, settled, err := rq.awaitDeployment(answer.id, res.Index, wait, func(d *observedDeployment) bool {
 		return d.settled(res.Generation)
 	})
 	if err != nil {
-		// The write is done; that nobody could watch its effect does not undo it.
+		// The write succeeded, even though its effect could not be watched.
 		rq.s.deps.Logger.Warn("watch deployment for a waiting client", "key", answer.id, "err", err)
 	}
 	switch {
@@ -170,10 +170,11 @@ func (rq request) answerWhenSettled(answer deploymentAnswer, res storage.Result,
 		answer.status, answer.message = "deploying", "The deployment is stored; its state is not known yet"
 		code = fasthttp.StatusAccepted
 	case settled && last.Generation > res.Generation:
-		// A return to an earlier revision is one, and runs: not what was asked for.
-		answer.status, answer.message = "replaced", "Another change or a return to an earlier revision took its place"
+		// A rollback creates a new revision, and that may be running, but it is not what the client
+		// asked for.
+		answer.status, answer.message = "replaced", "Another change or a rollback replaced it"
 	case settled && last.Condition != model.DeploymentDown && last.failed(res.Generation):
-		answer.status, answer.message = "failed", "The rollout has failed; what ran before was kept"
+		answer.status, answer.message = "failed", "The rollout has failed; the previous revision was kept"
 	case settled && last.Condition == model.DeploymentRunning:
 		answer.status, answer.message = "running", "The deployment runs in all its environments"
 	case settled:
@@ -191,7 +192,7 @@ func (rq request) answerWhenSettled(answer deploymentAnswer, res storage.Result,
 	return rq.answerJSON(code, rq.withWarnings(answer.append(nil)))
 }
 
-// deploymentAnswer is the answer to a put of a deployment.
+// deploymentAnswer is the response to a PUT of a deployment.
 type deploymentAnswer struct {
 	id, status, message string
 	generation          uint64
@@ -210,9 +211,9 @@ func (a deploymentAnswer) append(dst []byte) []byte {
 	return append(dst, '}', '\n')
 }
 
-// handleDeleteDeployment marks the deployment deleted; with ?wait= it answers
-// once its last unit is gone. With ?cluster= it is taken off one cluster, and deleted
-// when it has no other.
+// handleDeleteDeployment marks the deployment as deleted. With ?wait= it responds once the last
+// unit is gone. With ?cluster= it removes the deployment from one cluster, and deletes it if it has
+// no other.
 func (s *Server) handleDeleteDeployment(rq request) error {
 	name, err := rq.pathParam("key")
 	if err != nil {
@@ -252,11 +253,11 @@ func (s *Server) handleDeleteDeployment(rq request) error {
 		if !only {
 			return rq.removeFromCluster(cluster)
 		}
-		// Another target may have come since: then only this one is to go.
+		// Another target may have been added since. In that case, remove only this one.
 		seen, id := pre, requestID(key, "")
 		if seen.version == 0 {
 			seen.version = version
-			if attempt > 1 || version == 0 { // the first id stands for the version that was there
+			if attempt > 1 || version == 0 { // the first id covers the version that the first attempt read
 				id = changeID(key, "delete", version)
 			}
 		}
@@ -267,9 +268,9 @@ func (s *Server) handleDeleteDeployment(rq request) error {
 	}
 }
 
-// deleteDeployment deletes a deployment from everywhere. deleted_envs are the
-// environments that hold a unit when the request arrives, or those it targets when none
-// does. cluster is the one that the request named, if any, and id that of the command.
+// deleteDeployment deletes a deployment from all clusters. deleted_envs lists the environments that
+// have a unit when the request arrives, or the targets if there are no units. cluster is the
+// cluster named in the request, if any, and id is the command's id.
 func (rq request) deleteDeployment(name, cluster, id string, pre precondition) error {
 	wait, err := rq.queryWait()
 	if err != nil {
@@ -286,7 +287,7 @@ func (rq request) deleteDeployment(name, cluster, id string, pre precondition) e
 	code, message := fasthttp.StatusOK, "Deployment deleted across environments"
 	if wait > 0 {
 		last, gone, err := rq.awaitDeployment(name, res.Index, wait, func(d *observedDeployment) bool {
-			// A newer put takes the delete back; there is nothing left to wait for.
+			// A newer put cancels the delete, so there is nothing left to wait for.
 			return d == nil || d.DeletionRequestedAt == nil
 		})
 		if err != nil {
@@ -302,16 +303,16 @@ func (rq request) deleteDeployment(name, cluster, id string, pre precondition) e
 	return rq.answerJSON(code, appendDeletion(nil, name, message, cluster, envs))
 }
 
-// answerDeletedBefore answers a request to delete a deployment from its only cluster when there is
-// none of that name. One that is sent again has deleted it: the store knows its key, though it
-// cannot be told any more which version that was for.
+// answerDeletedBefore handles a request to delete a deployment from its only cluster when the
+// deployment does not exist. If the request is a retry, its first attempt deleted the deployment.
+// The store still knows the idempotency key, but the version that it applied to is no longer known.
 func (rq request) answerDeletedBefore(name, cluster, key string, pre precondition) error {
 	if key == "" {
 		return pre.explain(deploymentMissing(name))
 	}
 	match := pre.version
 	if match == 0 {
-		match = noVersion // one that somebody makes meanwhile stays
+		match = noVersion // keeps a deployment that is created in the meantime
 	}
 	_, err := rq.apply(storage.DeleteDeployment{Key: name, IfMatch: match}, requestID(key, ""))
 	switch code := model.CodeOf(err); {
@@ -343,8 +344,8 @@ func appendDeletion(dst []byte, id, message, cluster string, envs []string) []by
 	return append(dst, ']', '}', '\n')
 }
 
-// environmentsOf names where a deployment has units or, without any, should
-// have. A deployment that does not exist has none.
+// environmentsOf returns the environments where a deployment has units or, if it has no units,
+// where it should have them. It returns none for a deployment that does not exist.
 func (rq request) environmentsOf(name string) ([]string, error) {
 	var envs []string
 	_, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {

@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ClusterReader tells what is known of the clusters and their CRMs. All but
-// WaitFor and Refresh answer from memory, at once.
+// ClusterReader reports the known state of the clusters and their CRMs. All methods except WaitFor
+// and Refresh return immediately, from memory.
 type ClusterReader interface {
 	// Clusters returns every cluster, sorted by name. The caller owns the slice.
 	Clusters() []model.ClusterInfo
@@ -26,31 +26,31 @@ type ClusterReader interface {
 	Cluster(name string) (model.ClusterInfo, bool)
 	// Spec returns a cluster as it is stored.
 	Spec(name string) (model.Cluster, bool)
-	// WaitFor returns when what is told includes the log index, or ctx ends.
+	// WaitFor returns when the view includes the log index, or when ctx is done.
 	WaitFor(ctx context.Context, index uint64) error
-	// Refresh asks a cluster's CRM how it is, now. That it does not answer is a
-	// result. Errors: not_found, or *model.ClusterFailure when ctx ends before.
+	// Refresh probes a cluster's CRM now. An unreachable CRM is a result, not an error. Errors:
+	// not_found, or *model.ClusterFailure if ctx is done first.
 	Refresh(ctx context.Context, name string) (model.ClusterHealth, error)
 }
 
-// RecordReader asks the CRMs what they hold. Errors: invalid for a cluster that
-// does not exist, not_found, *model.ClusterFailure where a CRM did not answer.
+// RecordReader reads records from the CRMs. Errors: invalid for a cluster that does not exist,
+// not_found, *model.ClusterFailure if a CRM did not respond.
 type RecordReader interface {
 	// List returns what q selects, and which clusters did not answer.
 	List(ctx context.Context, q model.RecordQuery) (model.RecordList, error)
-	// Get and Status find a unit by its id or its CRM's, in one cluster or, for
-	// "", anywhere.
+	// Get and Status find a unit by its own id or by its id in the CRM. They search one cluster, or
+	// all if cluster is "".
 	Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error)
 	Status(ctx context.Context, id, cluster string) (model.CRMStatus, error)
-	// Topology of a cluster's data plane; "" is the default cluster.
+	// Topology returns the topology of a cluster's data plane; "" means the default cluster.
 	Topology(ctx context.Context, cluster string) (model.TopologySnapshot, error)
 }
 
-// Kubernetes reaches the pods and volumes of units. Errors: conflict without access or rights,
-// *model.ClusterFailure where a cluster did not answer.
+// Kubernetes gives access to the pods and volumes of units. Errors: conflict if access or rights
+// are missing, *model.ClusterFailure if a cluster did not respond.
 type Kubernetes interface {
 	Logs(ctx context.Context, units []model.UnitStatus, q model.LogQuery) (model.Logs, error)
-	// CheckVolume returns why a unit will get no volume, or when its bound claim was made.
+	// CheckVolume returns why a unit will get no volume, or when its bound claim was created.
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, unit model.UnitStatus) error
@@ -61,50 +61,50 @@ type Deps struct {
 	Store storage.Store
 	// Members lists the servers of the cluster as this node sees them.
 	Members func(ctx context.Context) ([]storage.Member, error)
-	// Admin looks after those servers; nil: the driver has none.
+	// Admin manages those servers. It is nil if the driver has none.
 	Admin ClusterAdmin
-	// NotReady says why this node should get no requests although its store is ready,
-	// or ""; nil: there is no such reason.
+	// NotReady returns why this node should get no requests although its store is ready, or "". If
+	// nil, there is never such a reason.
 	NotReady func(ctx context.Context) string
-	// Snapshots makes backups; nil: this node makes none.
+	// Snapshots creates backups. If nil, this node creates none.
 	Snapshots Snapshots
-	// Clusters tells of the clusters; nil: there are none.
+	// Clusters reports the state of the clusters. If nil, there are none.
 	Clusters ClusterReader
-	// Records asks CRMs; nil: there are none.
+	// Records reads from the CRMs. If nil, there are none.
 	Records RecordReader
-	// Kubernetes may be nil: there is no access.
+	// Kubernetes is nil if there is no access to Kubernetes.
 	Kubernetes Kubernetes
-	// Configured tells whether this node's configuration names a cluster, so that
-	// it is registered again when it is deleted. nil: it names none.
+	// Configured reports whether this node's configuration names a cluster, which is then
+	// registered again after a deletion. If nil, it names none.
 	Configured func(cluster string) bool
-	// PlanInput joins a deployment and its package with the clusters, neighbours
-	// and policy that the dispatcher would plan with, so that a dry run shows what
-	// will be. nil: plans are not available.
+	// PlanInput combines a deployment and its package with the clusters, neighbors and policy that
+	// the dispatcher would use, so that a dry run matches the real plan. If nil, plans are not
+	// available.
 	PlanInput func(d model.Deployment, p model.Package) plan.Input
-	// Understood refuses a command that some node could not read, so that a plan shows
-	// what waits for an upgrade. nil: all nodes read all.
+	// Understood refuses a command that some node could not read, so that a plan shows what has to
+	// wait for an upgrade. If nil, all nodes can read all commands.
 	Understood func(storage.Command) error
-	// KnowNewFields says which node lacks the fields that are tagged since:"0.7"; nil: none does.
+	// KnowNewFields returns an error that names a node without the fields tagged since:"0.7". If
+	// nil, all nodes have them.
 	KnowNewFields func() error
-	// NewMachine makes the rules of the commands (fsm.NewMachine), which a dry run
-	// applies to a view of the state. nil: dry runs are not available.
+	// NewMachine creates the state machine (fsm.NewMachine) that a dry run applies to a view of the
+	// state. If nil, dry runs are not available.
 	NewMachine func() storage.Machine
-	// Rehearse tries a change on a copy of the platform, in a process of its own that ends with
-	// ctx, and returns its report as JSON; nil: this node cannot.
+	// Rehearse tries a change on a copy of the platform and returns the report as JSON. It runs in
+	// a separate process, which stops when ctx is done. If nil, this node cannot rehearse.
 	Rehearse func(ctx context.Context, r Rehearsal) ([]byte, error)
-	// Inspect has the node with an id or name, or for "" this one, answer a question about
-	// itself; nil: none is answered.
+	// Inspect asks the node with the given id or name a question about itself; "" means this node.
+	// If nil, inspection is not available.
 	Inspect func(ctx context.Context, node string, question diagnosis.Question) ([]byte, error)
-	// Issuers say who callers are that have no token of ours; nil: there are none.
+	// Issuers identify callers that have no oprc-pm token. If nil, there are none.
 	Issuers *issuers.Set
-	// Audit records who did what; nil: nobody does.
+	// Audit records who did what. If nil, nothing is recorded.
 	Audit *audit.Log
-	// Tracer makes the spans of requests; nil: nothing is traced.
+	// Tracer creates the spans of requests. If nil, nothing is traced.
 	Tracer  *tracing.Tracer
 	Logger  *slog.Logger
 	Metrics *metrics.Set
-	// WriteMetrics writes all metrics of the process for /metrics; nil writes
-	// those of Metrics.
+	// WriteMetrics writes all metrics of the process for /metrics. If nil, only Metrics is written.
 	WriteMetrics func(io.Writer)
 	Version      string
 	NodeName     string

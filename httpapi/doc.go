@@ -1,22 +1,18 @@
-// Package httpapi is the REST interface of a node: routes, middleware, handlers,
-// watch streams, the OpenAPI description and the web page.
+// Package httpapi is the REST interface of a node: routes, middleware, handlers, watch streams, the
+// OpenAPI description and the web page.
 //
-// It validates input, turns it into commands for a storage.Store, and copies
-// stored documents to the socket as they are. The rules that must hold when a
-// change commits are not here (see fsm); what a request may use up (bytes,
-// time, connections, watchers) is. The package never sees Raft, bbolt, gossip
-// nor speaks to a CRM: what it needs of them is declared in Deps.
+// It validates input, turns it into commands for a storage.Store, and copies stored documents to
+// the socket unchanged. The rules that must hold when a change commits are in fsm. This package
+// limits the resources that a request may use (bytes, time, connections, watchers). It never uses
+// Raft, bbolt, gossip or a CRM directly: Deps declares what it needs from them.
 //
-// Three places hold what all handlers share: routes.go is the one table of
-// routes, middleware.go the one chain that every request passes, status.go the
-// one table from error code to HTTP status.
+// All handlers share three things: the route table in routes.go, the middleware chain in
+// middleware.go, and the mapping from error code to HTTP status in status.go.
 //
-// Reading and writing one package, the requests that come most, pass the router by
-// (hotRoutes), and connections tell the runtime of a deadline only when it could end
-// something (lazyconn.go).
+// GET and PUT of a single package bypass the router (hotRoutes), because they are the most frequent
+// requests. Connections pass a deadline to the runtime only when it could expire (lazyconn.go).
 //
-// Goroutines: fasthttp runs one per connection. A watch stream takes over its
-// connection and runs two, owned by the hub, which Shutdown waits for. Nothing
-// of a fasthttp.RequestCtx may be kept after its handler returned: its bytes are
-// used again.
+// Goroutines: fasthttp runs one per connection. A watch stream takes over its connection and runs
+// two, which the hub owns and Shutdown waits for. Do not keep any part of a fasthttp.RequestCtx
+// after its handler returns, because its bytes are reused.
 package httpapi

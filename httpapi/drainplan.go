@@ -11,25 +11,26 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// drainAnswer is what draining a cluster would lead to.
+// drainAnswer is the predicted result of draining a cluster.
 type drainAnswer struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
-	// Moves are those of the deployments that have units there.
+	// Moves has an entry for each deployment with units in the cluster.
 	Moves []drainMove `json:"moves"`
-	// Omitted is how many were not looked at, since there are so many.
+	// Omitted is how many deployments were skipped because there are too many.
 	Omitted int `json:"omitted"`
 }
 
 type drainMove struct {
 	Deployment string `json:"deployment"`
-	// To are clusters that take over; none: it runs in others already, or stays.
+	// To lists the clusters that take over. It is empty if the deployment already runs elsewhere,
+	// or stays.
 	To []string `json:"to"`
-	// Stays says why it cannot leave; empty: it can.
+	// Stays explains why the deployment cannot leave. It is empty if it can.
 	Stays string `json:"stays,omitempty"`
 }
 
-// dryRunDrain answers where what runs in a cluster would go.
+// dryRunDrain responds with where a cluster's deployments would move.
 func (rq request) dryRunDrain() error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -65,7 +66,7 @@ func (rq request) dryRunDrain() error {
 	if err := rq.awaitInventory(info.Index); err != nil {
 		return err
 	}
-	// Who moves first takes room from those that follow.
+	// Deployments that move first use up capacity for those that follow.
 	taken := map[string]int{}
 	for _, subject := range subjects {
 		if subject.deployment.DeletionRequestedAt != nil {
@@ -80,8 +81,8 @@ func (rq request) dryRunDrain() error {
 	return rq.answerLarge(&answer)
 }
 
-// judgeDrains adds to a plan what becomes of places in clusters that are drained: the deployment
-// leaves them once it is asked to, or cannot.
+// judgeDrains annotates a plan's placements in draining clusters: the deployment either leaves when
+// its turn comes, or cannot leave.
 func (s *Server) judgeDrains(subject planSubject, clusters []plan.Cluster, answer *planAnswer) error {
 	for i := range clusters {
 		if !clusters[i].ToLeave || answer.Reason != "" {
@@ -106,7 +107,7 @@ func (s *Server) judgeDrains(subject planSubject, clusters []plan.Cluster, answe
 	return nil
 }
 
-// leave plans a deployment without a cluster, as the dispatcher does when that is drained.
+// leave plans a deployment without the given cluster, as the dispatcher does during a drain.
 func (s *Server) leave(subject planSubject, cluster string, taken map[string]int) (drainMove, error) {
 	move := drainMove{Deployment: subject.deployment.Key, To: []string{}}
 	in := s.planInput(subject)
@@ -127,7 +128,7 @@ func (s *Server) leave(subject planSubject, cluster string, taken map[string]int
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.deployment.Key, err)
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
-		move.Stays = orElse(orElse(made.Stays, made.Shortfall), "no other cluster fits")
+		move.Stays = orElse(orElse(made.Stays, made.Shortfall), "no other cluster is eligible")
 		return move, nil
 	}
 	for _, unit := range made.Units {

@@ -9,10 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// rehearse runs commands on an overlay of the present state, by the rules that
-// apply when they are committed, and calls look with what is then there. The
-// first command that is rejected ends it with that rejection. look must not keep
-// what the overlay hands out.
+// rehearse runs commands on an overlay of the current state, with the same rules as at commit, and
+// calls look with the result. It stops at the first rejected command and returns that rejection.
+// look must not keep anything that the overlay returns.
 func (rq request) rehearse(commands []storage.Command, look func(after storage.Reader, results []storage.Result) error) (storage.ReadInfo, error) {
 	if rq.s.deps.NewMachine == nil || rq.s.deps.PlanInput == nil {
 		return storage.ReadInfo{}, errNoPlans()
@@ -26,14 +25,14 @@ func (rq request) rehearse(commands []storage.Command, look func(after storage.R
 	})
 }
 
-// pretend runs commands on an overlay of what r shows. The first one that is rejected ends it;
-// the results are those of the commands before.
+// pretend runs commands on an overlay of r. It stops at the first rejected command, and returns the
+// results of the earlier ones.
 func (rq request) pretend(r storage.Reader, commands []storage.Command) (storage.Reader, []storage.Result, error) {
 	after := storage.NewOverlay(r)
 	results := make([]storage.Result, 0, len(commands))
 	machine, now := rq.s.deps.NewMachine(), time.Now()
 	for _, command := range commands {
-		// The index only has to be one that no document has.
+		// Any index works as long as no document has it.
 		index := rq.s.deps.Store.Status().AppliedIndex + uint64(len(results)) + 1
 		projects, err := rq.projects(command)
 		if err != nil {
@@ -56,7 +55,7 @@ func errNoPlans() error {
 	return model.Errorf(model.CodeUnavailable, "this node cannot make plans")
 }
 
-// wouldWord says what a write would do, for a dry run.
+// wouldWord describes what a write would do, for a dry run.
 func wouldWord(o storage.Outcome) string {
 	switch o {
 	case storage.Created:
@@ -71,12 +70,12 @@ const (
 	wouldCreate  = "create"
 	wouldUpdate  = "update"
 	wouldNothing = "nothing"
-	// wouldRoll: the deployment stays as it is, but its units change.
+	// wouldRoll means that the deployment is unchanged, but its units change.
 	wouldRoll = "roll"
 )
 
-// dryRunReturn answers what a return to an earlier revision would lead to; change finds out
-// which one that is.
+// dryRunReturn responds with the predicted result of a rollback. change determines the target
+// revision.
 func (rq request) dryRunReturn(change deploymentChange, to *model.Revision) error {
 	name, err := rq.pathParam("key")
 	if err != nil {
@@ -106,7 +105,7 @@ func (rq request) dryRunReturn(change deploymentChange, to *model.Revision) erro
 	return rq.answerLarge(&answer)
 }
 
-// dryRunDeployment answers what storing a deployment would lead to, by cmd.
+// dryRunDeployment responds with the predicted result of storing a deployment with cmd.
 func (rq request) dryRunDeployment(cmd storage.PutDeployment, d model.Deployment, pre precondition) error {
 	answer, err := rq.planOf(cmd, pre, loseByApply)
 	if err != nil {
@@ -117,8 +116,8 @@ func (rq request) dryRunDeployment(cmd storage.PutDeployment, d model.Deployment
 	return rq.answerLarge(&answer)
 }
 
-// planOf is the plan of a deployment as it would be stored. lose is how to allow that it loses
-// objects.
+// planOf returns the plan for a deployment as it would be stored. lose is the hint on how to allow
+// the loss of objects.
 func (rq request) planOf(cmd storage.PutDeployment, pre precondition, lose string) (planAnswer, error) {
 	var subject planSubject
 	info, err := rq.rehearse([]storage.Command{cmd}, func(after storage.Reader, results []storage.Result) error {
@@ -136,24 +135,23 @@ func (rq request) planOf(cmd storage.PutDeployment, pre precondition, lose strin
 	return rq.plan(subject, true)
 }
 
-// packagePlan is what storing a package would lead to.
+// packagePlan is the predicted result of storing a package.
 type packagePlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
-	// Deployments of the package, and what would become of their units.
+	// Deployments lists the package's deployments and what would happen to their units.
 	Deployments []deploymentPlan `json:"deployments"`
-	// Plans are those of the embedded deployments, in full.
+	// Plans holds the full plans of the embedded deployments.
 	Plans []planAnswer `json:"plans"`
-	// Omitted is how many deployments were not looked at, since there are so
-	// many.
+	// Omitted is how many deployments were skipped because there are too many.
 	Omitted int `json:"omitted"`
 }
 
-// maxPackagePlans bounds how many deployments the dry run of a package looks at.
+// maxPackagePlans limits how many deployments the dry run of a package plans.
 const maxPackagePlans = 500
 
-// dryRunPackage answers what storing a package, with its embedded deployments,
-// would lead to.
+// dryRunPackage responds with the predicted result of storing a package and its embedded
+// deployments.
 func (rq request) dryRunPackage(cmd storage.PutPackage, embedded []storage.PutDeployment, pre precondition) error {
 	commands := []storage.Command{cmd}
 	for _, c := range embedded {
@@ -196,7 +194,7 @@ func (rq request) dryRunPackage(cmd storage.PutPackage, embedded []storage.PutDe
 		_, isEmbedded := would[subject.deployment.Key]
 		subject.lose = loseByApply
 		if !isEmbedded {
-			subject.lose = loseLater(subject.deployment.Key) // apply allows it for those of its files
+			subject.lose = loseLater(subject.deployment.Key) // apply can allow it only for the deployments in its files
 		}
 		planned, err := rq.plan(subject, isEmbedded)
 		if err != nil {
@@ -211,7 +209,7 @@ func (rq request) dryRunPackage(cmd storage.PutPackage, embedded []storage.PutDe
 	return rq.answerLarge(&answer)
 }
 
-// handleDeploymentPlan answers where a deployment belongs now, and why.
+// handleDeploymentPlan returns where a deployment should run now, and why.
 func (s *Server) handleDeploymentPlan(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -244,26 +242,26 @@ func (s *Server) handleDeploymentPlan(rq request) error {
 	return rq.answerLarge(&answer)
 }
 
-// planSubject is a deployment that is to be planned, as it is stored or would
-// be.
+// planSubject is a deployment to plan, as it is stored or as it would be stored.
 type planSubject struct {
 	deployment model.Deployment
 	pkg        model.Package
-	// before is the newest revision of the deployment; nil: there is none.
+	// before is the deployment's newest revision, or nil if it has none.
 	before *model.Revision
-	// have are the units that are recorded.
+	// have lists the recorded units.
 	have []model.UnitStatus
-	// format is that of the state.
+	// format is the format version of the state.
 	format int
 	would  string
-	// lose is how to allow that objects are lost while the change is not stored; empty: it is.
+	// lose is the hint on how to allow the loss of objects for a change that is not stored yet. It
+	// is empty for a stored change.
 	lose string
 }
 
-// loseByApply is how to allow that a change of files loses objects.
+// loseByApply is the command that lets a change from files lose objects.
 const loseByApply = "oprc-pm apply -f FILE --lose-objects"
 
-// loseLater is how to allow that for a change that is made in another way.
+// loseLater returns the equivalent hint for a change that is made another way.
 func loseLater(key string) string {
 	return "make the change, then oprc-pm rollout resume " + key + " --lose-objects"
 }

@@ -8,33 +8,34 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deletionPlan is what a deletion would lead to.
+// deletionPlan is the predicted result of a deletion.
 type deletionPlan struct {
 	ID    string `json:"id"`
 	Would string `json:"would"`
-	// Deployments go with it. Omitted is how many are not named, since there are so many.
+	// Deployments are deleted with the object. Omitted is how many are not listed because there are
+	// too many.
 	Deployments []string `json:"deployments"`
 	Omitted     int      `json:"omitted"`
-	// Units end, or of a cluster are forgotten, in Clusters.
+	// Units counts the units in Clusters that are deleted, or forgotten if the object is a cluster.
 	Units    int      `json:"units"`
 	Clusters []string `json:"clusters"`
-	// Claims stay, with their objects.
+	// Claims are kept, with their objects.
 	Claims []string `json:"claims,omitempty"`
-	// Message says what else there is to know.
+	// Message holds any further information.
 	Message string `json:"message,omitempty"`
 }
 
 const wouldDelete = "delete"
 
-// maxNamedDeletions bounds how many deployments a deletionPlan names.
+// maxNamedDeletions limits how many deployments a deletionPlan lists.
 const maxNamedDeletions = 100
 
-// noVersion is one that no document has. Nodes of releases without a dry run of something do
-// it. A client that may reach one of them says If-Match: "9223372036854775807": such a node
-// finds another version, and changes nothing.
+// noVersion is a version that no document has. A node of a release that has no dry run for an
+// operation would perform it for real. A client that may reach such a node sends If-Match:
+// "9223372036854775807". The node then finds a different version and changes nothing.
 const noVersion = math.MaxInt64
 
-// dryRunPrecondition is the precondition of a write that is only tried.
+// dryRunPrecondition returns the precondition for the dry run of a write.
 func (rq request) dryRunPrecondition() (precondition, error) {
 	_, pre, err := rq.writeOptions()
 	if pre.version == noVersion {
@@ -43,8 +44,8 @@ func (rq request) dryRunPrecondition() (precondition, error) {
 	return pre, err
 }
 
-// dryRunDelete answers what a deletion would lead to, or refuses it as the deletion would be.
-// look finds out what goes with it.
+// dryRunDelete responds with the predicted result of a deletion, or with the error that the
+// deletion would get. look finds what else is deleted.
 func (rq request) dryRunDelete(prefix, name string, command func(ifMatch uint64) storage.Command, look func(r storage.Reader, answer *deletionPlan) error) error {
 	pre, err := rq.dryRunPrecondition()
 	if err != nil {
@@ -97,7 +98,7 @@ func (rq request) dryRunDeleteCluster(name string, force bool) error {
 		},
 		func(r storage.Reader, answer *deletionPlan) (err error) {
 			if rq.s.deps.Configured != nil && rq.s.deps.Configured(name) {
-				answer.Message = "The configuration of this node names the cluster: it comes back unless it is taken out there first"
+				answer.Message = "The configuration of this node names the cluster: it comes back unless it is removed there first"
 			}
 			if answer.Units, err = storage.CountUnitsOnCluster(r, name); answer.Units > 0 {
 				answer.Clusters = []string{name}
@@ -106,7 +107,7 @@ func (rq request) dryRunDeleteCluster(name string, force bool) error {
 		})
 }
 
-// addUnits adds the units of a deployment to those that end.
+// addUnits adds a deployment's units to those that would be deleted.
 func (p *deletionPlan) addUnits(r storage.Reader, deployment string) error {
 	units, err := storage.DecodeUnits(r, deployment)
 	for _, unit := range units {
@@ -121,7 +122,7 @@ func (p *deletionPlan) addUnits(r storage.Reader, deployment string) error {
 	return err
 }
 
-// noDryRunWith refuses a dry run together with a parameter that it does not know.
+// noDryRunWith refuses a dry run combined with a parameter that dry runs do not support.
 func noDryRunWith(name string) error {
-	return model.Errorf(model.CodeInvalid, "dry_run does not go together with %s", name)
+	return model.Errorf(model.CodeInvalid, "dry_run cannot be combined with %s", name)
 }

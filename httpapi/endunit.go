@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleEndUnit ends a unit in whose place an earlier package manager put another one. What a
-// deployment runs is its own affair.
+// handleEndUnit deletes a unit that an earlier package manager replaced with another one. The units
+// that a deployment runs are managed through the deployment only.
 func (s *Server) handleEndUnit(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -40,7 +40,7 @@ func (s *Server) handleEndUnit(rq request) error {
 	case at < 0:
 		return model.Errorf(model.CodeNotFound, "deployment %q has no unit %q", key, id)
 	case units[at].Adoption != model.AdoptionHeld:
-		return model.Errorf(model.CodeConflict, "unit %q is what deployment %q runs: only one that is held can be ended", id, key)
+		return model.Errorf(model.CodeConflict, "unit %q is in use by deployment %q: only a held unit can be ended", id, key)
 	}
 	now := time.Now().UTC()
 	unit := units[at]

@@ -14,21 +14,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxProblems bounds the problems listed in one answer.
+// maxProblems limits the problems listed in one response.
 const maxProblems = 200
 
-// retryAfterSeconds is sent with every 503 and 429: about one election.
+// retryAfterSeconds is sent with every 503 and 429. It is about the duration of one election.
 const retryAfterSeconds = "1"
 
-// invalidField makes the error for a parameter, header or field that breaks a
-// rule.
+// invalidField returns the error for an invalid parameter, header or field.
 func invalidField(field, format string, args ...any) error {
 	message := model.Errorf(model.CodeInvalid, format, args...).Message
 	return model.Invalid([]model.Problem{{Path: field, Message: message}})
 }
 
-// asModelError turns any error of a handler into what the client will see. An
-// error without a code is a defect or a failure of the host.
+// asModelError converts any handler error into the error that the client sees. An error without a
+// code is a bug or a failure of the host.
 func asModelError(err error) *model.Error {
 	var known *model.Error
 	var compacted *storage.CompactedError
@@ -48,11 +47,11 @@ func asModelError(err error) *model.Error {
 	}
 }
 
-// writeError answers err in the one shape that all errors have:
+// writeError responds with err in the format that all errors share:
 //
 //	{"error":text,"code":code,"problems":[{"path","message","line"}],"oldest":N,"cluster":name,"request_id":id}
 //
-// problems, oldest and cluster appear only where there are any, line where it is known.
+// problems, oldest, cluster and line appear only if they have a value.
 func (s *Server) writeError(ctx *fasthttp.RequestCtx, requestID string, err error) {
 	e := asModelError(err)
 	code := status(e.Code)
@@ -75,7 +74,7 @@ func (s *Server) writeError(ctx *fasthttp.RequestCtx, requestID string, err erro
 }
 
 func appendError(dst []byte, code int, message string, e *model.Error, cause error, requestID string) []byte {
-	// Existing command lines take any error whose text holds "404" for a missing
+	// Existing command-line clients treat any error whose text contains "404" as a missing
 	// resource, so no other status may show these digits.
 	hide := code != fasthttp.StatusNotFound
 	dst = append(dst, `{"error":`...)
@@ -92,7 +91,7 @@ func appendError(dst []byte, code int, message string, e *model.Error, cause err
 			dst = appendText(dst, p.Path, hide)
 			dst = append(dst, `,"message":`...)
 			dst = appendText(dst, p.Message, hide)
-			// A number cannot be written in other digits, and the message has it, too.
+			// A JSON number cannot be escaped, so omit the line. The message contains it too.
 			if line := strconv.Itoa(p.Line); p.Line > 0 && !(hide && strings.Contains(line, "404")) {
 				dst = append(append(dst, `,"line":`...), line...)
 			}
@@ -129,7 +128,7 @@ func appendText(dst []byte, text string, hide bool) []byte {
 		case c == '0' && hide && i > 0 && text[i-1] == '4' && i+1 < len(text) && text[i+1] == '4':
 			dst = append(dst, `\u0030`...)
 		case c < ' ' || c == 0x7f || c == '<' || c == '>' || c == '&':
-			// Markup is escaped too, for pages that show a body as it is.
+			// Markup is escaped too, for pages that display a body unescaped.
 			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 		case c < utf8.RuneSelf:
 			dst = append(dst, c)

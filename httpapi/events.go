@@ -15,8 +15,7 @@ import (
 // defaultEvents is how many events a list without ?limit holds.
 const defaultEvents = 500
 
-// handleListEvents answers with events, the oldest first. ?limit keeps the
-// newest.
+// handleListEvents returns events, oldest first. ?limit keeps the newest.
 func (s *Server) handleListEvents(rq request) error {
 	q, err := rq.eventQuery()
 	if err != nil {
@@ -36,8 +35,8 @@ func (s *Server) handleListEvents(rq request) error {
 	return rq.answerEvents(q, nil)
 }
 
-// handleDeploymentEvents answers with the events about one deployment. Those of
-// one that is gone are kept for a while.
+// handleDeploymentEvents returns the events of one deployment. The events of a deleted deployment
+// are kept for a while.
 func (s *Server) handleDeploymentEvents(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -51,7 +50,7 @@ func (s *Server) handleDeploymentEvents(rq request) error {
 	return rq.answerEvents(q, storage.DeploymentKey(key))
 }
 
-// handleClusterEvents answers with the events about one cluster.
+// handleClusterEvents returns the events of one cluster.
 func (s *Server) handleClusterEvents(rq request) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -65,7 +64,7 @@ func (s *Server) handleClusterEvents(rq request) error {
 	return rq.answerEvents(q, storage.ClusterKey(name))
 }
 
-// eventQuery reads the filters that all lists of events have.
+// eventQuery reads the filters that all event lists share.
 func (rq request) eventQuery() (storage.EventQuery, error) {
 	q := storage.EventQuery{NewestFirst: true, Limit: defaultEvents}
 	var err error
@@ -97,7 +96,8 @@ func (rq request) eventQuery() (storage.EventQuery, error) {
 	return q, rq.eventsSince(&q)
 }
 
-// queryEventTypes reads ?type=Warning&type=Alarm, or ?type=Warning,Alarm: any of them.
+// queryEventTypes reads ?type=Warning&type=Alarm, or ?type=Warning,Alarm. An event matches if it
+// has any of the types.
 func (rq request) queryEventTypes() ([]model.EventType, error) {
 	const name = "type"
 	names, err := rq.queryAny(name)
@@ -112,7 +112,7 @@ func (rq request) queryEventTypes() ([]model.EventType, error) {
 	return types, err
 }
 
-// querySequence reads the sequence of an event; absent is 0.
+// querySequence reads an event's sequence number, or 0 if the parameter is absent.
 func (rq request) querySequence(name string) (uint64, error) {
 	text, given, err := rq.query(name)
 	if err != nil || !given {
@@ -125,8 +125,7 @@ func (rq request) querySequence(name string) (uint64, error) {
 	return sequence, nil
 }
 
-// eventsSince reads ?since=: the sequence of an event that is known, a time, or
-// how long ago.
+// eventsSince reads ?since=, which is the sequence number of a known event, a time, or an age.
 func (rq request) eventsSince(q *storage.EventQuery) error {
 	const name = "since"
 	text, given, err := rq.query(name)
@@ -149,8 +148,8 @@ func (rq request) eventsSince(q *storage.EventQuery) error {
 		name, printable([]byte(text)))
 }
 
-// answerEvents answers with the events that q selects, the oldest first. When
-// there are none and owner, which may be nil, does not exist, that is not found.
+// answerEvents responds with the events that q selects, oldest first. If there are none and owner
+// does not exist, it responds with not found. owner may be nil.
 func (rq request) answerEvents(q storage.EventQuery, owner []byte) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -181,7 +180,7 @@ func (rq request) answerEvents(q storage.EventQuery, owner []byte) error {
 	return rq.answerDocuments(docs)
 }
 
-// answerDocuments answers with documents that are JSON already.
+// answerDocuments responds with documents that are already JSON.
 func (rq request) answerDocuments(docs [][]byte) error {
 	body := append([]byte{'['}, bytes.Join(docs, []byte(itemSeparator))...)
 	return rq.answerJSON(fasthttp.StatusOK, append(body, ']', '\n'))

@@ -13,12 +13,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The field's package manager stores of a deployment not only what was asked for, but what it
-// made of that, and its clients show it: the functions, where it runs, its data grid. With
-// Config.Field deployments are answered so to whoever gives no ?view=. Nothing of it is stored:
-// applied again, it would hold the deployment where it is.
+// The platform's legacy package manager stores derived values in a deployment besides the desired
+// state, and its clients display them: the functions, where it runs, and its data grid. With
+// Config.Field, a request without ?view= gets deployments with these values filled in. They are
+// never stored: applied again, they would pin the deployment to its current clusters.
 
-// fills tells whether deployments are to be filled in.
+// fills reports whether deployments must be filled in.
 func (rq request) fills() bool {
 	if !rq.s.cfg.Field {
 		return false
@@ -27,7 +27,7 @@ func (rq request) fills() bool {
 	return err == nil && !given
 }
 
-// answerFilled answers with one deployment, filled in.
+// answerFilled responds with one deployment, filled in.
 func (rq request) answerFilled(key string) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -55,8 +55,8 @@ func (rq request) answerFilled(key string) error {
 	return rq.answerJSON(fasthttp.StatusOK, append(body, '\n'))
 }
 
-// filledDeployments lists deployments filled in. An environment selects those that run there,
-// whether they name it or not.
+// filledDeployments lists deployments, filled in. A filter on an environment selects the
+// deployments that run there, whether or not they name it.
 func filledDeployments(q storage.DeploymentQuery) func(storage.Reader, string, storage.Visit) error {
 	env := q.Environment
 	q.Environment = ""
@@ -98,7 +98,7 @@ func filled(r storage.Reader, d *model.Deployment) ([]byte, error) {
 	return body, nil
 }
 
-// targetsOf is where a deployment is to run or, where it does not say, where it does.
+// targetsOf returns a deployment's targets or, if it has none, where it runs.
 func targetsOf(d *model.Deployment) []string {
 	if len(d.TargetEnvs) > 0 {
 		return d.TargetEnvs
@@ -113,8 +113,8 @@ func targetsOf(d *model.Deployment) []string {
 	return placed
 }
 
-// functionsOf are the functions that the newest revision runs or, before there is one, those of
-// the package.
+// functionsOf returns the functions of the newest revision, or the package's functions if there is
+// no revision yet.
 func functionsOf(r storage.Reader, d *model.Deployment) ([]model.FunctionDeploymentSpec, error) {
 	revision, found, err := storage.DecodeRevision(r, d.Key, d.Revision)
 	if err != nil || found && len(revision.Deployment.Functions) > 0 {
@@ -131,7 +131,7 @@ func functionsOf(r storage.Reader, d *model.Deployment) ([]model.FunctionDeploym
 	return p.FunctionsOf(d.ClassKey), nil
 }
 
-// fillGrid says of the data grid what the deployment leaves open.
+// fillGrid fills in the data grid settings that the deployment leaves unset.
 func fillGrid(d *model.Deployment) {
 	if d.ODGM == nil {
 		d.ODGM = &model.ODGMDataSpec{}
@@ -161,11 +161,11 @@ func fillGrid(d *model.Deployment) {
 	}
 }
 
-// neverSeen is how the health of a cluster that was not reached yet is encoded.
+// neverSeen is the encoded last_seen of a cluster that has never been reached.
 var neverSeen, isNull = []byte(`"last_seen":"0001-01-01T00:00:00Z"`), []byte(`"last_seen":null`)
 
-// answerHealth answers with the health of clusters. The field's pages leave out when a cluster
-// was seen only where that is null, and would show the year 1.
+// answerHealth responds with the health of clusters. The platform's web pages hide last_seen only
+// if it is null, and would otherwise show the year 1.
 func (rq request) answerHealth(v any) error {
 	if !rq.s.cfg.Field {
 		return rq.answerValue(v)

@@ -13,12 +13,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The page of objects that the field has asks its gateway for what that does not know: a class
-// without its package, and functions of an object at another path; and it looks for the ids of
-// objects under another name. With Config.Field its requests and answers are put right on the
-// way. What others send is as the gateway wants it, and stays.
+// The platform's object browser page does not match its own gateway: it names a class without its
+// package, it calls an object's functions at the wrong path, and it expects object ids under a
+// different name. With Config.Field, its requests and their responses are corrected in transit.
+// Other clients send what the gateway expects, and their requests pass unchanged.
 
-// fieldObjectPath is the path at the gateway that a path of that page means.
+// fieldObjectPath translates a path from that page into the gateway's path.
 func (rq request) fieldObjectPath(path string) (string, error) {
 	parts := strings.Split(path, "/") // api class CLASS PARTITION …
 	if len(parts) < 5 || parts[0] != "api" || parts[1] != "class" {
@@ -37,8 +37,8 @@ func (rq request) fieldObjectPath(path string) (string, error) {
 	return strings.Join(parts, "/"), nil
 }
 
-// collectionOf finds where the objects of a class are: of the first deployment of one that is
-// called so, as on that page.
+// collectionOf finds the collection that holds a class's objects. Like that page, it uses the first
+// deployment of a class with that name.
 func (rq request) collectionOf(class string) (string, error) {
 	collection := class
 	_, err := rq.view(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
@@ -54,10 +54,11 @@ func (rq request) collectionOf(class string) (string, error) {
 	return collection, err
 }
 
-// maxObjectList is up to which size a list of objects is put right. The gateway's are shorter.
+// maxObjectList is the size limit for correcting a list of objects. The gateway's lists are
+// shorter.
 const maxObjectList = 4 << 20
 
-// answerObjects answers with a list of objects in which each has its id under both names.
+// answerObjects responds with a list of objects in which each object has its id under both names.
 func (rq request) answerObjects(body io.ReadCloser) error {
 	text, err := io.ReadAll(io.LimitReader(body, maxObjectList))
 	if err != nil || len(text) == maxObjectList {
@@ -73,7 +74,7 @@ func (rq request) answerObjects(body io.ReadCloser) error {
 	return nil
 }
 
-// withIDs gives the objects of a list the member id; what is no such list stays.
+// withIDs adds the member id to each object in a list. It returns any other text unchanged.
 func withIDs(text []byte) []byte {
 	var list map[string]jsontext.Value
 	var objects []map[string]jsontext.Value

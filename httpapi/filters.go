@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxAny bounds the values of one parameter that may have several.
+// maxAny limits the values of one multi-valued parameter.
 const maxAny = 64
 
 func (s *Server) handleListPackages(rq request) error {
@@ -59,8 +59,8 @@ func (rq request) packageQuery() (storage.PackageQuery, error) {
 	return q, err
 }
 
-// queryAny reads a parameter that may have several values, ?tags=a&tags=b,c: any of a, b
-// and c. Empty ones do not count.
+// queryAny reads a multi-valued parameter: ?tags=a&tags=b,c means any of a, b and c. Empty values
+// are ignored.
 func (rq request) queryAny(name string) ([]string, error) {
 	var found []string
 	rq.asked.note(name)
@@ -110,8 +110,8 @@ func (s *Server) handleListDeployments(rq request) error {
 	return rq.answerList(list)
 }
 
-// conditionNumbers are the conditions by their numbers in the protocol of the CRMs, which
-// filters may use. No deployment has the first.
+// conditionNumbers lists the conditions by their numbers in the CRM protocol, which filters may
+// use. No deployment has the first one.
 var conditionNumbers = []model.DeploymentCondition{
 	"UNKNOWN", model.DeploymentPending, model.DeploymentDeploying, model.DeploymentRunning, model.DeploymentDown, model.DeploymentDeleted,
 }

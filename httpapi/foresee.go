@@ -15,45 +15,45 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// foresight is what storing a text would lead to, as one view of the store showed it.
+// foresight is the predicted result of storing a manifest, based on one view of the store.
 type foresight struct {
 	index uint64
-	// version stands for all that people wrote of what the text describes.
+	// version is a hash of the user-written fields of all stored objects that the manifest names.
 	version uint64
 	things  []foreseen
 	kept    []manifest.Kept
-	// doubts are what is stored all the same: values that no cluster can run, and names of
-	// functions that a stored package doesn't have.
+	// doubts are problems that do not prevent storing: values that no cluster can run, and names of
+	// functions that a stored package doesn't define.
 	doubts []model.Problem
-	// subjects are the deployments that are to be planned, and omitted how many of each package
-	// are not, since there are so many.
+	// subjects are the deployments to plan. omitted counts, per package, those that are skipped
+	// because there are too many.
 	subjects []planSubject
 	omitted  map[string]int
-	// apart: some node is of a release that knows no changes at once.
+	// apart is true if some node runs a release that cannot apply several changes atomically.
 	apart bool
 }
 
-// foreseen is what becomes of one thing.
+// foreseen is the predicted outcome for one object.
 type foreseen struct {
 	kind, name string
 	command    storage.Command
 	outcome    storage.Outcome
-	// before is the version that the store has; 0: none.
+	// before is the stored version, or 0 if there is none.
 	before uint64
-	// was and is are the texts, as YAML.
+	// was and is hold the object before and after the change, as YAML.
 	was, is string
 }
 
 func (f *foreseen) id() string { return f.kind + "/" + f.name }
 
-// change is a command that makes a part of what was foreseen.
+// change is a command that makes one part of the predicted changes.
 type change struct {
 	what     string
 	resource access.Resource
 	command  storage.Command
 }
 
-// foresee looks at what is stored, and runs the changes on an overlay of it.
+// foresee reads the stored state, and runs the changes on an overlay of it.
 func (rq request) foresee(a *application) (foresight, error) {
 	var f foresight
 	if rq.s.deps.NewMachine == nil || rq.s.deps.PlanInput == nil {
@@ -69,7 +69,8 @@ func (rq request) foresee(a *application) (foresight, error) {
 
 func (f *foresight) look(rq request, a *application, r storage.Reader) error {
 	set, stored := a.Set, storedIn{r}
-	// What is kept depends on what is there now, and may do so again.
+	// Work on copies: the values that are kept depend on the stored state, which may differ on the
+	// next call.
 	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
 	added, err := set.Unrunnable(context.Background(), stored)
 	if err != nil {
@@ -100,7 +101,7 @@ func (f *foresight) look(rq request, a *application, r storage.Reader) error {
 	return f.pretend(rq, a, r)
 }
 
-// compare makes the commands, and the texts before and after them.
+// compare builds the commands, and the YAML before and after them.
 func (f *foresight) compare(set *manifest.Set, r storage.Reader, force bool, taken map[string]bool) error {
 	digest := sha256.New()
 	add := func(one foreseen, key []byte, is string, err error, was func(document []byte) (string, error)) error {
@@ -123,7 +124,7 @@ func (f *foresight) compare(set *manifest.Set, r storage.Reader, force bool, tak
 			}
 		}
 		one.is = is
-		_, _ = fmt.Fprintf(digest, "%q %t %q\n", key, document != nil, user) // a hash takes everything
+		_, _ = fmt.Fprintf(digest, "%q %t %q\n", key, document != nil, user) // writing to a hash never fails
 		f.things = append(f.things, one)
 		return nil
 	}
@@ -149,12 +150,12 @@ func (f *foresight) compare(set *manifest.Set, r storage.Reader, force bool, tak
 		is, unwritten := manifest.Text(state, model.EncodeRuntimeState)
 		errs = append(errs, add(foreseen{kind: "runtime-state", name: state.Key, command: command}, storage.RuntimeStateKey(state.Key), is, errors.Join(err, unwritten), asText(model.ParseRuntimeState, model.EncodeRuntimeState)))
 	}
-	// As many digits as every reader of an ETag takes.
+	// Limit the digits to what every ETag parser accepts.
 	f.version = 1 + binary.BigEndian.Uint64(digest.Sum(nil))%1e18
 	return errors.Join(errs...)
 }
 
-// foreseenCluster is the change of a cluster, by whoever manages it.
+// foreseenCluster returns the change to a cluster, which depends on its manager.
 func foreseenCluster(c model.Cluster, r storage.Reader) (foreseen, string, error) {
 	one := foreseen{kind: "cluster", name: c.Name}
 	present, err := storedIn{r}.GetCluster(context.Background(), c.Name)
@@ -185,7 +186,7 @@ func asText[T any](parse func([]byte) (T, error), encode func(T) ([]byte, error)
 	}
 }
 
-// pretend finds out what becomes of each thing, and what is to be planned then.
+// pretend determines the outcome for each object, and which deployments to plan afterwards.
 func (f *foresight) pretend(rq request, a *application, r storage.Reader) error {
 	changes := f.changes(false)
 	commands := make([]storage.Command, len(changes))
@@ -207,7 +208,7 @@ func (f *foresight) pretend(rq request, a *application, r storage.Reader) error 
 	return f.collect(after)
 }
 
-// judge finds out what became of a thing: it has another version than before, or not.
+// judge determines an object's outcome from whether its version changed.
 func (f *foreseen) judge(after storage.Reader) error {
 	document, err := after.Get(f.key())
 	if err != nil {
@@ -236,7 +237,7 @@ func (f *foreseen) key() []byte {
 	return storage.RuntimeStateKey(f.name)
 }
 
-// collect reads the deployments that the text describes, and those of its packages.
+// collect reads the manifest's deployments, and the deployments of its packages.
 func (f *foresight) collect(after storage.Reader) error {
 	seen := map[string]bool{}
 	add := func(key, would, pkg string) error {
@@ -273,14 +274,14 @@ func (f *foresight) collect(after storage.Reader) error {
 	return nil
 }
 
-// maxTogether bounds what is stored at once, in bytes of documents: a change that is larger than
-// 1 MiB is refused by the log.
+// maxTogether limits the bytes of documents stored in one change, because the log refuses a change
+// larger than 1 MiB.
 const maxTogether = 768 << 10
 
-// changes are the commands, in order. Packages and deployments are judged by what all of them
-// lead to, and stored at once, or in parts when they are too long for that, or one by one while
-// releases are mixed. exactly is for what
-// was looked at: only what changes is sent, and each document must still be as it was.
+// changes returns the commands, in order. Packages and deployments are validated by their combined
+// result and stored atomically. They are stored in parts if they are too large for that, and one by
+// one while nodes run different releases. exactly is for changes that the user previewed: only
+// changed documents are sent, and each must still have its previewed version.
 func (f *foresight) changes(exactly bool) []change {
 	var changes []change
 	var together []storage.Command
@@ -322,7 +323,7 @@ func (f *foresight) changes(exactly bool) []change {
 	return changes
 }
 
-// inOrder puts deployments behind their packages, so that these are judged with them.
+// inOrder puts deployments right after their packages, so that they are validated together.
 func (f *foresight) inOrder() []*foreseen {
 	of := map[string][]*foreseen{}
 	described := map[string]bool{}
@@ -339,7 +340,7 @@ func (f *foresight) inOrder() []*foreseen {
 		one := &f.things[i]
 		c, isDeployment := one.command.(storage.PutDeployment)
 		if isDeployment && described[c.Package] {
-			continue // it is there already
+			continue // already in the list
 		}
 		ordered = append(ordered, one)
 		if one.kind == "package" {
@@ -349,7 +350,7 @@ func (f *foresight) inOrder() []*foreseen {
 	return ordered
 }
 
-// size is about what a thing takes in the log.
+// size estimates an object's size in the log.
 func (f *foreseen) size() int {
 	const around = 256
 	switch c := f.command.(type) {
@@ -361,7 +362,7 @@ func (f *foreseen) size() int {
 	return around
 }
 
-// exactly is the command on the condition that the thing is as it was.
+// exactly returns the command with the precondition that the object is unchanged.
 func (f *foreseen) exactly() storage.Command {
 	mode := storage.Update
 	if f.before == 0 {
@@ -384,7 +385,7 @@ func (f *foreseen) exactly() storage.Command {
 	return f.command
 }
 
-// refused says what a refusal is about, as a storage.Together does.
+// refused prefixes a rejection with the object's kind and name, as a storage.Together does.
 func (c change) refused(err error) error {
 	refused := *asModelError(err)
 	switch command := c.command.(type) {
@@ -400,7 +401,7 @@ func (c change) refused(err error) error {
 	return &refused
 }
 
-// storedIn shows what a view holds.
+// storedIn adapts a view to manifest.Stored.
 type storedIn struct{ storage.Reader }
 
 // GetCluster implements manifest.Stored.

@@ -13,9 +13,9 @@ import (
 // headerTraceParent is the W3C trace context: VERSION-TRACE-SPAN-FLAGS.
 const headerTraceParent = "Traceparent"
 
-// from says of which request a command came and who sent that, where it is noted with the
-// change, and by which state of all rights it was allowed. Puts of packages and runtime states
-// note no request, and are to cost nothing for it.
+// from returns a command's origin: the request and its caller, if the change records them, and the
+// version of the access rights that allowed it. Puts of packages and runtime states record no
+// request, and must not pay for this.
 func (rq request) from(cmd storage.Command) (from storage.From) {
 	if caller := callerOf(rq.ctx); caller != nil {
 		from.By = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
@@ -33,14 +33,14 @@ func (rq request) from(cmd storage.Command) (from storage.From) {
 	}
 	from.RequestID = rq.id()
 	if rq.span == nil {
-		// Also one that is not sampled: a CRM that gets none begins a trace of its own.
+		// Pass on unsampled traces too: a CRM that gets no trace context starts its own trace.
 		from.TraceParent = tracing.PassOn(string(rq.ctx.Request.Header.Peek(headerTraceParent)))
 	}
 	return from
 }
 
-// allowedAnew looks at the sender's rights once more, after somebody's have changed since seen,
-// and returns the state of all rights that it was decided by.
+// allowedAnew rechecks the caller's rights after any rights have changed since seen. It returns the
+// version of the access rights that it checked against.
 func (rq request) allowedAnew(ctx context.Context, seen uint64) (uint64, error) {
 	caller, err := rq.s.guard.Current(ctx, callerOf(rq.ctx))
 	if err != nil {
@@ -56,7 +56,7 @@ func (rq request) allowedAnew(ctx context.Context, seen uint64) (uint64, error) 
 		return 0, err
 	}
 	if caller.Index <= seen {
-		return 0, model.Errorf(model.CodeUnavailable, "this node does not know yet who may do what now; nothing was changed: try again")
+		return 0, model.Errorf(model.CodeUnavailable, "this node does not have the latest access rights yet; nothing was changed: try again")
 	}
 	rq.ctx.SetUserValue(callerKey{}, caller)
 	return caller.Index, nil

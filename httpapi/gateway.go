@@ -21,33 +21,32 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What comes to /api/gateway/ is passed on to the platform's gateway, so that web pages reach
-// objects from the origin that they are from. Answers are streamed, and redirects are the
-// client's affair.
+// Requests to /api/gateway/ are forwarded to the platform's gateway, so that web pages can reach
+// objects from their own origin. Responses are streamed, and redirects are left to the client.
 
 const (
 	gatewayPath = "/api/gateway/"
-	// gatewayRoute has any path below that.
+	// gatewayRoute matches any path below gatewayPath.
 	gatewayRoute = gatewayPath + "{path:*}"
-	// gatewayConnect is for reaching the gateway.
+	// gatewayConnect is the timeout for connecting to the gateway.
 	gatewayConnect = 10 * time.Second
-	// gatewayHeld bounds the request bodies that wait for it, all together.
+	// gatewayHeld limits the total size of the request bodies that wait for the gateway.
 	gatewayHeld = 128 << 20
-	// eventPatience is how long a stream of events may be silent.
+	// eventPatience is how long an event stream may be idle.
 	eventPatience = 10 * time.Minute
-	// passedBy is what we call ourselves to those whom we pass requests on to.
+	// passedBy is the name that this server gives itself in forwarded requests.
 	passedBy = "oprc-pm"
 )
 
-// gateway passes requests on.
+// gateway forwards requests.
 type gateway struct {
 	config.Gateway
 	transport *http.Transport
-	// held are the bytes of request bodies that are being passed on.
+	// held is the total size of the request bodies being forwarded.
 	held atomic.Int64
 }
 
-// newGateway returns nil where there is none.
+// newGateway returns nil if no gateway is configured.
 func newGateway(cfg config.Gateway) *gateway {
 	for _, env := range slices.Sorted(maps.Keys(cfg.URLs)) {
 		cfg.URL = cmp.Or(cfg.URL, cfg.URLs[env])
@@ -64,41 +63,41 @@ func newGateway(cfg config.Gateway) *gateway {
 	}}
 }
 
-// close ends the connections that nobody uses.
+// close closes idle connections.
 func (g *gateway) close() {
 	if g != nil {
 		g.transport.CloseIdleConnections()
 	}
 }
 
-// notPassed are headers that end here: those of the connection (RFC 9110, 7.6.1), and what is
-// between the client and us.
+// notPassed lists the headers that are not forwarded: hop-by-hop headers (RFC 9110, 7.6.1), and
+// those that concern only the client and this server.
 var notPassed = []string{
 	"Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
 	"Host", "Content-Length", "Expect", "Cookie", "Set-Cookie", "X-Request-Id", headerProject,
 }
 
-// handleGateway passes a request on to the gateway.
+// handleGateway forwards a request to the gateway.
 func (s *Server) handleGateway(rq request) error {
 	g := s.gateway
 	if g == nil {
-		return model.Errorf(model.CodeUnavailable, "this node knows no gateway: name it in the setting gateway.url (GATEWAY_URL)")
+		return model.Errorf(model.CodeUnavailable, "this node has no gateway configured: set gateway.url (GATEWAY_URL)")
 	}
 	header := &rq.ctx.Request.Header
 	if len(header.Peek(fasthttp.HeaderUpgrade)) > 0 {
-		return model.Errorf(codeNotImplemented, "WebSockets are not passed on to the gateway: connect to it yourself")
+		return model.Errorf(codeNotImplemented, "WebSockets are not forwarded to the gateway: connect to it directly")
 	}
 	if strings.Contains(string(header.Peek(fasthttp.HeaderVia)), passedBy) {
 		return model.Errorf(model.CodeFailedPrecondition, "the setting gateway.url leads back to this control plane")
 	}
 	for name := range rq.ctx.QueryArgs().All() {
-		rq.asked.note(string(name)) // what it means is the gateway's affair
+		rq.asked.note(string(name)) // the gateway interprets it
 	}
 	target, err := rq.gatewayTarget()
 	if err != nil {
 		return err
 	}
-	// The memory is ours from now on: the transport may read it when the handler has returned.
+	// Take ownership of the body, because the transport may read it after the handler returns.
 	body := rq.ctx.Request.SwapBody(nil)
 	defer g.held.Add(-int64(len(body)))
 	if g.held.Add(int64(len(body))) > gatewayHeld {
@@ -109,7 +108,7 @@ func (s *Server) handleGateway(rq request) error {
 	request, err := http.NewRequestWithContext(ctx, string(header.Method()), target, nil)
 	if err != nil {
 		silence.end()
-		return invalidField("path", "the path cannot be passed on: %s", printable([]byte(err.Error())))
+		return invalidField("path", "the path cannot be forwarded: %s", printable([]byte(err.Error())))
 	}
 	rq.passHeaders(request.Header)
 	if len(body) > 0 {
@@ -125,12 +124,12 @@ func (s *Server) handleGateway(rq request) error {
 	return rq.answerPassed(response, silence)
 }
 
-// gatewayTarget is where the request goes. The path keeps the escapes that it has.
+// gatewayTarget returns the URL to forward the request to. The path keeps its escapes.
 func (rq request) gatewayTarget() (string, error) {
 	path := strings.TrimPrefix(string(rq.ctx.URI().PathOriginal()), gatewayPath)
 	for segment := range strings.SplitSeq(path, "/") {
 		if plain, ok := unescapeSegment(segment); !ok || plain == "." || plain == ".." {
-			return "", invalidField("path", "the path holds %q", printable([]byte(segment)))
+			return "", invalidField("path", "the path contains %q", printable([]byte(segment)))
 		}
 	}
 	base := rq.s.gateway.URL
@@ -152,8 +151,7 @@ func (rq request) gatewayTarget() (string, error) {
 	return target, nil
 }
 
-// passHeaders copies the headers that are for the gateway. Who may use this node is no affair
-// of it.
+// passHeaders copies the headers meant for the gateway. It leaves out credentials for this node.
 func (rq request) passHeaders(to http.Header) {
 	from := &rq.ctx.Request.Header
 	named := strings.Split(string(from.Peek(fasthttp.HeaderConnection)), ",")
@@ -170,11 +168,11 @@ func (rq request) passHeaders(to http.Header) {
 	to.Add(fasthttp.HeaderVia, "1.1 "+passedBy)
 	to.Set("X-Request-Id", rq.id())
 	if len(from.UserAgent()) == 0 {
-		to.Set(fasthttp.HeaderUserAgent, "") // net/http would name itself
+		to.Set(fasthttp.HeaderUserAgent, "") // otherwise net/http sends its own name
 	}
 }
 
-// isOurs tells whether credentials are for this control plane.
+// isOurs reports whether credentials are meant for this control plane.
 func (rq request) isOurs(credentials string) bool {
 	if rq.s.cfg.Auth != config.AuthOff {
 		return true
@@ -184,7 +182,7 @@ func (rq request) isOurs(credentials string) bool {
 	return err == nil
 }
 
-// gatewayFailed words why there is no answer.
+// gatewayFailed returns an error that explains why the gateway did not respond.
 func (rq request) gatewayFailed(ctx context.Context, err error) error {
 	reason := "it cannot be reached"
 	if errors.Is(context.Cause(ctx), errSilent) {
@@ -194,7 +192,7 @@ func (rq request) gatewayFailed(ctx context.Context, err error) error {
 	return &model.Error{Code: model.CodeUnavailable, Message: "the gateway does not answer: " + reason, Err: err}
 }
 
-// answerPassed answers with what the gateway answers.
+// answerPassed relays the gateway's response.
 func (rq request) answerPassed(response *http.Response, silence *silence) error {
 	out := &rq.ctx.Response.Header
 	named := strings.Split(response.Header.Get("Connection"), ",")
@@ -207,7 +205,8 @@ func (rq request) answerPassed(response *http.Response, silence *silence) error 
 			out.Add(name, value)
 		}
 	}
-	// It comes from our origin, and must not act in its name where a browser shows it.
+	// The response comes from our origin, so a browser that displays it must not give it our
+	// origin's privileges.
 	out.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	out.SetCanonical(headerNoSniff, valueNoSniff)
 	rq.ctx.SetStatusCode(response.StatusCode)
@@ -228,7 +227,7 @@ func (rq request) answerPassed(response *http.Response, silence *silence) error 
 
 var errSilent = errors.New("the gateway is silent")
 
-// silence ends a request when nothing has moved for some time.
+// silence cancels a request when no data has moved for some time.
 type silence struct {
 	// limit is a time.Duration.
 	limit  atomic.Int64
@@ -249,20 +248,20 @@ func (s *silence) end() {
 	s.cancel(nil)
 }
 
-// passedStream is the body of an answer on its way through.
+// passedStream is a response body that is being relayed.
 type passedStream struct {
 	body     io.ReadCloser
 	silence  *silence
 	conn     net.Conn
 	patience time.Duration
-	// allowed is the client's right to it: a stream of events may go on for days. base ends with
-	// the server.
+	// allowed rechecks the client's rights, because an event stream may last for days. base is
+	// canceled when the server stops.
 	allowed standing
 	base    context.Context
 }
 
-// Read implements io.Reader. The client has as long for each piece as for any answer, and gets
-// none after his right was taken away.
+// Read implements io.Reader. Each piece gets the write timeout of a whole response. Once the
+// client's right is revoked, it gets no more pieces.
 func (p *passedStream) Read(into []byte) (int, error) {
 	n, err := p.body.Read(into)
 	p.silence.touch()
@@ -281,7 +280,7 @@ func (p *passedStream) Close() error {
 	return p.body.Close()
 }
 
-// touched is a reader whose progress counts as movement.
+// touched is a reader whose progress counts as activity.
 type touched struct {
 	io.Reader
 	silence *silence

@@ -9,22 +9,23 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Who may do what is told and changed here only. A change is decided on in a view of the
-// newest state and committed on the condition that rights are still the same; if not, it is
-// decided again.
+// Access rights are read and changed only here. A change is decided in a view of the newest state,
+// and committed on the condition that no rights have changed since. If they have, it is decided
+// again.
 
-// accessAttempts bounds how often a change of rights is decided again.
+// accessAttempts limits the attempts to change rights.
 const accessAttempts = 8
 
-// changeAccess commits what decide makes of the present state. by is who asks.
+// changeAccess commits the command that decide builds from the current state. by is the caller.
 func (rq request) changeAccess(decide func(r storage.Reader, seen uint64, by Identity, rights access.Set) (storage.Command, error)) error {
 	return rq.changeAccessAs(func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		return decide(r, seen, IdentityOf(rq.ctx), by.Rights)
 	})
 }
 
-// changeAccessAs is changeAccess with the caller as he is in the view, who may have rights in
-// some projects only. He is shown everything: what to keep from him is for decide.
+// changeAccessAs is like changeAccess, but passes the caller as found in the view, who may have
+// rights in only some projects. The view is not filtered: decide must hide what the caller may not
+// see.
 func (rq request) changeAccessAs(decide func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error)) error {
 	for attempt := 1; ; attempt++ {
 		var command storage.Command
@@ -116,7 +117,7 @@ func (s *Server) handleCreateGrant(rq request) error {
 			}
 			return storage.PutAccess{Seen: seen}, err
 		}
-		// Nothing of one that was there at the first attempt, and is gone now.
+		// Drop the fields of a grant that existed at the first attempt and has since been deleted.
 		g = model.Grant{Principal: g.Principal, Group: g.Group, Role: g.Role, Project: g.Project, CreatedAt: time.Now().UTC(), CreatedBy: by.Principal}
 		record, err := storage.NewGrantRecord(g)
 		return storage.PutAccess{Records: []storage.AccessRecord{record}, Seen: seen}, err
@@ -157,7 +158,7 @@ func (s *Server) handleDeleteGrant(rq request) error {
 	return rq.answerValue(grantAnswer{id, removed})
 }
 
-// ours refuses to change what the leader would put back.
+// ours refuses a change that the leader would revert.
 func ours(manager model.ClusterManager) error {
 	if manager == model.ManagedByConfig {
 		return model.Errorf(model.CodeConflict, "it comes from auth.grants_file of the nodes: change it there")

@@ -20,22 +20,22 @@ type healthAnswer struct {
 	Version   string        `json:"version"`
 	Timestamp string        `json:"timestamp"`
 	Storage   storageHealth `json:"storage"`
-	// Node is new: which node answered.
+	// Node is the node that responded. The legacy package manager has no such field.
 	Node string `json:"node"`
 }
 
 type storageHealth struct {
 	Status  string `json:"status"`
 	Message string `json:"message,omitempty"`
-	// Details is what a store over another system tells of that.
+	// Details describes the external system behind the store, if there is one.
 	Details any `json:"details,omitempty"`
 }
 
-// detailed is a store that has Details for the health answer. It must answer at once.
+// detailed is a store that has Details for the health response. Details must not block.
 type detailed interface{ Details() any }
 
-// handleHealth says whether this node can serve: a leader is known and the node
-// has caught up. The state of CRMs is not part of it.
+// handleHealth reports whether this node can serve: a leader is known and the node has caught up.
+// It ignores the state of the CRMs.
 func (s *Server) handleHealth(rq request) error {
 	st := s.deps.Store.Status()
 	answer := healthAnswer{
@@ -54,8 +54,8 @@ func (s *Server) handleHealth(rq request) error {
 	return rq.answerProbe(code, answer)
 }
 
-// handleLivez says that the process answers. It fails for no reason that a
-// restart would not cure.
+// handleLivez reports that the process is responsive. It fails only for reasons that a restart
+// would fix.
 func (s *Server) handleLivez(rq request) error {
 	return rq.answerProbe(fasthttp.StatusOK, alive(s.deps.NodeName))
 }
@@ -82,7 +82,7 @@ func (a readyAnswer) status() int {
 	return fasthttp.StatusServiceUnavailable
 }
 
-// handleReadyz says whether the node should get requests.
+// handleReadyz reports whether the node should get requests.
 func (s *Server) handleReadyz(rq request) error {
 	answer := s.readiness(rq.ctx)
 	return rq.answerProbe(answer.status(), answer)
@@ -103,7 +103,7 @@ func (s *Server) readiness(ctx context.Context) readyAnswer {
 	return answer
 }
 
-// answerProbe answers a probe; no cache may keep it.
+// answerProbe responds to a probe, and forbids caching.
 func (rq request) answerProbe(code int, v any) error {
 	if err := rq.answerValue(v); err != nil {
 		return err
@@ -116,8 +116,8 @@ func (rq request) answerProbe(code int, v any) error {
 	return nil
 }
 
-// handleMetrics writes the metrics of the process as Prometheus text, or as OpenMetrics for
-// who asks for that.
+// handleMetrics writes the metrics of the process as Prometheus text, or as OpenMetrics if the
+// client asks for it.
 func (s *Server) handleMetrics(rq request) error {
 	answerMetrics(rq.ctx, s.deps.WriteMetrics)
 	return nil

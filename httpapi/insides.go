@@ -8,23 +8,23 @@ import (
 )
 
 const (
-	// borrowed is how long another log level holds where a request does not say, and
-	// longestBorrowed the longest that it may.
+	// borrowed is the default duration of a temporary log level, and longestBorrowed is the
+	// maximum.
 	borrowed        = 10 * time.Minute
 	longestBorrowed = 24 * time.Hour
-	// profiled is how long is looked for a profile or a report.
+	// profiled is the default sampling time for a profile or a report.
 	profiled = 5 * time.Second
-	// inspectPatience is what a node may need beside that.
+	// inspectPatience is the extra time that a node gets beyond that.
 	inspectPatience = 30 * time.Second
 
 	contentTar     = "application/x-tar"
 	contentProfile = "application/octet-stream"
 )
 
-// inspect has a node answer a question about itself: that which the request names, or this one.
+// inspect asks a node a question about itself: the node named in the request, or else this one.
 func (rq request) inspect(node string, question diagnosis.Question) ([]byte, error) {
 	if rq.s.deps.Inspect == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node answers no questions about itself")
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not support diagnostics")
 	}
 	patience := inspectPatience
 	if question.About != diagnosis.AboutLogLevel {
@@ -35,7 +35,7 @@ func (rq request) inspect(node string, question diagnosis.Question) ([]byte, err
 	return rq.s.deps.Inspect(ctx, node, question)
 }
 
-// handleLogLevel changes for a while how much a node logs.
+// handleLogLevel changes a node's log level temporarily.
 func (s *Server) handleLogLevel(rq request) error {
 	body := struct {
 		Level string `json:"level"`
@@ -51,7 +51,7 @@ func (s *Server) handleLogLevel(rq request) error {
 		question.Level = body.Level
 	case "default":
 	default:
-		return invalidField("level", "level must be debug, info, warn or error, or default for that of the settings, not %q", printable([]byte(body.Level)))
+		return invalidField("level", "level must be debug, info, warn or error, or default for the configured level, not %q", printable([]byte(body.Level)))
 	}
 	var err error
 	if question.For, err = time.ParseDuration(body.For); err != nil || question.For <= 0 || question.For > longestBorrowed {
@@ -64,7 +64,7 @@ func (s *Server) handleLogLevel(rq request) error {
 	return rq.answerJSON(200, answer)
 }
 
-// looked reads how long a request wants a node to be looked at, and which one.
+// looked reads which node to inspect, and for how long.
 func (rq request) looked() (node string, span time.Duration, err error) {
 	if node, err = rq.queryName("node"); err != nil {
 		return "", 0, err
@@ -79,7 +79,7 @@ func (rq request) looked() (node string, span time.Duration, err error) {
 	return node, span, nil
 }
 
-// handleProfile answers with a profile of a node.
+// handleProfile returns a profile of a node.
 func (s *Server) handleProfile(rq request) error {
 	kind, err := rq.pathParam("kind")
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *Server) handleProfile(rq request) error {
 	return rq.answerFile(contentProfile, node, diagnosis.Question{About: diagnosis.AboutProfile, Profile: kind, For: span})
 }
 
-// handleReport answers with all that a node tells of its inside.
+// handleReport returns a node's full diagnostic report.
 func (s *Server) handleReport(rq request) error {
 	node, span, err := rq.looked()
 	if err != nil {

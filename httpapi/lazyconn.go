@@ -9,20 +9,19 @@ import (
 	"time"
 )
 
-// lazyConn is a connection whose deadlines are cheap to move. For each request they
-// are moved three times, mostly to a little later than they were, and telling the
-// runtime each time is a twentieth of what a read of a document costs. So what the
-// runtime knows, the armed deadline, is never later than what was asked for, but may
-// be earlier: then it is armed anew, when it ends a call too soon. Callers see only
-// what they asked for.
+// lazyConn is a connection whose deadlines are cheap to move. Each request moves them three times,
+// usually to slightly later, and updating the runtime each time would be a twentieth of the cost of
+// reading a document. So the armed deadline, which the runtime knows, may be earlier than the
+// requested one, but never later. If it interrupts a call too soon, it is armed again. Callers see
+// only the deadline that they requested.
 type lazyConn struct {
 	net.Conn
 	read, write lazyDeadline
 	// crowding is set before the connection is served.
 	crowding crowding
 	by       time.Time
-	// exposed: what is said can be read on the way, from another machine. It is set before the
-	// connection is served, too.
+	// exposed is true if another machine could eavesdrop on the connection. It is also set before
+	// the connection is served.
 	exposed bool
 }
 
@@ -30,7 +29,7 @@ func newLazyConn(c net.Conn) *lazyConn {
 	return &lazyConn{Conn: c, read: lazyDeadline{arm: c.SetReadDeadline}, write: lazyDeadline{arm: c.SetWriteDeadline}}
 }
 
-// crowd marks a connection beyond a bound. Its first request must be there by a time.
+// crowd marks a connection as beyond a limit. Its first request must arrive by the given time.
 func (c *lazyConn) crowd(how crowding, by time.Time) { c.crowding, c.by = how, by }
 
 func (c *lazyConn) SetReadDeadline(t time.Time) error {
@@ -66,7 +65,7 @@ func (c *lazyConn) Write(b []byte) (int, error) {
 	}
 }
 
-// SetKeepAlive is for the server, which asks for it by this name.
+// SetKeepAlive exists because the server looks for a method with this name.
 func (c *lazyConn) SetKeepAlive(on bool) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlive(on)
@@ -74,7 +73,7 @@ func (c *lazyConn) SetKeepAlive(on bool) error {
 	return nil
 }
 
-// SetKeepAlivePeriod belongs to it.
+// SetKeepAlivePeriod goes with SetKeepAlive.
 func (c *lazyConn) SetKeepAlivePeriod(d time.Duration) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlivePeriod(d)
@@ -85,13 +84,14 @@ func (c *lazyConn) SetKeepAlivePeriod(d time.Duration) error {
 // lazyDeadline is the deadline of one direction.
 type lazyDeadline struct {
 	arm func(time.Time) error
-	// exact: the runtime knows what was asked for, at once.
+	// exact makes every requested deadline go to the runtime immediately.
 	exact bool
 
-	// mu guards the fields below. It is held while the deadline is armed, which does
-	// not wait for anything, so that what was asked for last is what holds.
+	// mu guards the fields below. It is held while the deadline is armed, which never blocks, so
+	// that the last request wins.
 	mu sync.Mutex
-	// wanted was asked for, armed is what the runtime knows; zero: never.
+	// wanted is the requested deadline, and armed is the one that the runtime knows. Zero means no
+	// deadline.
 	wanted, armed time.Time
 }
 
@@ -116,8 +116,8 @@ func (d *lazyDeadline) rearm() error {
 	return err
 }
 
-// early tells whether a call ended before its deadline, which is then armed: the call
-// is to be made again.
+// early reports whether a call timed out before its requested deadline. If so, it arms that
+// deadline, and the caller must repeat the call.
 func (d *lazyDeadline) early(err error) bool {
 	if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false

@@ -9,16 +9,16 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// lentBody is an answer whose memory is used again once it was written. fasthttp
-// closes it then, and also when the connection breaks or another answer is given.
+// lentBody is a response body whose memory is reused after it is written. fasthttp closes it then,
+// and also when the connection breaks or the response is replaced.
 type lentBody struct{ bytes.Buffer }
 
-// maxLentBytes bounds what is kept for the next answer.
+// maxLentBytes limits the size of a buffer that is kept for the next response.
 const maxLentBytes = 1 << 20
 
 var lentBodies = sync.Pool{New: func() any { return new(lentBody) }}
 
-// Close gives the memory back.
+// Close returns the memory to the pool.
 func (b *lentBody) Close() error {
 	if b.Cap() <= maxLentBytes {
 		b.Reset()
@@ -27,9 +27,8 @@ func (b *lentBody) Close() error {
 	return nil
 }
 
-// answerLarge is answerValue for what is long and asked for often: the plan over a
-// thousand clusters is 150 KB, and what such an answer takes is bound by the
-// garbage that it makes.
+// answerLarge is like answerValue, for large and frequent responses. A plan over a thousand
+// clusters is 150 KB, and the cost of such a response is dominated by the garbage that it creates.
 func (rq request) answerLarge(v any) error {
 	body := lentBodies.Get().(*lentBody)
 	if err := json.MarshalWrite(&body.Buffer, v); err != nil {

@@ -11,25 +11,25 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// listing is a list of documents, or of what is made of them.
+// listing is a list of documents, or of items derived from them.
 type listing struct {
-	// scan visits the documents of the list from a name on, in key order.
+	// scan visits the list's documents in key order, starting at a name.
 	scan func(r storage.Reader, from string, visit storage.Visit) error
-	// render, when not nil, appends the items made of one document, each preceded
-	// by itemSeparator. Without it the document itself is the item.
+	// render, if not nil, appends the items derived from one document, each preceded by
+	// itemSeparator. Without it, the document itself is the item.
 	render func(dst, doc []byte) ([]byte, error)
-	// unpaged lists are always whole: their items are not what is scanned.
+	// unpaged lists are always returned in full, because their items are not the scanned documents.
 	unpaged bool
-	// pages is how many times longer than usual a page may be; 0: as long.
+	// pages multiplies the maximum page size; 0 means the usual size.
 	pages int
 }
 
 const itemSeparator = ",\n"
 
-// answerList answers with a bare array. What fits into one chunk is a consistent
-// view of one index and sent at once. A longer list is read chunk by chunk while
-// it is sent: each chunk is consistent and none is older than the index in the
-// answer's header, so a watch from that index misses nothing.
+// answerList responds with a bare array. A list that fits in one chunk is a consistent view of one
+// index, and is sent at once. A longer list is read chunk by chunk while it is sent. Each chunk is
+// consistent and none is older than the index in the response header, so a watch from that index
+// misses nothing.
 func (rq request) answerList(l listing) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -76,24 +76,23 @@ type chunk struct {
 	budget int
 	page   page
 
-	// raw holds an opening bracket and the documents one after the other, ends
-	// where each ends. In a list without render the separators are there already
-	// and ends is unused.
+	// raw holds an opening bracket followed by the documents, and ends holds the end offset of
+	// each. In a list without render, raw already has the separators and ends is unused.
 	raw  []byte
 	ends []int
 	// pooled is where raw came from.
 	pooled *[]byte
-	// last is the newest name that belongs to the page, copied the newest that is
-	// in raw. They differ when the page overflows the budget.
+	// last is the last name that belongs to the page, and copied is the last name in raw. They
+	// differ if the page exceeds the budget.
 	last, copied   string
 	overflow, more bool
 }
 
-// chunkBuffers keeps what chunks grew to: without it most of the cost of a list
-// is in growing a new buffer each time.
+// chunkBuffers pools the grown buffers of chunks. Without it, growing a new buffer each time is
+// most of the cost of a list.
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// newChunk makes an empty chunk; release it when its body is not needed any more.
+// newChunk returns an empty chunk. Release it when its body is no longer needed.
 func newChunk(l listing, budget int) chunk {
 	pooled := chunkBuffers.Get().(*[]byte)
 	return chunk{listing: l, budget: budget, raw: *pooled, pooled: pooled}
@@ -140,7 +139,7 @@ func (c *chunk) visit(name string, doc []byte) (bool, error) {
 	return !c.overflow || c.page.limited, nil
 }
 
-// until is the last name of an overflowing page; empty means to the end.
+// until returns the last name of a page that overflows. Empty means the end of the list.
 func (c *chunk) until() string {
 	if c.page.limited {
 		return c.last
@@ -167,21 +166,21 @@ func (c *chunk) body() ([]byte, error) {
 	return dst, nil
 }
 
-// listStream is the body of a list that is longer than one chunk. fasthttp reads
-// it while it writes to the socket, so a slow client makes it read later, not
-// keep more.
+// listStream is the body of a list that is longer than one chunk. fasthttp reads it while writing
+// to the socket, so a slow client delays the reads and does not increase memory use.
 type listStream struct {
 	s    *Server
 	conn net.Conn
-	// allowed is the client's right to it, which may end before a slow one has read all.
+	// allowed rechecks the client's rights, which may be revoked before a slow client has read
+	// everything.
 	allowed standing
 	listing listing
 	opts    storage.ReadOptions
 
 	unread []byte
-	// from is where the next chunk begins, until the last name of the page.
+	// from is where the next chunk begins. until is the last name of the page.
 	from, until string
-	// began says that an item has been sent, so the next needs a separator.
+	// began is true once an item has been sent, so the next one needs a separator.
 	began bool
 	ended bool
 }
@@ -192,7 +191,7 @@ func (l *listStream) Read(p []byte) (int, error) {
 			return 0, io.EOF
 		}
 		if err := l.next(); err != nil {
-			// The status is sent; breaking the body off is how the client learns.
+			// The status is already sent, so the only way to signal the error is to abort the body.
 			l.s.deps.Logger.Warn("list broken off", "err", err)
 			return 0, err
 		}
@@ -204,7 +203,7 @@ func (l *listStream) Read(p []byte) (int, error) {
 
 // next reads one more chunk, or the end.
 func (l *listStream) next() error {
-	// Each chunk has the time to be sent that a whole response otherwise has.
+	// Each chunk gets the write timeout of a whole response.
 	if err := l.conn.SetWriteDeadline(time.Now().Add(l.s.cfg.WriteTimeout)); err != nil {
 		return fmt.Errorf("extend write deadline: %w", err)
 	}

@@ -16,31 +16,33 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// People sign in at an issuer of auth.issuers, and get a token of ours for what that says of them.
-// So it is good on every node, also while the issuer is down, and can be revoked.
+// Users sign in at one of the issuers in auth.issuers, and get an oprc-pm token for the identity
+// that the issuer reports. This token works on every node, even while the issuer is down, and can
+// be revoked.
 
-// loginPath is where people sign in and out.
+// loginPath is where users sign in and out.
 const loginPath = "/api/v1/login"
 
-// maxLogins is how many such tokens somebody has. The oldest one goes.
+// maxLogins limits the login tokens of one user. The oldest token is deleted first.
 const maxLogins = 10
 
-var errNobodySignsIn = model.Errorf(model.CodeFailedPrecondition, "auth.mode is off: everybody may do everything, and nobody signs in")
+var errNobodySignsIn = model.Errorf(model.CodeFailedPrecondition, "auth.mode is off: everybody may do everything, so there is no sign-in")
 
-var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role yet, so nobody signs in: oprc-pm access init comes first")
+var errNoRoles = model.Errorf(model.CodeFailedPrecondition, "nobody has a role yet, so nobody can sign in: run oprc-pm access init first")
 
-// refusesSignIn says why no sign-in can succeed. People hear it before they go to their issuer.
+// refusesSignIn returns the reason why no sign-in can succeed, if there is one. Users see it before
+// they are sent to their issuer.
 func (rq request) refusesSignIn() error {
 	switch {
 	case rq.s.cfg.Auth == config.AuthOff:
 		return errNobodySignsIn
 	case !rq.s.isPrivate(rq.ctx):
-		return model.Errorf(model.CodeForbidden, "others could read the token that this gives: use HTTPS")
+		return model.Errorf(model.CodeForbidden, "the new token would be sent unencrypted: use HTTPS")
 	}
 	return nil
 }
 
-// handleListDoors tells everybody where people sign in.
+// handleListDoors lists where users can sign in. It is open to everyone.
 func (s *Server) handleListDoors(rq request) error {
 	doors := s.deps.Issuers.Doors()
 	if err := rq.refusesSignIn(); err != nil {
@@ -48,19 +50,19 @@ func (s *Server) handleListDoors(rq request) error {
 			doors[i].Refusal = err.Error()
 		}
 	} else if len(doors) > 0 && s.guard.HasNoAdmin(s.base) {
-		rq.warn(errNoRoles.Error()) // no refusal: the first admin may come while the person signs in
+		rq.warn(errNoRoles.Error()) // only a warning: the first admin may be created while the user signs in
 	}
 	return rq.answerValue(doors)
 }
 
-// handleLogin gives a login token for the issuer's word.
+// handleLogin exchanges an issuer's token for a login token.
 func (s *Server) handleLogin(rq request) error {
 	var shown issuers.Tokens
 	if err := rq.smallBody(&shown); err != nil {
 		return err
 	}
 	if shown.ID == "" {
-		return invalidField("id_token", "id_token must be what the issuer gave for signing in")
+		return invalidField("id_token", "id_token must be the ID token from the issuer's sign-in")
 	}
 	answer, err := rq.signIn(shown)
 	if err != nil {
@@ -69,7 +71,8 @@ func (s *Server) handleLogin(rq request) error {
 	return rq.answerSecret(answer)
 }
 
-// signIn makes a login token for whom an issuer names. The request is his from then on.
+// signIn creates a login token for the user that an issuer identifies. From then on, that user is
+// the request's caller.
 func (rq request) signIn(shown issuers.Tokens) (answer tokenAnswer, err error) {
 	if err := rq.refusesSignIn(); err != nil {
 		return answer, err
@@ -83,7 +86,7 @@ func (rq request) signIn(shown issuers.Tokens) (answer tokenAnswer, err error) {
 	person, err := rq.s.deps.Issuers.SignIn(ctx, shown)
 	if err != nil {
 		if identity.Refused(err) {
-			wrong.Allow() // counts it
+			wrong.Allow() // counts the failure
 			rq.s.metrics.refusals[whyBad].Inc()
 			rq.challenge(true)
 			return answer, unauthenticated(err)
@@ -125,16 +128,17 @@ func (rq request) signIn(shown issuers.Tokens) (answer tokenAnswer, err error) {
 	return answer, nil
 }
 
-// groupsHaveRoles tells whether a group of the person's issuer may have a role. Where none has,
-// nobody misses groups.
+// groupsHaveRoles reports whether any group of the user's issuer may have a role. If none has,
+// missing groups do not matter.
 func groupsHaveRoles(r storage.Reader, person issuers.Person) bool {
 	issuer, _, _ := strings.Cut(person.Principal, ":")
 	grants, err := storage.ListGrants(r)
 	return err != nil || slices.ContainsFunc(grants, func(g model.Grant) bool { return strings.HasPrefix(g.Group, issuer+":") })
 }
 
-// dropLogins ends the oldest tokens of somebody who has too many, and never the newest, whose time
-// others may have to the second. The next login does it again.
+// dropLogins deletes the oldest tokens of a user who has too many. It never deletes the newest,
+// although other tokens may have the same creation time to the second. If it fails, the next login
+// tries again.
 func (rq request) dropLogins(person, newest string) {
 	err := rq.changeAccess(func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
 		tokens, err := storage.ListTokens(r)
@@ -165,8 +169,8 @@ func (rq request) dropLogins(person, newest string) {
 	}
 }
 
-// handleLogout ends the token that was shown, if somebody got it for signing in. That nobody is
-// signed in is what was wanted.
+// handleLogout deletes the request's token if it is a login token. It also succeeds if nobody is
+// signed in.
 func (s *Server) handleLogout(rq request) error {
 	caller, err := s.recognize(rq, rq.route)
 	if err != nil && !identity.Refused(err) {

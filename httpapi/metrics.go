@@ -12,8 +12,8 @@ import (
 // statusClasses are the values of the label code: 1xx to 5xx.
 const statusClasses = 5
 
-// routeMetrics are the figures of one route. They are created when the server
-// is, so a request looks nothing up.
+// routeMetrics are the metrics of one route. They are created with the server, so a request needs
+// no lookup.
 type routeMetrics struct {
 	requests [statusClasses]*metrics.Counter
 	duration *metrics.PrometheusHistogram
@@ -38,7 +38,7 @@ func (m *routeMetrics) observe(status int, took time.Duration) {
 	m.duration.Update(took.Seconds())
 }
 
-// serverMetrics are the figures of the whole server.
+// serverMetrics are the metrics of the whole server.
 type serverMetrics struct {
 	panics        *metrics.Counter
 	overloads     *metrics.Counter
@@ -48,7 +48,7 @@ type serverMetrics struct {
 	watchEvents   *metrics.Counter
 	watchCuts     *metrics.Counter
 	watchRefusals *metrics.Counter
-	// refusals are by refusal.why.
+	// refusals is keyed by refusal.why.
 	refusals map[string]*metrics.Counter
 }
 

@@ -28,8 +28,8 @@ const (
 	requestIDAlphabet = "abcdefghijklmnopqrstuvwxyz-_ABCD"
 )
 
-// Headers that nearly every answer carries, in canonical form: fasthttp would
-// otherwise normalize their names for each answer.
+// Headers that nearly every response carries, in canonical form. Otherwise fasthttp would normalize
+// their names for each response.
 var (
 	headerRequestID   = []byte("X-Request-Id")
 	headerIndex       = []byte("X-Oprc-Index")
@@ -43,8 +43,8 @@ var (
 	valueAny     = []byte("*")
 )
 
-// handle is the middleware chain, the same for every route and for what no route
-// matches: request id, CORS, load shedding, recovery, errors, metrics, log.
+// handle is the middleware chain for every request, whether or not it matches a route: request id,
+// CORS, load shedding, recovery, errors, metrics, log.
 func (s *Server) handle(rq request, r *servedRoute) {
 	ctx := rq.ctx
 	s.setCommonHeaders(ctx)
@@ -87,8 +87,8 @@ func (s *Server) handle(rq request, r *servedRoute) {
 	}
 }
 
-// run calls the handler and turns its error or panic into the answer. (fasthttp
-// does not recover: a panic would end the process.)
+// run calls the handler and turns its error or panic into the response. (fasthttp does not recover,
+// so a panic would crash the process.)
 func (s *Server) run(rq request, name string, handle handler) {
 	defer func() {
 		p := recover()
@@ -106,7 +106,7 @@ func (s *Server) run(rq request, name string, handle handler) {
 	}
 }
 
-// setCommonHeaders sets what every answer carries.
+// setCommonHeaders sets the headers that every response carries.
 func (s *Server) setCommonHeaders(ctx *fasthttp.RequestCtx) {
 	h := &ctx.Response.Header
 	if id := ctx.Request.Header.PeekBytes(headerRequestID); validToken(id, maxRequestIDBytes) {
@@ -120,8 +120,8 @@ func (s *Server) setCommonHeaders(ctx *fasthttp.RequestCtx) {
 	s.setAllowedOrigin(ctx)
 }
 
-// fillRequestID draws an id from letters only: an error body quotes it, and must
-// not contain digits that clients take for a status (see appendError).
+// fillRequestID generates a random id from letters only. An error body quotes the id, and must not
+// contain digits that clients mistake for a status (see appendError).
 func fillRequestID(id *[generatedIDBytes]byte) {
 	var bits uint64
 	for i := range id {
@@ -158,7 +158,7 @@ func (s *Server) handleNoRoute(rq request) error {
 	return model.Errorf(model.CodeNotFound, "no such path: %s", printable(rq.ctx.URI().PathOriginal()))
 }
 
-// handleMalformed answers what could not be read as a request.
+// handleMalformed responds to input that could not be parsed as a request.
 func (s *Server) handleMalformed(ctx *fasthttp.RequestCtx, err error) {
 	s.metrics.malformed.Inc()
 	s.setCommonHeaders(ctx)
@@ -181,15 +181,15 @@ func (s *Server) handleMalformed(ctx *fasthttp.RequestCtx, err error) {
 }
 
 const (
-	// drainIdle ends a drain when nothing more arrives, drainTotal in any case.
+	// drainIdle stops a drain when no more data arrives. drainTotal stops it in any case.
 	drainIdle  = 100 * time.Millisecond
 	drainTotal = 2 * time.Second
 )
 
-// drain reads what a client still sends of a request that is refused. The
-// connection is closed after the answer; closing it with unread bytes would reset
-// it, and the client might never see why it was refused. Time bounds that, and not size: nothing is
-// kept, and who is not told sends all of it again.
+// drain reads and discards the rest of a refused request. The connection is closed after the
+// response. Closing it with unread bytes would reset it, and the client might never see why it was
+// refused. The drain is limited by time, not size: nothing is kept in memory, and a client that
+// misses the error sends everything again.
 func drain(conn net.Conn) {
 	end := time.Now().Add(drainTotal)
 	buf := make([]byte, 16<<10)

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// leftBehind says which units stay at the former address of a cluster that c is to replace;
-// empty: none. If another CRM answers at the new one, nobody will end them.
+// leftBehind describes the units that stay at the old address when c replaces a cluster, or returns
+// "" if there are none. If the new address belongs to a different CRM, nothing will delete them.
 func (rq request) leftBehind(c model.Cluster) (string, error) {
 	present, found, err := rq.storedCluster(c.Name)
 	if err != nil || !found || present.BaseURL == c.BaseURL {
@@ -22,6 +22,6 @@ func (rq request) leftBehind(c model.Cluster) (string, error) {
 	if err != nil || units == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("%d units were made at the former address, %s: if another CRM answers at the new one, they go on there and have to be ended by hand",
+	return fmt.Sprintf("%d units were created at the former address, %s: if the new address belongs to a different CRM, they keep running there and must be deleted by hand",
 		units, present.BaseURL), nil
 }

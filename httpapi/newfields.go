@@ -11,11 +11,11 @@ import (
 
 var overridesMark = []byte(`"env_overrides":{`)
 
-// newFieldMarks are how the fields with a tag "since" begin in an encoded document. Inside a
-// text quotes are escaped, so none is found there.
+// newFieldMarks holds the encoded beginning of each field that has a "since" tag. Quotes are
+// escaped inside JSON strings, so a mark never matches there.
 var newFieldMarks = marksOf(reflect.TypeFor[model.Package](), map[string][]byte{})
 
-// marksOf adds those of a type and its parts, by name.
+// marksOf adds the marks of a type and its nested types, by name.
 func marksOf(t reflect.Type, marks map[string][]byte) map[string][]byte {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map:
@@ -35,8 +35,8 @@ func marksOf(t reflect.Type, marks map[string][]byte) map[string][]byte {
 	return marks
 }
 
-// checkNewFields refuses a document while some node would plan it without one of its fields:
-// whenever that node led, the units would be replaced.
+// checkNewFields refuses a document while some node would ignore one of its fields when planning.
+// Otherwise the units would be replaced whenever that node became the leader.
 func (s *Server) checkNewFields(cmd storage.Command) error {
 	var document []byte
 	switch c := cmd.(type) {
@@ -57,7 +57,8 @@ func (s *Server) checkNewFields(cmd storage.Command) error {
 		}
 	}
 	for name, mark := range newFieldMarks {
-		// Without the first quote, which is frequent, the search is faster, and mostly the only one.
+		// Search without the leading quote first: quotes are frequent, so that is faster, and
+		// usually no second search is needed.
 		if s.deps.KnowNewFields == nil || !bytes.Contains(document, mark[1:]) || !bytes.Contains(document, mark) {
 			continue
 		}

@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// maxObserved bounds how many refusals are told apart.
+// maxObserved limits how many distinct refusals are tracked.
 const maxObserved = 4096
 
-// observedRefusals tells what enforce would refuse, each kind once: who, what and why. How
-// often is in the metrics.
+// observedRefusals logs what enforce mode would refuse, once per combination of caller, route and
+// reason. The metrics have the counts.
 type observedRefusals struct {
 	// mu guards told.
 	mu   sync.Mutex

@@ -11,21 +11,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// originPolicy says which web pages may use the API. Any page that an operator opens
-// can send requests from there to wherever the operator's browser gets through, so a
-// change is taken only from pages of this service, of the operator's own machine, and
-// of origins that the configuration names. What is no browser sends no Origin and is
-// not concerned.
+// originPolicy decides which web pages may use the API. Any page that an operator opens can send
+// requests to every address that the operator's browser can reach. So changes are accepted only
+// from this service's own pages, from pages on the operator's own machine, and from configured
+// origins. Clients other than browsers send no Origin and are not affected.
 type originPolicy struct {
 	// setting is the configured text.
 	setting string
-	// reads and writes: pages of any origin may.
+	// reads and writes are true if pages of any origin may read or write.
 	reads, writes bool
 	// named origins may read and write.
 	named []config.Origin
 }
 
-// newOriginPolicy reads Config.CORSAllowOrigin, which is valid.
+// newOriginPolicy parses Config.CORSAllowOrigin, which must be valid.
 func newOriginPolicy(setting string) originPolicy {
 	p := originPolicy{setting: setting}
 	for word := range config.OriginWords(setting) {
@@ -43,8 +42,8 @@ func newOriginPolicy(setting string) originPolicy {
 	return p
 }
 
-// mayWrite reports whether a page of o may change something, as far as that does not
-// depend on where the request went.
+// mayWrite reports whether a page from o may make changes, regardless of the address that the
+// request was sent to.
 func (p *originPolicy) mayWrite(o config.Origin) bool {
 	return p.writes || o.Local() || slices.ContainsFunc(p.named, func(n config.Origin) bool { return n.Text == o.Text })
 }
@@ -58,7 +57,7 @@ var (
 	headerRequestHeaders = []byte("Access-Control-Request-Headers")
 )
 
-// fromOwnPages lets a handler have only what is not sent by a foreign page.
+// fromOwnPages wraps a handler so that it refuses requests from foreign pages.
 func fromOwnPages(next handler) handler {
 	return func(s *Server, rq request) error {
 		if err := rq.checkOrigin(); err != nil {
@@ -78,9 +77,9 @@ func (rq request) checkOrigin() error {
 	return rq.checkPage(string(from), string(site))
 }
 
-// checkPage judges by Origin and Sec-Fetch-Site. The latter is the browser's own word on
-// whether the page came from where the request goes, whatever proxies make of the
-// address. It is sent over HTTPS and to the own machine only; else addresses are compared.
+// checkPage decides from Origin and Sec-Fetch-Site. In Sec-Fetch-Site the browser itself states
+// whether the page and the request have the same origin, however proxies rewrite the address.
+// Browsers send it only over HTTPS and to localhost; without it, the addresses are compared.
 func (rq request) checkPage(from, site string) error {
 	if site == "same-origin" || site == "none" {
 		return nil
@@ -90,20 +89,20 @@ func (rq request) checkPage(from, site string) error {
 	if ok && (policy.mayWrite(o) || site == "" && rq.reachedAs(o)) || policy.writes {
 		return nil
 	}
-	who := "a page that does not say where it is from"
+	who := "a page of unknown origin"
 	if from != "" {
 		who = "a page of the origin " + printable([]byte(from))
 	}
-	return model.Errorf(model.CodeForbidden, "%s may not change anything here; if it should, name its origin in the setting server.cors_allow_origin, which is %q",
+	return model.Errorf(model.CodeForbidden, "%s may not change anything here; to allow it, add its origin to the setting server.cors_allow_origin, which is %q",
 		who, policy.setting)
 }
 
-// reachedAs reports whether the browser sent the request to the origin o: what it
-// called this server is in Host, or in X-Forwarded-Host where a proxy changed that. A
-// page can set neither: preflights allow it no forwarding header.
+// reachedAs reports whether the browser sent the request to the origin o. The name that the browser
+// used is in Host, or in X-Forwarded-Host if a proxy changed Host. A page can set neither, because
+// preflights allow no forwarding headers.
 //
-// With a public address only that one counts, and addresses in numbers: any other name
-// may be one that was pointed here (DNS rebinding).
+// If a public address is configured, only that address and numeric addresses count. Any other name
+// could have been pointed here by an attacker (DNS rebinding).
 func (rq request) reachedAs(o config.Origin) bool {
 	public := rq.s.public.origin
 	switch {
@@ -131,7 +130,7 @@ func (rq request) reachedAs(o config.Origin) bool {
 	return false
 }
 
-// setAllowedOrigin tells browsers which pages may see the answer.
+// setAllowedOrigin tells browsers which pages may read the response.
 func (s *Server) setAllowedOrigin(ctx *fasthttp.RequestCtx) {
 	h := &ctx.Response.Header
 	p := &s.origins
@@ -155,12 +154,12 @@ const (
 	corsMaxAgeSeconds = "86400"
 	corsAllowMethods  = "GET, HEAD, POST, PUT, DELETE, OPTIONS"
 	corsReadMethods   = "GET, HEAD, OPTIONS"
-	// corsAllowHeaders are named one by one: a * does not cover Authorization, and would
-	// cover the forwarding headers that reachedAs relies on.
+	// corsAllowHeaders lists each header, because * does not cover Authorization, and would cover
+	// the forwarding headers that reachedAs relies on.
 	corsAllowHeaders = "Authorization, Content-Type, If-Match, If-None-Match, Idempotency-Key, X-Request-Id"
 )
 
-// handleOptions answers a preflight, or a question for the allowed methods.
+// handleOptions responds to a preflight, or to a query for the allowed methods.
 func (s *Server) handleOptions(rq request) error {
 	h := &rq.ctx.Response.Header
 	rq.ctx.SetStatusCode(fasthttp.StatusOK)
@@ -171,7 +170,7 @@ func (s *Server) handleOptions(rq request) error {
 	if asked := rq.ctx.Request.Header.PeekBytes(headerRequestMethod); len(asked) > 0 {
 		if err := rq.checkOrigin(); err != nil {
 			if method := string(asked); method != get && method != fasthttp.MethodHead {
-				h.Del(fasthttp.HeaderAccessControlAllowOrigin) // POST is allowed by this alone
+				h.Del(fasthttp.HeaderAccessControlAllowOrigin) // this header alone would allow POST
 				return err
 			}
 			methods = corsReadMethods
@@ -183,8 +182,8 @@ func (s *Server) handleOptions(rq request) error {
 	return nil
 }
 
-// allowedHeaders are ours and what a page asks for, but for those in which proxies tell
-// how they were reached.
+// allowedHeaders returns our headers plus those that a page requests, except the forwarding headers
+// of proxies.
 func allowedHeaders(asked []byte) string {
 	allowed := corsAllowHeaders
 	for name := range bytes.SplitSeq(asked, []byte(",")) {

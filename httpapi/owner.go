@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/identity"
 )
 
-// ServeOwner is Serve for a socket in the node's data directory: whoever can open it is
-// admin, since he could change the files as well.
+// ServeOwner is like Serve, for a socket in the node's data directory. Anyone who can open the
+// socket is an admin, because they could change the files anyway.
 func (s *Server) ServeOwner(l net.Listener) error {
 	if !s.conns.listen(l) {
 		return fmt.Errorf("serve the socket: %w", errors.Join(errShutdown, l.Close()))
@@ -22,7 +22,7 @@ func (s *Server) ServeOwner(l net.Listener) error {
 
 type ownerListener struct{ net.Listener }
 
-// ownerConn is a connection of whoever can open the socket.
+// ownerConn is a connection to the node's own socket.
 type ownerConn struct {
 	net.Conn
 	caller *identity.Caller
@@ -36,7 +36,7 @@ func (l ownerListener) Accept() (net.Conn, error) {
 	return &ownerConn{c, identity.Owner("local:" + peerUser(c))}, nil
 }
 
-// owner returns who is at the other end of the node's socket, or nil for other connections.
+// owner returns the caller at the other end of the node's socket, or nil for other connections.
 func (s *Server) owner(c net.Conn) *identity.Caller {
 	if o, ok := c.(*ownerConn); ok {
 		return o.caller

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// peerUser is the number of the user whose process opened the connection.
+// peerUser returns the user id of the process that opened the connection.
 func peerUser(c net.Conn) string {
 	const unknown = "unknown"
 	u, ok := c.(*net.UnixConn)

@@ -4,5 +4,6 @@ package httpapi
 
 import "net"
 
-// peerUser does not know the user; only the socket's mode keeps others out.
+// peerUser cannot identify the user on this system. Only the socket's file mode keeps other users
+// out.
 func peerUser(net.Conn) string { return "owner" }

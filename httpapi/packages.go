@@ -44,12 +44,11 @@ func (s *Server) handlePutPackage(rq request) error {
 	return rq.storePackage(name, storage.Upsert)
 }
 
-// storePackage stores the package in the body; inPath, when not empty, is what
-// its name must be. Embedded deployments are validated, and stored as deployments
-// when ?apply_deployments= or the configuration says so; else they are dropped, and
-// the answer warns of it. ?take_over=true takes those over that belong to another
-// package. With ?force=true classes that are deployed may vanish, and values that no
-// cluster can run are kept; with ?dry_run=true nothing is stored.
+// storePackage stores the package in the body. If inPath is not empty, the package must have that
+// name. Embedded deployments are validated, and stored as deployments if ?apply_deployments= or the
+// configuration enables that. Otherwise they are dropped with a warning. ?take_over=true takes over
+// embedded deployments that belong to another package. With ?force=true, deployed classes may be
+// removed, and values that no cluster can run are kept. With ?dry_run=true nothing is stored.
 func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 	key, pre, err := rq.putOptions()
 	if err != nil {
@@ -105,7 +104,7 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 			return err
 		}
 	case len(deployments) > 0 && !given:
-		rq.warn(fmt.Sprintf("deployments: the %d inside the package are not made; ?apply_deployments=true makes them", len(deployments)))
+		rq.warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}
 	if dryRun {
 		return rq.dryRunPackage(cmd, commands, pre)
@@ -127,8 +126,8 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 	return rq.answerJSON(createdOr200(res.Outcome), rq.withWarnings(appendPackageAnswer(newAnswer(), pkg.Name, outcomeWord(res.Outcome), stored)))
 }
 
-// embeddedDeployments makes the commands for the deployments inside a package,
-// before anything is stored.
+// embeddedDeployments builds the commands for a package's embedded deployments, before anything is
+// stored.
 func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bool) ([]storage.PutDeployment, error) {
 	commands := make([]storage.PutDeployment, len(deployments))
 	for i, d := range deployments {
@@ -148,8 +147,8 @@ func embeddedDeployments(pkg string, deployments []model.Deployment, takeOver bo
 	return commands, nil
 }
 
-// applyEmbedded stores the deployments of a package that has just been stored.
-// The first failure ends it, and says how far it came.
+// applyEmbedded stores the deployments of a package that has just been stored. It stops at the
+// first failure, and the error reports how many were stored.
 func (rq request) applyEmbedded(pkg, key string, commands []storage.PutDeployment) ([]storedDeployment, error) {
 	stored := make([]storedDeployment, 0, len(commands))
 	for _, cmd := range commands {
@@ -165,7 +164,7 @@ func (rq request) applyEmbedded(pkg, key string, commands []storage.PutDeploymen
 	return stored, nil
 }
 
-// storedDeployment is an embedded deployment in the answer to a package.
+// storedDeployment is an embedded deployment in the response to a package write.
 type storedDeployment struct{ key, status string }
 
 func appendPackageAnswer(dst []byte, id, status string, deployments []storedDeployment) []byte {
@@ -186,7 +185,7 @@ func appendPackageAnswer(dst []byte, id, status string, deployments []storedDepl
 	return append(dst, '}', '\n')
 }
 
-// appendOutcome begins the answer that existing clients know for a write.
+// appendOutcome begins the response to a write, in the format that existing clients expect.
 func appendOutcome(dst []byte, id, status, message string) []byte {
 	dst = append(dst, `{"id":`...)
 	dst = appendText(dst, id, false)
@@ -196,7 +195,7 @@ func appendOutcome(dst []byte, id, status, message string) []byte {
 	return appendText(dst, message, false)
 }
 
-// newAnswer is memory for the answer to a write, which mostly suffices.
+// newAnswer allocates a buffer that is large enough for most responses to a write.
 func newAnswer() []byte { return make([]byte, 0, 192) }
 
 func (s *Server) handleDeletePackage(rq request) error {

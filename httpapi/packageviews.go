@@ -20,7 +20,7 @@ type packageSummary struct {
 	Classes         []string   `json:"classes"`
 	Functions       int        `json:"functions"`
 	Dependencies    []string   `json:"dependencies"`
-	// Deployments is how many there are of it.
+	// Deployments is the number of the package's deployments.
 	Deployments int `json:"deployments"`
 }
 
@@ -46,7 +46,8 @@ func summarizePackage(r storage.Reader, name string, doc []byte) ([]byte, error)
 	return json.Marshal(s)
 }
 
-// answerPackageYAML answers with what a user wrote of a package, as YAML that can be applied.
+// answerPackageYAML responds with the user-written fields of a package, as YAML that can be
+// applied.
 func (rq request) answerPackageYAML(name string) error {
 	opts, err := rq.readOptions()
 	if err != nil {

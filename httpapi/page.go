@@ -11,16 +11,17 @@ import (
 
 // page is the part of a list that a client asks for.
 type page struct {
-	// from is the first name that may be in it.
+	// from is the first name that the page may contain.
 	from string
 	// skip is how many items to leave out first.
 	skip int
-	// limit counts when limited is set.
+	// limit applies only if limited is set.
 	limit   int
 	limited bool
 }
 
-// page reads ?limit=, ?offset= and ?cursor=. It may have as many items as so many others.
+// page reads ?limit=, ?offset= and ?cursor=. The page may be as large as others ordinary pages
+// together.
 func (rq request) page(others int) (page, error) {
 	var p page
 	limit, given, err := rq.queryCount("limit")
@@ -42,13 +43,13 @@ func (rq request) page(others int) (page, error) {
 	}
 	last, ok := decodeCursor(cursor)
 	if !ok {
-		return p, invalidField("cursor", "query parameter cursor is not one that this service gave out")
+		return p, invalidField("cursor", "query parameter cursor was not issued by this service")
 	}
 	p.from = storage.After(last)
 	return p, nil
 }
 
-// cursorVersion begins every cursor, so that its content can change.
+// cursorVersion begins every cursor, so that the cursor format can change.
 const cursorVersion = "1:"
 
 func encodeCursor(last string) string {
@@ -64,7 +65,7 @@ func decodeCursor(cursor string) (last string, ok bool) {
 	return last, ok && checkName(last) == ""
 }
 
-// linkNext tells where the list goes on.
+// linkNext adds the link to the next page.
 func (rq request) linkNext(last string) {
 	args := fasthttp.AcquireArgs()
 	defer fasthttp.ReleaseArgs(args)

@@ -18,19 +18,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Config.StaticDir holds other web pages, such as the platform's own. They have / and every
-// path that no route has, and the console is at /console/. Nothing outside the directory is
-// reached, whatever links are in it.
+// Config.StaticDir holds other web pages, such as the platform's own. They are served at / and at
+// every path that matches no route, and the console moves to /console/. Nothing outside the
+// directory is served, even through symbolic links.
 
 const (
 	consolePath = "/console/"
 	indexPage   = "index.html"
-	// maxTagged is up to which size a file is read at once, to give it a tag.
+	// maxTagged is the size up to which a file is read in full to compute its ETag.
 	maxTagged = 16 << 20
 )
 
-// hasPages tells whether there are other pages than the console. A directory that is named and
-// has none is no reason to be without it.
+// hasPages reports whether there are pages other than the console. If the configured directory has
+// none, the console stays in place.
 func hasPages(dir string) bool {
 	if dir == "" {
 		return false
@@ -39,7 +39,7 @@ func hasPages(dir string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// consoleBelow is where the console is below the API, without a slash at its end.
+// consoleBelow returns the console's path relative to the API, without a trailing slash.
 func (s *Server) consoleBelow() string {
 	if s.pages == "" {
 		return ""
@@ -47,7 +47,7 @@ func (s *Server) consoleBelow() string {
 	return strings.TrimSuffix(consolePath, "/")
 }
 
-// answerPage answers with the file of the request's path, or with the first page and 404.
+// answerPage responds with the file at the request's path, or with the index page and 404.
 func (rq request) answerPage() error {
 	raw := string(rq.ctx.URI().PathOriginal())
 	if raw == rq.s.consoleBelow() {
@@ -70,11 +70,12 @@ func (rq request) answerPage() error {
 	return rq.answerPageFile(file, fasthttp.StatusNotFound)
 }
 
-// errNeedsSlash: what the path names is a directory, and links in its page are relative to it.
+// errNeedsSlash means that the path names a directory. It needs a trailing slash, because the links
+// in its page are relative.
 var errNeedsSlash = errors.New("this is a directory")
 
-// openPage opens a regular file below dir. name is clean and begins with a slash; folder tells
-// that a slash followed it.
+// openPage opens a regular file below dir. name is clean and begins with a slash. folder is true if
+// the path had a trailing slash.
 func openPage(dir, name string, folder bool) (*os.File, error) {
 	relative := "." + name
 	file, err := os.OpenInRoot(dir, filepath.FromSlash(relative))
@@ -99,7 +100,7 @@ func openPage(dir, name string, folder bool) (*os.File, error) {
 	return file, nil
 }
 
-// withSlash sends a browser to the directory that it asked for without a slash.
+// withSlash redirects a browser that requested a directory without the trailing slash.
 func (rq request) withSlash(name string) error {
 	target := (&url.URL{Path: name + "/", RawQuery: string(rq.ctx.URI().QueryString())}).String()
 	rq.ctx.Response.Header.Set(fasthttp.HeaderLocation, rq.prefix()+target)
@@ -107,8 +108,8 @@ func (rq request) withSlash(name string) error {
 	return nil
 }
 
-// answerPageFile answers with a file and closes it. Its tag is made of its content: in images all
-// files have the same time.
+// answerPageFile responds with a file and closes it. The ETag comes from the content, because all
+// files in a container image have the same modification time.
 func (rq request) answerPageFile(file *os.File, status int) error {
 	info, err := file.Stat()
 	if err != nil {
@@ -139,12 +140,12 @@ func (rq request) answerPageFile(file *os.File, status int) error {
 	return nil
 }
 
-// pageTypes are those that a system without a table of types does not know.
+// pageTypes lists the content types that are unknown on a system without a MIME table.
 var pageTypes = map[string]string{
 	".ico": "image/x-icon", ".txt": "text/plain; charset=utf-8", ".map": contentJSON, ".woff": "font/woff", ".woff2": "font/woff2", ".webmanifest": "application/manifest+json",
 }
 
-// typeOfPage is the type of a file, by its name: browsers are told not to guess.
+// typeOfPage returns a file's content type, from its name. Browsers are told not to guess the type.
 func typeOfPage(name string) string {
 	extension := strings.ToLower(filepath.Ext(name))
 	if known := pageTypes[extension]; known != "" {

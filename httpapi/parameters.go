@@ -7,9 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// askedParameters are the query parameters that a handler looked for. What a client gives
-// beyond them has no effect, and a client that asked for a dry run and misspelt it must not
-// get a change.
+// askedParameters are the query parameters that a handler has read. Any other parameter has no
+// effect, and a client that misspells its request for a dry run must not cause a real change.
 type askedParameters struct{ names []string }
 
 func (a *askedParameters) note(name string) {
@@ -18,8 +17,7 @@ func (a *askedParameters) note(name string) {
 	}
 }
 
-// understood lets a handler note which parameters it knows, and names the others in
-// the answer.
+// understood tracks which parameters a handler reads, and lists the others in the response.
 func understood(next handler) handler {
 	return func(s *Server, rq request) error {
 		if len(rq.ctx.URI().QueryString()) > 0 {
@@ -46,13 +44,13 @@ func (rq request) unknownParameters() []string {
 	return unknown
 }
 
-// checkSpelling refuses a parameter that differs from one that the handler knows in
-// letter case and separators only. It is called when all have been looked for.
+// checkSpelling refuses a parameter that differs from a known one only in letter case and
+// separators. Call it after the handler has read all its parameters.
 func (rq request) checkSpelling() error {
 	for _, name := range rq.unknownParameters() {
 		for _, known := range rq.asked.names {
 			if plainName(name) == plainName(known) {
-				return invalidField(known, "query parameter %s is called %s; nothing was changed", printable([]byte(name)), known)
+				return invalidField(known, "query parameter %s must be spelled %s; nothing was changed", printable([]byte(name)), known)
 			}
 		}
 	}

@@ -17,9 +17,9 @@ type planAnswer struct {
 	// Would is what the write would do to the document: create, update, nothing;
 	// or roll, when only its units change.
 	Would string `json:"would"`
-	// Revision that a return would lead to.
+	// Revision is the revision that a rollback would restore.
 	Revision uint64 `json:"revision,omitempty"`
-	// Reason and Message say why there is no plan.
+	// Reason and Message explain why there is no plan.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
 
@@ -27,37 +27,40 @@ type planAnswer struct {
 	PlacedOn     []model.PlacedCluster  `json:"placed_on"`
 	Requirements plan.Requirements      `json:"requirements"`
 	Verdicts     []plan.Verdict         `json:"verdicts"`
-	// Changes lead from the recorded units to those of the plan.
+	// Changes are the steps from the recorded units to the planned ones.
 	Changes     []plan.Change `json:"changes"`
 	Shortfall   string        `json:"shortfall"`
 	UnknownEnvs []string      `json:"unknown_envs"`
-	// Stranded are clusters that it should leave and cannot, for the reason in Stays.
+	// Stranded lists the clusters that the deployment should leave but cannot. Stays has the
+	// reason.
 	Stranded []string `json:"stranded"`
 	Stays    string   `json:"stays,omitempty"`
 	Template string   `json:"template"`
-	// Waits says which objects would be lost; empty: none. Ways are what can be done about it.
+	// Waits describes the objects that would be lost, and is empty if there are none. Ways lists
+	// the user's options.
 	Waits string   `json:"waits,omitempty"`
 	Ways  []string `json:"ways,omitempty"`
-	// Objects says where they will be. Warning is about the volume of a persistent class.
+	// Objects describes where the objects will be stored. Warning concerns the volume of a
+	// persistent class.
 	Objects string `json:"objects,omitempty"`
 	Warning string `json:"warning,omitempty"`
 }
 
-// deploymentPlan is a planAnswer in short.
+// deploymentPlan is the short form of a planAnswer.
 type deploymentPlan struct {
 	ID      string `json:"id"`
 	Would   string `json:"would"`
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Changes without those that keep a unit.
+	// Changes omits the changes that keep a unit as it is.
 	Changes   []plan.Change `json:"changes"`
 	Shortfall string        `json:"shortfall,omitempty"`
 	Waits     string        `json:"waits,omitempty"`
 	Ways      []string      `json:"ways,omitempty"`
 }
 
-// plan works out where a deployment belongs, from what the dispatcher would use.
-// That there is no plan is an answer, too: the write would be accepted.
+// plan computes where a deployment should run, from the same input as the dispatcher. Having no
+// plan is not an error, because the write would still be accepted.
 func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 	in := rq.s.planInput(s)
 	in.Explain = explain
@@ -90,17 +93,18 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 	return answer, nil
 }
 
-// planInput is what the dispatcher would plan a deployment from.
+// planInput returns the input from which the dispatcher would plan a deployment.
 func (s *Server) planInput(subject planSubject) plan.Input {
 	in := s.deps.PlanInput(subject.deployment, subject.pkg)
 	in.Before = subject.before
 	return in
 }
 
-// hindrance is what a change in place waits for while some node could not read the result.
+// hindrance is the condition that an in-place change waits for while some node could not read the
+// result.
 const hindrance = "all nodes run this release"
 
-// keep joins a plan with the recorded units, as the dispatcher does.
+// keep merges a plan with the recorded units, as the dispatcher does.
 func (s *Server) keep(made plan.Plan, subject planSubject, clusters []plan.Cluster) plan.Plan {
 	manners := func(cluster string) plan.Manners {
 		at, known := slices.BinarySearchFunc(clusters, cluster, func(c plan.Cluster, name string) int { return strings.Compare(c.Name, name) })

@@ -12,8 +12,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// developerUnits returns the units of the deployment in the path, to a developer of its project.
-// Other writes are limited to projects when they are committed; these requests commit nothing.
+// developerUnits returns the units of the deployment in the path, if the caller is a developer in
+// its project. Other writes have their project checked at commit, but these requests commit
+// nothing.
 func (rq request) developerUnits() (key string, units []model.UnitStatus, err error) {
 	if key, err = rq.pathParam("key"); err != nil {
 		return "", nil, err
@@ -33,7 +34,7 @@ func (rq request) developerUnits() (key string, units []model.UnitStatus, err er
 	}
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
-	now := rq.standing() // the view may have brought a change of the caller's rights
+	now := rq.standing() // the caller's rights may have changed in this view
 	if err := now.check(ctx); err != nil {
 		return "", nil, err
 	}
@@ -92,8 +93,8 @@ func (s *Server) handleLogs(rq request) error {
 	return rq.answerLarge(&logs)
 }
 
-// handleRestart replaces the pod of a data grid on a volume. It answers once Kubernetes has the
-// order.
+// handleRestart replaces the pod of a data grid on a volume. It responds once Kubernetes has
+// accepted the request.
 func (s *Server) handleRestart(rq request) error {
 	key, units, err := rq.developerUnits()
 	if err != nil {
@@ -102,7 +103,7 @@ func (s *Server) handleRestart(rq request) error {
 	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting })
 	switch {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
-		return model.Errorf(model.CodeConflict, "deployment %q has its objects in memory, and a restart would lose them", key)
+		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them", key)
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", key)
 	}

@@ -10,25 +10,25 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// publicAddress is what Config.PublicURL says; its fields are empty without one.
+// publicAddress is the parsed Config.PublicURL. Its fields are empty if that is not set.
 type publicAddress struct {
 	origin config.Origin
-	// prefix is the path in front of ours, without a slash at its end.
+	// prefix is the path in front of our own paths, without a trailing slash.
 	prefix string
 }
 
 func newPublicAddress(setting string) publicAddress {
 	u, err := url.Parse(setting)
 	if err != nil || setting == "" {
-		return publicAddress{} // none: the configuration is valid
+		return publicAddress{} // not set; a valid configuration has no other error here
 	}
 	o, _ := config.ParseOrigin(u.Scheme + "://" + u.Host)
 	return publicAddress{origin: o, prefix: strings.TrimRight(u.EscapedPath(), "/")}
 }
 
-// cutPrefix takes the configured prefix off a request whose proxy has left it in place, and
-// slashes that proxies and clients put in front of ours: //readyz would be the root of a host
-// named readyz.
+// cutPrefix strips the configured prefix from a request if the proxy left it in place. It also
+// strips extra leading slashes that proxies and clients add: //readyz would be parsed as the root
+// of a host named readyz.
 func (s *Server) cutPrefix(ctx *fasthttp.RequestCtx) {
 	sent := ctx.Request.Header.RequestURI()
 	path := oneSlash(sent)
@@ -45,7 +45,7 @@ func (s *Server) cutPrefix(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// oneSlash leaves one of the slashes that a path begins with.
+// oneSlash reduces the leading slashes of a path to one.
 func oneSlash(path []byte) []byte {
 	for len(path) > 1 && path[0] == '/' && path[1] == '/' {
 		path = path[1:]
@@ -55,17 +55,17 @@ func oneSlash(path []byte) []byte {
 
 var headerForwardedPrefix = []byte("X-Forwarded-Prefix")
 
-// maxPrefixBytes bounds a path that a proxy puts in front.
+// maxPrefixBytes limits the path prefix that a proxy adds.
 const maxPrefixBytes = 256
 
-// prefix is the path in front of ours as the client sees it, without a slash at its end.
+// prefix returns the path prefix as the client sees it, without a trailing slash.
 func (rq request) prefix() string {
 	if rq.s.public.prefix != "" {
 		return rq.s.public.prefix
 	}
 	first, _, _ := bytes.Cut(rq.ctx.Request.Header.PeekBytes(headerForwardedPrefix), []byte(","))
 	first = bytes.TrimRight(bytes.TrimSpace(first), "/")
-	// What goes into links must not lead to another host, nor end the link.
+	// The prefix goes into links, so it must not point to another host or terminate the link.
 	if !validToken(first, maxPrefixBytes) || first[0] != '/' || bytes.HasPrefix(first, []byte("//")) || bytes.ContainsAny(first, "<>\"'\\?#;") {
 		return ""
 	}

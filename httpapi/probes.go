@@ -14,30 +14,30 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Probes answers /livez, /readyz and /metrics on a port of its own, and nothing else. It is
-// there before the store and the API are, and has connections of its own: neither a long
-// start nor an API that is full looks like a dead node.
+// Probes serves only /livez, /readyz and /metrics, on a separate port. It starts before the store
+// and the API, and has its own connections, so neither a slow start nor an overloaded API looks
+// like a dead node.
 type Probes struct {
 	http         *fasthttp.Server
 	node         string
 	writeMetrics func(io.Writer)
-	// api is the server whose readiness counts; nil while the node starts.
+	// api is the server whose readiness is reported. It is nil while the node starts.
 	api atomic.Pointer[Server]
 }
 
 const (
-	// probeConns is how many connections there may be: some probes and scrapers.
+	// probeConns limits the connections. It is enough for a few probes and scrapers.
 	probeConns = 256
-	// probeTimeout bounds reading a request and writing an answer.
+	// probeTimeout is the timeout for reading a request and writing a response.
 	probeTimeout = 10 * time.Second
-	// probeIdle is longer than scrapers pause.
+	// probeIdle is longer than the usual scrape interval.
 	probeIdle = 3 * time.Minute
 	// probeRequestBytes is more than a request without a body needs.
 	probeRequestBytes = 8 << 10
 )
 
-// NewProbes makes them for the node of a name. writeMetrics writes all metrics of the
-// process, from the first moment on.
+// NewProbes returns the Probes for the named node. writeMetrics writes all metrics of the process,
+// and must work from the start.
 func NewProbes(node string, writeMetrics func(io.Writer), logger *slog.Logger) *Probes {
 	p := &Probes{node: node, writeMetrics: writeMetrics}
 	p.http = &fasthttp.Server{
@@ -49,7 +49,7 @@ func NewProbes(node string, writeMetrics func(io.Writer), logger *slog.Logger) *
 	return p
 }
 
-// Attach makes /readyz answer as that of s does.
+// Attach makes /readyz report the readiness of s.
 func (p *Probes) Attach(s *Server) { p.api.Store(s) }
 
 // Serve answers requests from l until Shutdown, and then returns nil. It closes l.
@@ -60,10 +60,10 @@ func (p *Probes) Serve(l net.Listener) error {
 	return nil
 }
 
-// Shutdown ends Serve; connections that are in use when ctx ends are left to their time-outs.
+// Shutdown stops Serve. Connections that are still in use when ctx is done are left to time out.
 func (p *Probes) Shutdown(ctx context.Context) error {
 	if err := p.http.ShutdownWithContext(ctx); err != nil && !errors.Is(err, net.ErrClosed) {
-		return fmt.Errorf("end probes: %w", err)
+		return fmt.Errorf("stop probes: %w", err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (p *Probes) handle(ctx *fasthttp.RequestCtx) {
 
 func (p *Probes) answer(ctx *fasthttp.RequestCtx, status int, v any) {
 	body, err := json.Marshal(v)
-	if err != nil { // of texts and numbers there is none
+	if err != nil { // encoding strings and numbers cannot fail
 		ctx.Error(err.Error(), fasthttp.StatusInternalServerError)
 		return
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// An admin of a project gives roles there, and makes and ends the tokens of the project. What
-// concerns all projects or others is not there for him.
+// A project's admin grants roles in that project, and creates and revokes its tokens. Anything that
+// concerns all projects, or other projects, is hidden from that admin.
 //
-// A token of a project has roles in that project only, whoever gives them. So an admin who takes
-// one over, as by giving it another secret, gains nothing, then or later.
+// A project's token has roles only in that project, no matter who grants them. So an admin who
+// takes one over, for example by rotating its secret, gains no rights, now or later.
 
-// callerIn returns the caller with the rights that he has in a view.
+// callerIn returns the caller with the rights found in a view.
 func (rq request) callerIn(r storage.Reader) (*identity.Caller, error) {
 	c, err := rq.s.guard.Renewed(r, callerOf(rq.ctx))
 	if identity.Refused(err) {
@@ -24,13 +24,13 @@ func (rq request) callerIn(r storage.Reader) (*identity.Caller, error) {
 	return c, err
 }
 
-// governs tells whether a caller says who may do what in a project, or in all.
+// governs reports whether a caller manages access rights in a project, or in all projects.
 func governs(c *identity.Caller, project string) bool {
 	return c.Rights.Has(access.Access, access.Write) || model.ValidProject(project) && c.Projects[project].Has(access.Access, access.Write)
 }
 
-// governed is the project that a caller means who names none: all, or the only one that he
-// is admin of.
+// governed returns the project to use if the caller names none: all projects, or the only project
+// in which the caller is an admin.
 func governed(c *identity.Caller, project string) (string, error) {
 	if project != "" {
 		return project, nil
@@ -43,22 +43,22 @@ func governed(c *identity.Caller, project string) (string, error) {
 			continue
 		}
 		if project != "" {
-			return "", invalidField("project", "say in which project (--project): %s is admin of several", c.Principal)
+			return "", invalidField("project", "choose a project with --project: %s is admin of several", c.Principal)
 		}
 		project = name
 	}
 	return orElse(project, model.AllProjects), nil
 }
 
-// mayGive refuses to give a role that may do more than the caller there.
+// mayGive refuses to grant a role with more rights than the caller has in that project.
 func mayGive(c *identity.Caller, role model.Role, project string) error {
 	if c.Rights.MayGrant(role) || model.ValidProject(project) && (c.Rights|c.Projects[project]).MayGrantIn(role) {
 		return nil
 	}
 	if len(c.Projects) > 0 {
-		return model.Errorf(model.CodeForbidden, "%s cannot give the role %s %s", c.Principal, role, whereHolds(project))
+		return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s %s", c.Principal, role, whereHolds(project))
 	}
-	return model.Errorf(model.CodeForbidden, "%s cannot give the role %s, which may do more than %s", c.Principal, role, orElse(string(c.Role), "nothing"))
+	return model.Errorf(model.CodeForbidden, "%s cannot grant the role %s, which has more rights than %s", c.Principal, role, orElse(string(c.Role), "nothing"))
 }
 
 func whereHolds(project string) string {
@@ -68,7 +68,7 @@ func whereHolds(project string) string {
 	return "in project " + project
 }
 
-// staysInProject refuses to give the token of a project a role elsewhere.
+// staysInProject refuses to give a project's token a role in another project.
 func staysInProject(r storage.Reader, g model.Grant) error {
 	id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal(""))
 	if !isToken {
@@ -78,11 +78,11 @@ func staysInProject(r storage.Reader, g model.Grant) error {
 	if err != nil || !there || t.Project == "" || t.Project == g.Project {
 		return err
 	}
-	return model.Errorf(model.CodeConflict, "%s was made for one project, whose admins may take it over, and gets no role elsewhere: make another token for that", g.Principal)
+	return model.Errorf(model.CodeConflict, "%s belongs to one project, whose admins may take it over, so it cannot get a role elsewhere: create another token for that", g.Principal)
 }
 
-// mayTake refuses to change a token of which the caller must not hear, and one that may do more
-// than he. grants are all that there are.
+// mayTake refuses to change a token that the caller may not see, or that has more rights than the
+// caller. grants holds all grants.
 func mayTake(c *identity.Caller, t model.AccessToken, grants []model.Grant) error {
 	if !governs(c, model.AllProjects) && (t.Project == "" || !governs(c, t.Project)) {
 		return model.Errorf(model.CodeNotFound, "token %q does not exist", t.ID)

@@ -7,21 +7,22 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// moveAnswer is what a move into a project did, or would do.
+// moveAnswer is the result, or the predicted result, of moving packages into a project.
 type moveAnswer struct {
 	Project string `json:"project"`
-	// Status is updated, or unchanged where all were there; Would is for a dry run.
+	// Status is updated, or unchanged if all packages were already in the project. A dry run sets
+	// Would instead.
 	Status   string   `json:"status,omitempty"`
 	Would    string   `json:"would,omitempty"`
 	Packages []string `json:"packages"`
-	// Deployments go along.
+	// Deployments move with their packages.
 	Deployments []string `json:"deployments"`
 }
 
-// maxMovedPackages bounds how many packages one request moves.
+// maxMovedPackages limits how many packages one request moves.
 const maxMovedPackages = 1000
 
-// handleMovePackages puts packages into the project that the path names, with their deployments.
+// handleMovePackages moves packages and their deployments into the project named in the path.
 func (s *Server) handleMovePackages(rq request) error {
 	project, err := rq.pathParam("name")
 	if err != nil {
@@ -67,7 +68,7 @@ func (rq request) dryRunMove(command storage.MovePackages, answer moveAnswer) er
 		return err
 	}
 	if rq.s.deps.NewMachine == nil {
-		return model.Errorf(model.CodeUnavailable, "this node cannot try changes")
+		return model.Errorf(model.CodeUnavailable, "this node does not support dry runs")
 	}
 	_, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
 		_, results, err := rq.pretend(r, []storage.Command{command})
@@ -83,7 +84,7 @@ func (rq request) dryRunMove(command storage.MovePackages, answer moveAnswer) er
 	return rq.answerValue(answer)
 }
 
-// addDeployments names the deployments of the packages.
+// addDeployments lists the deployments of the packages.
 func (a *moveAnswer) addDeployments(r storage.Reader) error {
 	a.Deployments = []string{}
 	for _, name := range a.Packages {

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleListProjects tells of the projects that were made, and of the default one once there are
-// others: those that the caller may read in.
+// handleListProjects lists the projects that the caller may read. It includes the default project
+// only once other projects exist.
 func (s *Server) handleListProjects(rq request) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -67,13 +67,13 @@ func (s *Server) handleCreateProject(rq request) error {
 	return rq.storeProject(wanted.Name, wanted.Limits, true)
 }
 
-// handlePutProject replaces what was said of a project, and makes it if it is not there.
+// handlePutProject replaces a project's settings, or creates the project.
 func (s *Server) handlePutProject(rq request) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
 		return err
 	}
-	var wanted model.Project // with what the list tells, so that it can be sent back
+	var wanted model.Project // has all fields of a list item, so that an item can be sent back
 	if err := rq.smallBody(&wanted); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s *Server) handlePutProject(rq request) error {
 	return rq.storeProject(name, wanted.Limits, false)
 }
 
-// storeProject stores a project, which must be new if that is said.
+// storeProject stores a project. With isNew, the project must not exist yet.
 func (rq request) storeProject(name string, limits *model.ProjectLimits, isNew bool) error {
 	if !model.ValidProject(name) {
 		return invalidField("name", "name must be up to 63 lower-case letters, digits and dashes, a letter first, not %q", printable([]byte(name)))
@@ -101,7 +101,7 @@ func (rq request) storeProject(name string, limits *model.ProjectLimits, isNew b
 			return nil, err
 		}
 		if there && isNew {
-			return nil, model.Errorf(model.CodeConflict, "project %q exists already", name)
+			return nil, model.Errorf(model.CodeConflict, "project %q already exists", name)
 		}
 		if p, there, err = storage.ReadProject(r, name); err != nil {
 			return nil, err
@@ -125,11 +125,11 @@ func (s *Server) handleDeleteProject(rq request) error {
 		return err
 	}
 	if name == model.DefaultProject {
-		return model.Errorf(model.CodeConflict, "project %q always is there", name)
+		return model.Errorf(model.CodeConflict, "project %q is built in and cannot be deleted", name)
 	}
 	var p model.Project
-	// The state machine of every release deletes no project that has a grant. So the roles of its
-	// tokens go first, in a command of their own.
+	// In every release, the state machine refuses to delete a project that has a grant. So first
+	// delete the roles of its tokens, in a separate command.
 	var roles []string
 	step := func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
 		var there bool
@@ -165,7 +165,7 @@ func (s *Server) handleDeleteProject(rq request) error {
 	}
 }
 
-// rolesOfTokens are the records of the grants that the tokens of a project have in it.
+// rolesOfTokens returns the keys of the grants that a project's tokens have in that project.
 func rolesOfTokens(r storage.Reader, project string) (keys []string, err error) {
 	tokens, err := storage.ListTokens(r)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// documentRead is the look-up of one document, the most frequent request there
-// is. It is pooled together with the function it hands to the store, so that a
-// read allocates nothing of its own.
+// documentRead is the lookup of one document, which is the most frequent request. It is pooled
+// together with the function that it passes to the store, so that a read makes no allocations of
+// its own.
 type documentRead struct {
 	key     []byte
 	fn      func(storage.Reader) error
@@ -27,8 +27,8 @@ var documentReads = sync.Pool{New: func() any {
 	return d
 }}
 
-// read runs inside the view. The document is copied as it is: what was stored is
-// what readers get.
+// read runs inside the view. It copies the document unchanged, so readers get exactly what was
+// stored.
 func (d *documentRead) read(r storage.Reader) error {
 	d.found, d.same = false, false
 	doc, err := r.Get(d.key)
@@ -45,7 +45,7 @@ func (d *documentRead) read(r storage.Reader) error {
 	return nil
 }
 
-// answerDocument answers with the document stored under prefix and name.
+// answerDocument responds with the document stored under prefix and name.
 func (rq request) answerDocument(kind, prefix, name string) error {
 	opts, err := rq.readOptions()
 	if err != nil {

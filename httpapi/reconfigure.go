@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Reconfigure takes over what can change while the server runs: bounds on bodies, connections,
-// requests, waiters and watch streams, rates, trusted proxies, the time of one request, and what is done to packages
-// where a request does not say. cfg must be valid. What is there already stays: a lower bound
-// holds for what comes next.
+// Reconfigure applies the settings that can change while the server runs: limits on bodies,
+// connections, requests, waiters and watch streams, rates, trusted proxies, the request timeout,
+// and the defaults for package requests. cfg must be valid. A lower limit applies only to new
+// connections and requests.
 func (s *Server) Reconfigure(cfg Config) {
 	s.live.Store(&cfg)
 	s.conns.bound(cfg.MaxConns, cfg.MaxConnsPerIP)
@@ -16,17 +16,17 @@ func (s *Server) Reconfigure(cfg Config) {
 	s.trustProxies(cfg.TrustedProxies)
 }
 
-// boundListener refuses connections beyond the spare ones. The library's own bound on them is
-// fixed when it begins to serve.
+// boundListener refuses connections beyond the spare ones. The library's own limit cannot change
+// once it starts serving.
 type boundListener struct {
 	net.Listener
 	conns *connections
 }
 
-// refusalTimeout bounds the writing of refusedConn, for which a new connection has room.
+// refusalTimeout is the timeout for writing refusedConn, which fits in a new connection's buffer.
 const refusalTimeout = time.Second
 
-// refusedConn is all that a connection gets for which there is no place.
+// refusedConn is the whole response to a connection for which there is no room.
 const refusedConn = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: " + retryAfterSeconds + "\r\nContent-Length: 0\r\n\r\n"
 
 // Accept implements net.Listener.
@@ -36,10 +36,10 @@ func (l boundListener) Accept() (net.Conn, error) {
 		if err != nil || !l.conns.full() {
 			return c, err
 		}
-		// Over TLS the answer would have to wait for what the client says first.
+		// Over TLS, the response would have to wait for the client's handshake.
 		if _, plain := c.(*lazyConn); plain && c.SetWriteDeadline(time.Now().Add(refusalTimeout)) == nil {
 			_, _ = c.Write([]byte(refusedConn))
 		}
-		_ = c.Close() // nobody waits for more
+		_ = c.Close() // the client expects nothing more
 	}
 }

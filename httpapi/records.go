@@ -8,8 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleListRecords answers with what the CRMs hold. An unknown cluster is bad
-// input.
+// handleListRecords returns the records in the CRMs. An unknown cluster is invalid input.
 func (s *Server) handleListRecords(rq request) error {
 	q, err := rq.recordQuery()
 	if err != nil {
@@ -18,8 +17,8 @@ func (s *Server) handleListRecords(rq request) error {
 	return rq.answerRecords(q)
 }
 
-// handleListClassRuntimes is handleListRecords as existing clients know it: an
-// unknown cluster holds nothing.
+// handleListClassRuntimes is handleListRecords for existing clients: an unknown cluster has no
+// records.
 func (s *Server) handleListClassRuntimes(rq request) error {
 	q, err := rq.recordQuery()
 	if err != nil {
@@ -49,8 +48,8 @@ func (rq request) recordQuery() (q model.RecordQuery, err error) {
 	return q, nil
 }
 
-// answerRecords asks the CRMs. When the only cluster that was asked does not
-// answer, that is the answer; otherwise a header tells what is missing.
+// answerRecords queries the CRMs. If only one cluster was queried and it does not respond, the
+// request fails. Otherwise a header lists the missing clusters.
 func (rq request) answerRecords(q model.RecordQuery) error {
 	limit, limited, err := rq.queryCount("limit")
 	if err != nil {
@@ -86,7 +85,7 @@ func (rq request) answerRecords(q model.RecordQuery) error {
 	return rq.answerValue(records)
 }
 
-// handleGetRecord answers with one record, by the id of its unit or the key of its deployment.
+// handleGetRecord returns one record, by the id of its unit or the key of its deployment.
 func (s *Server) handleGetRecord(rq request) error {
 	id, cluster, err := rq.unitAddress()
 	if err != nil {
@@ -110,7 +109,7 @@ func (s *Server) handleGetRecord(rq request) error {
 	return rq.answerValue(record)
 }
 
-// unitAddress reads the id of the path, and ?env= or its alias ?cluster=.
+// unitAddress reads the id from the path, and ?env= or its alias ?cluster=.
 func (rq request) unitAddress() (id, cluster string, err error) {
 	if id, err = rq.pathParam("id"); err != nil {
 		return "", "", err
@@ -122,8 +121,9 @@ func (rq request) unitAddress() (id, cluster string, err error) {
 	return id, cluster, err
 }
 
-// unitMeant is the id of the unit that a request asks about. That may be the key of a deployment,
-// which is the id that whoever posts one is answered: its newest unit, in the cluster if one is named.
+// unitMeant returns the id of the unit that a request refers to. The request may give a
+// deployment's key instead, because a POST of a deployment returns that as the id. It then refers
+// to the deployment's newest unit, in the given cluster if one is named.
 func (rq request) unitMeant(id, cluster string) (string, error) {
 	var units []model.UnitStatus
 	_, err := rq.view(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
@@ -136,7 +136,7 @@ func (rq request) unitMeant(id, cluster string) (string, error) {
 		if cluster != "" && unit.Cluster != cluster {
 			continue
 		}
-		// One that goes is asked about only where no other is left.
+		// Choose a unit that is being deleted only if no other is left.
 		if newest == nil || newerUnit(unit, newest) {
 			newest = unit
 		}
@@ -155,7 +155,7 @@ func newerUnit(unit, than *model.UnitStatus) bool {
 }
 
 func noCRM() error {
-	return model.Errorf(model.CodeClusterUnavailable, "there is no cluster that could be asked")
+	return model.Errorf(model.CodeClusterUnavailable, "there is no cluster to query")
 }
 
 // statusAnswer is the state of a unit or, with Units, of a deployment.
@@ -170,9 +170,9 @@ type statusAnswer struct {
 	Units       []model.UnitStatus `json:"units,omitempty"`
 }
 
-// handleDeploymentStatus answers how a deployment is, by its key, from what is
-// recorded; or how a unit is, by its id or by its deployment's key and its cluster, as
-// its CRM says.
+// handleDeploymentStatus returns the status of a deployment or a unit. A deployment is named by its
+// key, and its status comes from the recorded state. A unit is named by its id, or by its
+// deployment's key and its cluster, and its status comes from its CRM.
 func (s *Server) handleDeploymentStatus(rq request) error {
 	id, cluster, err := rq.unitAddress()
 	if err != nil {
@@ -204,8 +204,7 @@ func (s *Server) handleDeploymentStatus(rq request) error {
 	return rq.answerValue(status)
 }
 
-// recordedStatus words the recorded state of a deployment as CRMs word that of
-// units.
+// recordedStatus returns a deployment's recorded state, in the format that CRMs use for units.
 func (rq request) recordedStatus(key string) (answer statusAnswer, found bool, err error) {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -244,7 +243,7 @@ func (rq request) recordedStatus(key string) (answer statusAnswer, found bool, e
 	return answer, true, nil
 }
 
-// whyNot is what keeps a deployment from running, in its own words.
+// whyNot returns the deployment's own message about why it is not running.
 func whyNot(d model.Deployment) string {
 	if d.Status != nil && d.Status.LastError != "" {
 		return d.Status.LastError

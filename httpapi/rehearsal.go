@@ -15,26 +15,27 @@ import (
 
 // Rehearsal is a change that is tried on a simulated copy of the platform.
 type Rehearsal struct {
-	// Text is what is applied; empty: nothing.
+	// Text is the manifest to apply. It may be empty.
 	Text []byte
-	// Lose are clusters that stop answering afterwards.
+	// Lose lists the clusters that stop responding afterwards.
 	Lose []string
-	// Force and TakeOver are as for an apply.
+	// Force and TakeOver mean the same as for an apply.
 	Force, TakeOver bool
 }
 
 const (
-	// rehearsalTime bounds a rehearsal.
+	// rehearsalTime is the timeout for a rehearsal.
 	rehearsalTime = 10 * time.Minute
-	// rehearsalPulse is how often the client is written to meanwhile: so proxies see that the
-	// answer is coming, and the server that the client has gone.
+	// rehearsalPulse is how often the server writes to the client during a rehearsal. This shows
+	// proxies that a response is coming, and lets the server notice a client that has gone.
 	rehearsalPulse = time.Second
 )
 
-var errRehearsalTime = fmt.Errorf("it took more than %v; oprc-pm rehearse has all the time it wants", rehearsalTime)
+var errRehearsalTime = fmt.Errorf("it took more than %v; oprc-pm rehearse has no time limit", rehearsalTime)
 
-// handleRehearse answers what would come of a change, and of the loss of clusters after it. What
-// is known at once to be wrong is refused. The answer is JSON after any number of line breaks.
+// handleRehearse responds with the effect of a change, and of losing clusters after it. Input that
+// is obviously wrong is refused immediately. The response is JSON, preceded by any number of line
+// breaks.
 func (s *Server) handleRehearse(rq request) error {
 	lose, err := rq.queryName("lose")
 	if err != nil {
@@ -61,9 +62,9 @@ func (s *Server) handleRehearse(rq request) error {
 		return model.Errorf(model.CodeUnavailable, "this node cannot rehearse; oprc-pm rehearse can, on any machine")
 	}
 	if !s.rehearsing.TryLock() {
-		return model.Errorf(model.CodeUnavailable, "this node rehearses another change; try again in a minute")
+		return model.Errorf(model.CodeUnavailable, "this node is rehearsing another change; try again in a minute")
 	}
-	ctx, cancel := context.WithCancel(s.watches.ctx) // which ends before requests are waited for
+	ctx, cancel := context.WithCancel(s.watches.ctx) // shutdown cancels this before it waits for requests
 	ctx, timeOut := context.WithTimeoutCause(ctx, rehearsalTime, errRehearsalTime)
 	stream := &rehearsalStream{
 		conn: rq.ctx.Conn(), patience: s.cfg.WriteTimeout, cancel: cancel, pulse: time.NewTicker(rehearsalPulse), done: make(chan []byte, 1),
@@ -82,11 +83,12 @@ func (s *Server) handleRehearse(rq request) error {
 	return rq.answerStream(stream)
 }
 
-// rehearsalFailure is an error in place of a report: the status of the answer is sent already.
+// rehearsalFailure encodes an error in place of the report, because the response status has already
+// been sent.
 func rehearsalFailure(err error, requestID string) []byte {
 	e := asModelError(err)
 	if errors.Is(err, errRehearsalTime) {
-		e = model.Errorf(model.CodeUnavailable, "the rehearsal was ended: %v", err)
+		e = model.Errorf(model.CodeUnavailable, "the rehearsal was stopped: %v", err)
 	}
 	text, err := json.Marshal(struct {
 		Error     string     `json:"error"`
@@ -99,7 +101,7 @@ func rehearsalFailure(err error, requestID string) []byte {
 	return append(text, '\n')
 }
 
-// rehearsalStream is the body of an answer that is to come.
+// rehearsalStream is the body of a response that is not ready yet.
 type rehearsalStream struct {
 	conn interface {
 		SetWriteDeadline(t time.Time) error
@@ -107,7 +109,7 @@ type rehearsalStream struct {
 	patience time.Duration
 	cancel   context.CancelFunc
 	pulse    *time.Ticker
-	// done gets the report, and rest is what is left to read of it.
+	// done receives the report, and rest is its unread part.
 	done  chan []byte
 	rest  []byte
 	ended bool
@@ -135,7 +137,7 @@ func (s *rehearsalStream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close ends the rehearsal, and returns when it has.
+// Close stops the rehearsal and waits for it.
 func (s *rehearsalStream) Close() error {
 	s.cancel()
 	s.pulse.Stop()

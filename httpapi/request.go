@@ -12,8 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxNameBytes bounds a name in a path or query, once decoded. No valid name is
-// longer.
+// maxNameBytes limits a decoded name in a path or query. No valid name is longer.
 const maxNameBytes = 512
 
 // request is one request on its way through a handler, passed by value so that
@@ -21,25 +20,25 @@ const maxNameBytes = 512
 type request struct {
 	s   *Server
 	ctx *fasthttp.RequestCtx
-	// param is the only path parameter, when no router had to find it.
+	// param is the only path parameter, if the request bypassed the router.
 	param string
-	// asked is set for writes with a query: which parameters the handler knows.
+	// asked records which parameters the handler knows. It is set for writes with a query.
 	asked *askedParameters
-	// route is the operation, once the request was admitted.
+	// route is the operation. It is set once the request is admitted.
 	route *servedRoute
-	// share is the sender's, where that is looked after; nil: it is not.
+	// share is the caller's share, or nil if shares are not tracked for this request.
 	share *share
-	// span is that of the request; nil: it is not traced.
+	// span is the request's span, or nil if it is not traced.
 	span *tracing.Span
 }
 
-// id returns the request id that the answer carries.
+// id returns the request id that the response carries.
 func (rq request) id() string {
 	return string(rq.ctx.Response.Header.PeekBytes(headerRequestID))
 }
 
-// deadline returns a context that ends after timeout, or when the server has
-// been shut down. release must be called.
+// deadline returns a context that is canceled after timeout, or when the server has shut down. The
+// caller must call release.
 func (rq request) deadline(timeout time.Duration) *deadlineContext {
 	return newDeadlineContext(rq.s.base, time.Now().Add(timeout))
 }
@@ -61,7 +60,7 @@ func (rq request) pathParam(name string) (string, error) {
 	return value, nil
 }
 
-// checkName says what keeps value from being a name in a URL, or "".
+// checkName returns why value cannot be a name in a URL, or "".
 func checkName(value string) string {
 	switch {
 	case value == "":
@@ -228,8 +227,7 @@ func (rq request) readOptions() (storage.ReadOptions, error) {
 	return opts, err
 }
 
-// view reads from the store and sets the headers that tell how fresh the answer
-// is.
+// view reads from the store and sets the headers that report how fresh the response is.
 func (rq request) view(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	info, err := rq.look(opts, fn)
 	if err == nil {
@@ -238,7 +236,7 @@ func (rq request) view(opts storage.ReadOptions, fn func(storage.Reader) error) 
 	return info, err
 }
 
-// look is view for what the answer doesn't consist of: it sets no headers.
+// look is like view, but sets no headers. Use it for data that is not part of the response.
 func (rq request) look(opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error) {
 	if err := rq.s.startedFor(opts); err != nil {
 		return storage.ReadInfo{}, err
@@ -258,7 +256,7 @@ func (rq request) setReadHeaders(opts storage.ReadOptions, info storage.ReadInfo
 	}
 }
 
-// setLastContact tells how long ago this node heard from the leader; -1: never.
+// setLastContact reports how long ago this node heard from the leader; -1 means never.
 func (rq request) setLastContact(ago time.Duration) {
 	ms := ago.Milliseconds()
 	if ago < 0 {

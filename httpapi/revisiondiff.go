@@ -12,8 +12,8 @@ import (
 
 const contentDiff = "text/x-diff; charset=utf-8"
 
-// handleDiffRevisions answers with what differs between a revision and the one that ?to= names,
-// or the newest.
+// handleDiffRevisions returns the differences between a revision and the one in ?to=, or the newest
+// one.
 func (s *Server) handleDiffRevisions(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {

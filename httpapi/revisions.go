@@ -14,8 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleListRevisions answers with the kept revisions of a deployment, the
-// oldest first.
+// handleListRevisions returns the retained revisions of a deployment, oldest first.
 func (s *Server) handleListRevisions(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -55,7 +54,7 @@ func revisionMissing(key string, number uint64) error {
 	return model.Errorf(model.CodeNotFound, "deployment %q has no revision %d (any more)", key, number)
 }
 
-// revisionNumber reads the path parameter of that name.
+// revisionNumber reads the path parameter "revision".
 func (rq request) revisionNumber() (uint64, error) {
 	text, err := rq.pathParam("revision")
 	if err != nil {
@@ -116,11 +115,10 @@ func readDeployment(r storage.Reader, key string) (d model.Deployment, found boo
 	return d, true, err
 }
 
-// returnTo chooses the revision that a rollback leads to: wanted or, for 0, the
-// newest one that ran everywhere and asks for something else than the present
-// one does. Where that is a return already, it goes on from the revision that it
-// returned to. gone are those of some targets that name nothing any more: nobody is
-// sent there unasked.
+// returnTo chooses the target revision of a rollback. If wanted is 0, it chooses the newest
+// revision that ran everywhere and whose desired state differs from the current one. If the current
+// revision is itself a rollback, the search continues from that rollback's target. gone returns the
+// targets that no longer exist; a revision with such targets is never chosen automatically.
 func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gone func(envs []string) ([]string, error)) (model.Revision, error) {
 	present, from := "", uint64(math.MaxUint64)
 	if d.Rollout != nil && d.Rollout.ReturnTo != 0 {
@@ -147,19 +145,19 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 		}
 		lost, err := gone(slices.DeleteFunc(slices.Clone(r.Deployment.TargetEnvs), func(env string) bool { return slices.Contains(d.TargetEnvs, env) }))
 		if err == nil && len(lost) > 0 {
-			err = model.Errorf(model.CodeConflict, "revision %d of deployment %q, which would be next, runs in %s, and that does not exist any more; name the revision to return to",
+			err = model.Errorf(model.CodeConflict, "revision %d of deployment %q would be next, but it runs in %s, which no longer exists; choose the revision to roll back to",
 				r.Revision, d.Key, model.NameList(lost))
 		}
 		return r, err
 	}
 	if from != math.MaxUint64 {
-		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has returned to revision %d, and no earlier revision that is kept ran everywhere; name one", d.Key, from)
+		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q was rolled back to revision %d, and no earlier retained revision ran everywhere; choose a revision", d.Key, from)
 	}
-	return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has no earlier revision that ran everywhere; name one", d.Key)
+	return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has no earlier revision that ran everywhere; choose a revision", d.Key)
 }
 
-// goneTargets returns a function that finds out which of some targets are neither a cluster nor
-// an environment of one.
+// goneTargets returns a function that finds the targets that are neither a cluster nor a cluster's
+// environment.
 func goneTargets(r storage.Reader) func(envs []string) ([]string, error) {
 	return func(envs []string) ([]string, error) {
 		if len(envs) == 0 {

@@ -12,13 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deploymentChange is a change to a stored deployment: d is to be modified. r is
-// the view that d was read in.
+// deploymentChange modifies d, a stored deployment. r is the view that d was read in.
 type deploymentChange func(r storage.Reader, d *model.Deployment) error
 
-// changeDeployment reads a deployment, changes it and stores it, over again when
-// somebody else changes it in between. what names the change: repeated with the
-// same Idempotency-Key, it is made once.
+// changeDeployment reads a deployment, changes it and stores it. It retries if the deployment was
+// changed concurrently. what names the change, so that a repeat with the same Idempotency-Key is
+// applied only once.
 func (rq request) changeDeployment(what string, change deploymentChange) (model.Deployment, storage.Result, error) {
 	var d model.Deployment
 	name, err := rq.pathParam("key")
@@ -65,7 +64,7 @@ func (rq request) changedDeployment(name string, change deploymentChange) (model
 		case !found:
 			return deploymentMissing(name)
 		case d.DeletionRequestedAt != nil:
-			// A put would take the delete back.
+			// A put would cancel the delete.
 			return model.Errorf(model.CodeConflict, "deployment %q is being deleted", name)
 		}
 		return change(r, &d)
@@ -77,8 +76,8 @@ func (s *Server) handlePauseDeployment(rq request) error {
 	return rq.pause(true, "paused")
 }
 
-// handleResumeDeployment ends a pause. A rollout that failed is tried again: its
-// failure belongs to a generation, and pausing in between makes the next.
+// handleResumeDeployment resumes a paused rollout. It also retries a failed rollout: a failure
+// belongs to one generation, so pausing first creates a new one.
 func (s *Server) handleResumeDeployment(rq request) error {
 	failed, err := rq.rolloutFailed()
 	if err != nil {
@@ -94,13 +93,13 @@ func (s *Server) handleResumeDeployment(rq request) error {
 		if err != nil {
 			return err
 		}
-		// The version that the client looked at was there; now there is another.
+		// The client's version matched, and the pause has created a new one.
 		rq.ctx.Request.Header.Del(fasthttp.HeaderIfMatch)
 	}
 	return rq.pause(false, "resumed")
 }
 
-// rolloutFailed tells whether the rollout of the present generation failed.
+// rolloutFailed reports whether the rollout of the current generation failed.
 func (rq request) rolloutFailed() (failed bool, err error) {
 	name, err := rq.pathParam("key")
 	if err != nil {
@@ -119,9 +118,9 @@ func failedRollout(d *model.Deployment) bool {
 		d.RolloutStatus.Generation == d.Generation && (d.Rollout == nil || !d.Rollout.Paused)
 }
 
-// handleLoseObjects allows the change of a deployment that waits, or is about to, to end
-// data grids with the objects they hold. It is that plan which is allowed: what is
-// planned later waits again.
+// handleLoseObjects allows a deployment's change that is waiting, or about to wait, to delete data
+// grids together with their objects. The permission covers only the current plan; a later plan
+// waits again.
 func (s *Server) handleLoseObjects(rq request) error {
 	if s.deps.PlanInput == nil {
 		return errNoPlans()
@@ -145,9 +144,9 @@ func (s *Server) handleLoseObjects(rq request) error {
 	if err != nil {
 		return err
 	}
-	word, message := "allowed", "The change may end data grids with the objects they hold"
+	word, message := "allowed", "The change may delete data grids and the objects in them"
 	if !lost {
-		word, message = outcomeWord(storage.Unchanged), "No change of the deployment waits for that"
+		word, message = outcomeWord(storage.Unchanged), "No change of the deployment is waiting for this permission"
 	}
 	return rq.answerChange(d.Key, word, message, res, 0)
 }
@@ -166,8 +165,8 @@ func (rq request) pause(paused bool, word string) error {
 	return rq.answerChange(d.Key, word, "Rollout "+word, res, 0)
 }
 
-// setPaused leaves no empty rollout behind, so that pausing and resuming ends
-// where it began.
+// setPaused removes an empty rollout section, so that pausing and resuming restores the original
+// document.
 func setPaused(d *model.Deployment, paused bool) {
 	var rollout model.Rollout
 	if d.Rollout != nil {
@@ -180,9 +179,9 @@ func setPaused(d *model.Deployment, paused bool) {
 	}
 }
 
-// handleRollbackDeployment puts an earlier revision in the place of the present
-// one. Settings that say how changes are made (rollout, failover) stay, except
-// that a pause ends: who asks to go back wants to get there.
+// handleRollbackDeployment replaces the current revision with an earlier one. The settings that
+// control how changes are made (rollout, failover) are kept. A pause is lifted, because a user who
+// asks for a rollback wants it to take effect.
 func (s *Server) handleRollbackDeployment(rq request) error {
 	wanted, err := rq.wantedRevision()
 	if err != nil {
@@ -205,7 +204,8 @@ func (s *Server) handleRollbackDeployment(rq request) error {
 	var to model.Revision
 	returned := false
 	change := func(r storage.Reader, d *model.Deployment) error {
-		// It was made, and its answer lost: to go back from here would be another return.
+		// The rollback was made, but its response was lost. Repeating it would roll back one
+		// revision further.
 		if returned = begun != 0 && d.ResourceVersion > begun && d.Rollout != nil && d.Rollout.ReturnTo != 0; returned {
 			to.Revision = d.Rollout.ReturnTo
 			return nil
@@ -249,33 +249,33 @@ func (s *Server) handleRollbackDeployment(rq request) error {
 	return rq.answerChange(d.Key, word, message, res, to.Revision)
 }
 
-// begunBefore returns the index at which a request with the same Idempotency-Key began, and 0 for
-// the first one. It is for changes of what is there now: who got no answer and asks again wants the
-// one that he asked for, and not another one to what came of it, or of what others did since. what
-// names the change.
+// begunBefore returns the index at which an earlier request with the same Idempotency-Key began, or
+// 0 if this is the first. It is for changes that are relative to the current state. A client that
+// retries after a lost response wants its original change, not a second one on top of it or on top
+// of later changes. what names the change.
 func (rq request) begunBefore(what string) (index uint64, err error) {
 	key, err := rq.idempotencyKey()
 	if err != nil || key == "" {
 		return 0, err
 	}
 	res, err := rq.apply(storage.Barrier{}, requestID(key, what))
-	rq.ctx.SetUserValue(auditedName{}, nil) // the path says it
+	rq.ctx.SetUserValue(auditedName{}, nil) // the name is in the path
 	if err != nil || !res.Duplicate {
 		return 0, err
 	}
 	return res.Index, nil
 }
 
-// isAt reports whether a deployment runs a revision, or comes to. To return there
-// would only nail it to the functions of that revision: a deployment that names
-// none follows its package. One that failed is worth another try.
+// isAt reports whether a deployment runs a revision, or is rolling it out. A rollback to that
+// revision would only pin the deployment to the revision's functions, whereas a deployment that
+// names no functions follows its package. A failed revision is worth retrying.
 func isAt(d model.Deployment, r model.Revision) bool {
 	s := d.RolloutStatus
 	return s != nil && s.Revision == r.Revision && s.Generation == d.Generation && d.ObservedGeneration == d.Generation &&
 		s.Phase != model.RolloutFailed && s.Phase != model.RolloutRolledBack
 }
 
-// sameDocument reports whether two deployments ask for the same.
+// sameDocument reports whether two deployments have the same desired state.
 func sameDocument(a, b model.Deployment) (bool, error) {
 	one, err := model.EncodeDeployment(a)
 	if err != nil {
@@ -288,8 +288,7 @@ func sameDocument(a, b model.Deployment) (bool, error) {
 	return bytes.Equal(one, other), nil
 }
 
-// wantedRevision reads the body {"revision": 3}; none, or 0, lets the server
-// choose.
+// wantedRevision reads the body {"revision": 3}. With no body, or with 0, the server chooses.
 func (rq request) wantedRevision() (uint64, error) {
 	if len(bytes.TrimSpace(rq.ctx.PostBody())) == 0 {
 		return 0, nil
@@ -298,7 +297,7 @@ func (rq request) wantedRevision() (uint64, error) {
 	return body.Revision, err
 }
 
-// answerChange answers a change of a deployment; revision 0 is left out.
+// answerChange responds to a change of a deployment. It omits revision if that is 0.
 func (rq request) answerChange(id, word, message string, res storage.Result, revision uint64) error {
 	body := appendOutcome(nil, id, word, message)
 	body = append(body, `,"generation":`...)

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/access"
 )
 
-// handler answers one request; an error becomes the answer (see writeError).
+// handler handles one request. A returned error becomes the response (see writeError).
 type handler func(s *Server, rq request) error
 
 // route is one operation of the API.
@@ -20,8 +20,8 @@ type route struct {
 	// metric label route.
 	name   string
 	handle handler
-	// resource, verb and scope say who may call it (internal/access). The literals below
-	// have no keys: an operation without them does not compile.
+	// resource, verb and scope decide who may call the route (internal/access). The literals below
+	// are unkeyed, so an operation that omits these fields does not compile.
 	resource access.Resource
 	verb     access.Verb
 	scope    access.Scope
@@ -166,7 +166,7 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 
 func (s *Server) newRouterOf(table []route) fasthttp.RequestHandler {
 	r := router.New()
-	// Existing clients never rely on redirects, and a redirected write is a trap.
+	// Existing clients never rely on redirects, and redirecting a write is dangerous.
 	r.RedirectTrailingSlash, r.RedirectFixedPath = false, false
 	s.unrouted = newRouteMetrics(s.deps.Metrics, "none")
 	hot := hotRoutes{s: s}
@@ -174,7 +174,7 @@ func (s *Server) newRouterOf(table []route) fasthttp.RequestHandler {
 		switch {
 		case rt.verb != access.Read:
 			rt.handle = fromOwnPages(understood(rt.handle))
-		case rt.scope == access.Many: // a filter that is misspelt lets all through
+		case rt.scope == access.Many: // a misspelled filter would match everything
 			rt.handle = understood(rt.handle)
 		}
 		served := serve(rt, newRouteMetrics(s.deps.Metrics, rt.name))
@@ -195,8 +195,8 @@ func (s *Server) newRouterOf(table []route) fasthttp.RequestHandler {
 	return hot.serve
 }
 
-// hotRoutes stands before the router and finds what is asked for most, reading and
-// writing one package, without it: the router copies a path parameter three times.
+// hotRoutes handles the most frequent requests, GET and PUT of a single package, without the
+// router, which copies a path parameter three times.
 type hotRoutes struct {
 	s        *Server
 	get, put *servedRoute

@@ -7,9 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// allowStored lets values through that no cluster can run, with a warning, when force says so
-// or the document has them already: releases that took them must not lock anybody out. err
-// is that of decodeBody, prefix and name are the document's.
+// allowStored accepts values that no cluster can run, with a warning, if force is set or the stored
+// document already has them. Earlier releases accepted such values, and their users must not be
+// locked out. err comes from decodeBody; prefix and name identify the document.
 func (rq request) allowStored(err error, force bool, prefix, name string) error {
 	found := model.Unrunnable(err)
 	if found == nil {
@@ -33,7 +33,7 @@ func (rq request) allowStored(err error, force bool, prefix, name string) error 
 	return nil
 }
 
-// unrunnableIn returns what no cluster can run of the document that is stored under a name.
+// unrunnableIn returns the values in a stored document that no cluster can run.
 func (rq request) unrunnableIn(prefix, name string) ([]model.Problem, error) {
 	var problems []model.Problem
 	_, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {

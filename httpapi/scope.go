@@ -14,12 +14,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// viewed are the operations that look at the store once, in the view that they answer from:
-// their callers need not be looked up before.
+// viewed lists the operations that read the store only once, in the view that they respond from.
+// Their callers need no separate lookup beforehand.
 var viewed = map[string]bool{"getPackage": true, "getDeployment": true, "getRuntimeState": true}
 
-// allowedRead is a read by somebody whose rights may have changed since he was recognized. It
-// is pooled together with the function that it hands to the store.
+// allowedRead is a read by a caller whose rights may have changed since authentication. It is
+// pooled together with the function that it passes to the store.
 type allowedRead struct {
 	rq     request
 	caller *identity.Caller
@@ -33,19 +33,20 @@ var allowedReads = sync.Pool{New: func() any {
 	return a
 }}
 
-// read looks at the caller's rights in the view, and then does what is to be done there.
+// read checks the caller's rights in the view, and then runs the actual read.
 func (a *allowedRead) read(r storage.Reader) error {
 	now, err := a.rq.stillMay(r, a.caller)
 	if err != nil {
 		return err
 	}
 	if a.rq.route.resource == access.Access {
-		return a.fn(r) // what is there of projects is chosen with governs
+		return a.fn(r) // the handler filters projects with governs
 	}
 	return a.fn(a.rq.s.shown(r, now))
 }
 
-// stillMay refuses a caller who has lost his right in a view, and returns him as he is there.
+// stillMay returns the caller with the rights found in a view. It returns an error if the caller
+// has lost the required right.
 func (rq request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Caller, error) {
 	now, err := rq.s.guard.Renewed(r, c)
 	if err != nil {
@@ -57,7 +58,7 @@ func (rq request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Call
 		return nil, err
 	}
 	if now == c {
-		return now, nil // judged already
+		return now, nil // already checked
 	}
 	if err := rq.may(now, rq.route); err != nil {
 		rq.s.metrics.refusals[whyNoRight].Inc()
@@ -66,14 +67,13 @@ func (rq request) stillMay(r storage.Reader, c *identity.Caller) (*identity.Call
 	return now, nil
 }
 
-// asAllowed makes a read look at the caller's rights first, where that matters. release must
-// be called.
+// asAllowed makes a read check the caller's rights first, if necessary. release must be called.
 func (rq request) asAllowed(fn func(storage.Reader) error) (run func(storage.Reader) error, release func()) {
 	if rq.route == nil || rq.route.resource != access.Access && rq.s.cfg.Auth != config.AuthEnforce {
 		return fn, nothing
 	}
 	if rq.route.resource == access.Public {
-		return fn, nothing // who signs in or out need not be allowed to see his own token
+		return fn, nothing // signing in or out does not require the right to read one's own token
 	}
 	caller := callerOf(rq.ctx)
 	if caller == nil {
@@ -91,7 +91,7 @@ func (a *allowedRead) release() {
 	allowedReads.Put(a)
 }
 
-// missing is the answer for the document that the path names when it does not exist.
+// missing returns the not-found error for the document named in the path.
 func (rq request) missing(r *servedRoute) error {
 	parameter, kind := "name", ""
 	switch r.resource {
@@ -114,20 +114,20 @@ func (rq request) missing(r *servedRoute) error {
 	return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
 }
 
-// allowedWatcher is a watcher that ends with the right of whom it is for.
+// allowedWatcher is a watcher that stops when its caller loses the required right.
 type allowedWatcher struct {
 	storage.Watcher
 	allowed standing
 }
 
-// follow opens a watcher for the time of a request.
+// follow opens a watcher for the duration of a request.
 func (rq request) follow(ctx context.Context, since uint64, kinds ...storage.Kind) (*allowedWatcher, error) {
 	watcher, err := rq.s.deps.Store.Watch(ctx, storage.WatchOptions{Since: since, Kinds: append(kinds, storage.KindAccess), Moves: rq.s.isTenant(callerOf(rq.ctx))})
 	if err != nil {
 		return nil, err
 	}
 	w := &allowedWatcher{watcher, rq.standing()}
-	// The right may have gone before the watcher could be told.
+	// The right may have been revoked before the watcher could see that.
 	if err := w.allowed.check(ctx); err != nil {
 		w.Close()
 		return nil, err
@@ -147,14 +147,14 @@ func (w *allowedWatcher) Next(ctx context.Context) ([]storage.Event, uint64, err
 	return events, index, err
 }
 
-// standing is somebody's right to what goes on after his request was answered.
+// standing is a caller's right to an operation that continues after the handler has returned.
 type standing struct {
 	s      *Server
 	caller *identity.Caller
 	route  *servedRoute
 }
 
-// standing returns the right that the request was admitted by.
+// standing returns the right under which the request was admitted.
 func (rq request) standing() standing {
 	if rq.s.cfg.Auth != config.AuthEnforce {
 		return standing{}
@@ -162,7 +162,7 @@ func (rq request) standing() standing {
 	return standing{rq.s, callerOf(rq.ctx), rq.route}
 }
 
-// until is when the credential ends; zero: never.
+// until returns when the credential expires; zero means never.
 func (a *standing) until() time.Time {
 	if a.caller == nil {
 		return time.Time{}
@@ -170,8 +170,8 @@ func (a *standing) until() time.Time {
 	return a.caller.Until
 }
 
-// check looks at what this node has applied, so that nothing is sent that came after the
-// right was taken away.
+// check rechecks the right in this node's applied state, so that nothing newer than a revocation is
+// sent.
 func (a *standing) check(ctx context.Context) error {
 	if a.caller == nil {
 		return nil
@@ -180,7 +180,7 @@ func (a *standing) check(ctx context.Context) error {
 	return a.renew(now, err)
 }
 
-// checkIn is check for what is read in a view.
+// checkIn is like check, but uses the given view.
 func (a *standing) checkIn(r storage.Reader) error {
 	if a.caller == nil {
 		return nil
@@ -189,8 +189,8 @@ func (a *standing) checkIn(r storage.Reader) error {
 	return a.renew(now, err)
 }
 
-// renew takes over what was found of the caller's rights now, and refuses him who has lost this
-// one, or what he saw by it.
+// renew stores the caller's current rights. It returns an error if the caller has lost this right,
+// or if the set of visible projects has changed.
 func (a *standing) renew(now *identity.Caller, err error) error {
 	if err != nil {
 		if identity.Refused(err) {
@@ -202,12 +202,12 @@ func (a *standing) renew(now *identity.Caller, err error) error {
 	a.caller = now
 	switch {
 	case !mayCall(now, a.route):
-		return model.Errorf(model.CodeForbidden, "the right to this was taken away")
+		return model.Errorf(model.CodeForbidden, "your right to do this was revoked")
 	case a.s.isTenant(before) != a.s.isTenant(now) || a.s.isTenant(now) && !maps.Equal(before.Projects, now.Projects):
-		return model.Errorf(model.CodeGone, "you have rights in other projects than before; read the state again")
+		return model.Errorf(model.CodeGone, "the projects in which you have rights have changed; read the state again")
 	}
 	return nil
 }
 
-// sees tells whether the client may hear of a change.
+// sees reports whether the client may see a change.
 func (a *standing) sees(e storage.Event) bool { return a.caller == nil || a.s.sees(a.caller, e) }

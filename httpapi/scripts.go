@@ -16,13 +16,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Answers about scripts have the members that the field's pages read, also where something is
-// wrong with the source: that is 400 and no error of ours.
+// Script responses have the members that the platform's web pages read, even if the source has
+// errors. In that case the status is 400, but the body is not in our error format.
 
-// maxSource bounds a source, which every node holds in memory.
+// maxSource limits the size of a source, because every node holds it in memory.
 const maxSource = 1 << 20
 
-// scriptRequest is what all requests about scripts may say.
+// scriptRequest has the fields of all script requests.
 type scriptRequest struct {
 	Source      string `json:"source"`
 	Language    string `json:"language"`
@@ -40,7 +40,7 @@ type scriptRequest struct {
 	InitialState json.RawMessage `json:"initial_state"`
 }
 
-// scriptAnswer is what all answers may say.
+// scriptAnswer has the fields of all script responses.
 type scriptAnswer struct {
 	Success       bool     `json:"success"`
 	DeploymentKey string   `json:"deployment_key,omitempty"`
@@ -52,7 +52,7 @@ type scriptAnswer struct {
 	Message       string   `json:"message,omitempty"`
 }
 
-// script reads the request. named: it must say of which class.
+// script reads the request. With named, the request must name a class.
 func (rq request) script(named bool) (*scripting, scriptRequest, error) {
 	in := scriptRequest{}
 	scripting, err := rq.scripting()
@@ -63,7 +63,7 @@ func (rq request) script(named bool) (*scripting, scriptRequest, error) {
 		return nil, in, errors.Join(err, model.Errorf(codeUnsupportedMediaType, "send application/json"))
 	}
 	if err := json.Unmarshal(rq.ctx.PostBody(), &in); err != nil {
-		return nil, in, invalidField("body", "the body is not the JSON object that is wanted: %v", err)
+		return nil, in, invalidField("body", "the body is not the expected JSON object: %v", err)
 	}
 	in.Language = orElse(in.Language, "typescript")
 	switch {
@@ -87,7 +87,7 @@ func (rq request) script(named bool) (*scripting, scriptRequest, error) {
 	return scripting, in, nil
 }
 
-// build compiles a source. Where that is not possible it answers so, and done is set.
+// build compiles a source. If that fails, it writes the response and sets done.
 func (rq request) build(s *scripting, in scriptRequest) (module []byte, done bool, err error) {
 	ctx, cancel := context.WithCancel(rq.s.base)
 	defer cancel()
@@ -106,7 +106,7 @@ func (rq request) build(s *scripting, in scriptRequest) (module []byte, done boo
 	return nil, true, rq.answerScript(answer)
 }
 
-// answerScript answers 200, or 400 where something is wrong with the source.
+// answerScript responds with 200, or with 400 if the source has errors.
 func (rq request) answerScript(answer scriptAnswer) error {
 	err := rq.answerValue(answer)
 	if err == nil && !answer.Success {
@@ -115,7 +115,7 @@ func (rq request) answerScript(answer scriptAnswer) error {
 	return err
 }
 
-// handleCompileScript says whether a source can be built.
+// handleCompileScript reports whether a source compiles.
 func (s *Server) handleCompileScript(rq request) error {
 	scripting, in, err := rq.script(false)
 	if err != nil {
@@ -128,7 +128,7 @@ func (s *Server) handleCompileScript(rq request) error {
 	return rq.answerScript(scriptAnswer{Success: true, WASMSize: len(module)})
 }
 
-// handleBuildScript builds a source and keeps both.
+// handleBuildScript builds a source, and stores the source and the module.
 func (s *Server) handleBuildScript(rq request) error {
 	scripting, in, err := rq.script(true)
 	if err != nil {
@@ -148,7 +148,7 @@ func (s *Server) handleBuildScript(rq request) error {
 	})
 }
 
-// keepScript keeps a module, and its source with a note of the build.
+// keepScript stores a module, and its source with a record of the build.
 func (rq request) keepScript(s *scripting, in scriptRequest, module []byte) (id string, err error) {
 	if id, err = s.modules.Keep(module); err != nil {
 		return "", err
@@ -184,7 +184,7 @@ func (rq request) readScript(pkg, class string) (script model.Script, found bool
 	return script, found, err
 }
 
-// sourceAnswer is a source as the field's pages read it.
+// sourceAnswer is a source in the format that the platform's web pages read.
 type sourceAnswer struct {
 	Package  string `json:"package"`
 	Function string `json:"function"`
@@ -192,7 +192,7 @@ type sourceAnswer struct {
 	Language string `json:"language"`
 }
 
-// handleGetScript answers with the source of a class, or of the function that runs it.
+// handleGetScript returns the source of a class, or of the function that runs it.
 func (s *Server) handleGetScript(rq request) error {
 	if _, err := rq.scripting(); err != nil {
 		return err
@@ -246,7 +246,7 @@ func (rq request) scriptOfFunction(pkg, function string) (found model.Script, ok
 	return found, ok, err
 }
 
-// testAnswer is what a method did, as the compiler tells it.
+// testAnswer is the result of a method call, as the compiler reports it.
 type testAnswer struct {
 	Success    bool            `json:"success"`
 	Result     json.RawMessage `json:"result,omitempty"`
@@ -285,7 +285,7 @@ func (s *Server) handleTestScript(rq request) error {
 		err = json.Unmarshal(text, &answer)
 	}
 	if err != nil {
-		return &model.Error{Code: model.CodeUnavailable, Message: "the compiler does not run the script: the log has the cause", Err: fmt.Errorf("test a script: %w", err)}
+		return &model.Error{Code: model.CodeUnavailable, Message: "the compiler could not run the script: the log has the cause", Err: fmt.Errorf("test a script: %w", err)}
 	}
 	body, err := json.Marshal(answer)
 	if err != nil {
@@ -294,8 +294,8 @@ func (s *Server) handleTestScript(rq request) error {
 	return rq.answerJSON(fasthttp.StatusOK, append(body, '\n'))
 }
 
-// handleDeployScript builds a source, puts it into its class and deploys that. Of the package
-// nothing else changes.
+// handleDeployScript builds a source, sets it as the code of its class, and deploys the class. The
+// rest of the package is unchanged.
 func (s *Server) handleDeployScript(rq request) error {
 	scripting, in, err := rq.script(true)
 	if err != nil {
@@ -344,8 +344,8 @@ func (s *Server) handleDeployScript(rq request) error {
 	return rq.answerScript(scriptAnswer{Success: true, DeploymentKey: d.Key, ArtifactID: id, ArtifactURL: url, Message: "Script deployed successfully"})
 }
 
-// into puts the class and the function that runs it into a package, in the place of those that
-// are called so.
+// into adds the class and the function that runs it to a package, replacing any with the same
+// names.
 func (in scriptRequest) into(p *model.Package, url string) {
 	key := in.PackageName + "-" + in.ClassKey + "-wasm"
 	function := model.Function{Key: key, FunctionType: model.FunctionWASM, ProvisionConfig: &model.ProvisionConfig{WasmModuleURL: &url}}

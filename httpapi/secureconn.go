@@ -9,9 +9,8 @@ import (
 	"strings"
 )
 
-// secureConn is a connection over TLS. Its lazyConn is above the encryption, not below:
-// whoever looks for the connection under a wrapper, as writeBuffers does, finds the one to
-// which plain text may be written.
+// secureConn is a TLS connection. Its lazyConn sits above the encryption, not below, so code that
+// unwraps the connection, such as writeBuffers, finds the layer that accepts plain text.
 type secureConn struct {
 	*lazyConn
 	session *tls.Conn
@@ -19,13 +18,13 @@ type secureConn struct {
 
 func newSecureConn(c *tls.Conn) *secureConn {
 	lazy := newLazyConn(c)
-	// A write that ended too soon cannot go on: what was encrypted is lost.
+	// A TLS write that timed out early cannot be resumed, because the encrypted data is lost.
 	lazy.write.exact = true
 	return &secureConn{lazyConn: lazy, session: c}
 }
 
-// Handshake is asked for by the library, under the deadlines of a request. A client that
-// speaks plain HTTP is told so, in plain HTTP.
+// Handshake is called by the library, under a request's deadlines. A client that speaks plain HTTP
+// gets an explanation in plain HTTP.
 func (c *secureConn) Handshake() error {
 	err := c.session.Handshake()
 	var header tls.RecordHeaderError
@@ -33,7 +32,7 @@ func (c *secureConn) Handshake() error {
 		const body = `{"error":"this port speaks HTTPS; the URL must begin with https://","code":"invalid"}` + "\n"
 		_, werr := fmt.Fprintf(header.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", contentJSON, len(body), body)
 		if werr == nil {
-			// What is unread when a connection is closed would reset it, and the answer with it.
+			// Closing a connection with unread data would reset it, and the response would be lost.
 			_, _ = io.CopyN(io.Discard, header.Conn, keptBodyBytes)
 		}
 	}
@@ -49,10 +48,11 @@ func looksLikeHTTP(header [5]byte) bool {
 	return false
 }
 
-// ConnectionState tells of the client's certificate. By this method, too, the library knows TLS.
+// ConnectionState exposes the client's certificate. The library also uses this method to detect
+// TLS.
 func (c *secureConn) ConnectionState() tls.ConnectionState { return c.session.ConnectionState() }
 
-// lazyOf finds the lazyConn of a served connection; nil: it has none.
+// lazyOf returns the lazyConn of a served connection, or nil if it has none.
 func lazyOf(c net.Conn) *lazyConn {
 	switch c := c.(type) {
 	case *lazyConn:
@@ -63,7 +63,7 @@ func lazyOf(c net.Conn) *lazyConn {
 	return nil
 }
 
-// tcpOf finds the connection of the system below a lazyConn; nil: it is another one.
+// tcpOf returns the TCP connection below a lazyConn, or nil for other kinds of connections.
 func tcpOf(c net.Conn) *net.TCPConn {
 	if session, ok := c.(*tls.Conn); ok {
 		c = session.NetConn()

@@ -22,27 +22,27 @@ import (
 // Server is the HTTP side of one node. Its methods may be called from many
 // goroutines.
 type Server struct {
-	// cfg is what the server began with, and live what holds of it now (see Reconfigure).
+	// cfg is the initial configuration, and live is the current one (see Reconfigure).
 	cfg     Config
 	live    atomic.Pointer[Config]
 	deps    Deps
 	http    *fasthttp.Server
 	metrics *serverMetrics
-	// unrouted counts what no route matches and what is not HTTP.
+	// unrouted counts requests that match no route or are not valid HTTP.
 	unrouted  *routeMetrics
 	watches   *watchHub
 	conns     connections
 	backups   backupsSeen
 	summaries summaryCache
-	// starting is the store, if that takes time to start; nil: it does not.
+	// starting is the store if it takes time to start, and otherwise nil.
 	starting starter
 	origins  originPolicy
 	guard    *identity.Guard
-	// pages is the directory of other web pages; "": there are none.
+	// pages is the directory of other web pages, or "" if there are none.
 	pages string
-	// gateway is nil where there is none.
+	// gateway is nil if no gateway is configured.
 	gateway *gateway
-	// scripts is nil where there is no compiler.
+	// scripts is nil if no compiler is configured.
 	scripts  *scripting
 	observed observedRefusals
 	public   publicAddress
@@ -52,16 +52,16 @@ type Server struct {
 
 	// restoring is held while a backup is restored through this node.
 	restoring sync.Mutex
-	// rehearsing is held while a change is rehearsed beside this node.
+	// rehearsing is held while this node runs a rehearsal.
 	rehearsing sync.Mutex
 
 	inFlight atomic.Int64
 	waiting  atomic.Int64
 	draining atomic.Bool
-	// lastAnswers: each answer is the last one of its connection.
+	// lastAnswers makes every response close its connection.
 	lastAnswers atomic.Bool
 
-	// base is the parent of all request contexts; stop ends it.
+	// base is the parent of all request contexts; stop cancels it.
 	base context.Context
 	stop context.CancelCauseFunc
 
@@ -70,14 +70,14 @@ type Server struct {
 	shutdownErr error
 }
 
-// keptBodyBytes is how large a body's buffer may be that fasthttp keeps for the
-// next request of the connection. Without a limit, every idle connection would
-// hold on to the largest request and the largest answer it has seen.
+// keptBodyBytes limits the body buffer that fasthttp keeps for a connection's next request. Without
+// a limit, every idle connection would hold on to the largest request and the largest response it
+// has seen.
 const keptBodyBytes = 64 << 10
 
 var errShutdown = errors.New("http server is shutting down")
 
-// New makes a server. It neither listens nor starts anything. cfg must be valid.
+// New returns a server. It neither listens nor starts anything. cfg must be valid.
 func New(cfg Config, deps Deps) *Server {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -107,7 +107,7 @@ func New(cfg Config, deps Deps) *Server {
 	s.Reconfigure(cfg)
 	s.guard = identity.NewGuard(deps.Store, deps.Issuers, time.Now)
 	s.starting, _ = deps.Store.(starter)
-	fasthttp.SetBodySizePoolLimit(keptBodyBytes, keptBodyBytes) // of the process; there is no other way
+	fasthttp.SetBodySizePoolLimit(keptBodyBytes, keptBodyBytes) // applies to the whole process; there is no other way to set it
 	s.http = &fasthttp.Server{
 		Handler:                      s.newRouter(),
 		ErrorHandler:                 s.handleMalformed,
@@ -131,8 +131,8 @@ func New(cfg Config, deps Deps) *Server {
 	return s
 }
 
-// Serve answers requests from l until Shutdown, and then returns nil. It closes
-// l. It may run for several listeners at once; one of crypto/tls serves HTTPS.
+// Serve serves requests from l until Shutdown, and then returns nil. It closes l. It may run for
+// several listeners at once. A crypto/tls listener serves HTTPS.
 func (s *Server) Serve(l net.Listener) error {
 	if !s.conns.listen(l) {
 		return fmt.Errorf("serve http: %w", errors.Join(errShutdown, l.Close()))
@@ -143,35 +143,33 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// SetDraining makes /readyz answer 503, so that load balancers stop sending
-// requests before the server stops taking them.
+// SetDraining makes /readyz return 503, so that load balancers stop sending requests before the
+// server stops accepting them.
 func (s *Server) SetDraining() { s.draining.Store(true) }
 
-// Drain is SetDraining that also sends clients elsewhere: requests are answered as ever,
-// on new connections too, and each answer is the last one of its connection.
+// Drain is like SetDraining, but also moves clients to other nodes: requests are still served, even
+// on new connections, but every response closes its connection.
 func (s *Server) Drain() {
 	s.SetDraining()
 	s.lastAnswers.Store(true)
 }
 
-// forcedClose is how long connections that were closed under their handlers get
-// to notice.
+// forcedClose is how long handlers get to notice that their connections were closed.
 const forcedClose = 2 * time.Second
 
-// Shutdown stops accepting, ends the watch streams with a final event, lets
-// running requests finish until ctx ends, and closes what is left then. It may
-// be called more than once.
+// Shutdown stops accepting connections, closes the watch streams with a final event, lets running
+// requests finish until ctx is done, and then closes the rest. It may be called more than once.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.shutdown.Do(func() {
 		s.SetDraining()
 		s.conns.closeListeners()
-		// Streams and waits never end by themselves, so they are told first;
-		// plain requests have their own deadlines and are left to finish.
+		// Streams and waits never finish by themselves, so stop them first. Plain requests have
+		// their own deadlines and are left to finish.
 		s.watches.close()
 		s.linger(ctx)
 		err := s.http.ShutdownWithContext(ctx)
 		if errors.Is(err, net.ErrClosed) {
-			err = nil // the listener, which is what was asked for
+			err = nil // the listener is already closed, as intended
 		}
 		s.stop(errShutdown)
 		defer s.gateway.close()
@@ -183,16 +181,15 @@ func (s *Server) Shutdown(ctx context.Context) error {
 			cancel()
 		}
 		if werr := s.watches.wait(ctx); werr != nil {
-			err = errors.Join(err, fmt.Errorf("end watch streams: %w", werr))
+			err = errors.Join(err, fmt.Errorf("close watch streams: %w", werr))
 		}
 		s.shutdownErr = err
 	})
 	return s.shutdownErr
 }
 
-// linger lets clients that are busy end their connections themselves: each learns
-// from its next answer that it is the last one. What they send into a connection that
-// is closed meanwhile would be lost.
+// linger lets active clients close their own connections: each client's next response tells it to
+// close. If the server closed a connection first, a request in transit would be lost.
 func (s *Server) linger(ctx context.Context) {
 	s.lastAnswers.Store(true)
 	timer := time.NewTimer(s.cfg.Linger)
@@ -204,7 +201,7 @@ func (s *Server) linger(ctx context.Context) {
 	}
 }
 
-// noteConn follows the state of connections.
+// noteConn tracks the state of connections.
 func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	switch state {
 	case fasthttp.StateNew:
@@ -220,8 +217,8 @@ func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	}
 }
 
-// libraryLogger hands what fasthttp logs to slog. These are failures of single
-// connections, so they are of no interest to an operator.
+// libraryLogger passes fasthttp's log output to slog. It concerns failures of single connections,
+// which are of no interest to an operator.
 type libraryLogger struct{ logger *slog.Logger }
 
 func (l *libraryLogger) Printf(format string, args ...any) {

@@ -9,20 +9,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// sessionAnswer tells a client who it is taken for, so that it offers only what would be done.
+// sessionAnswer tells a client its identity and rights, so that it offers only actions that are
+// allowed.
 type sessionAnswer struct {
-	// Principal is empty where nobody is asked who he is.
+	// Principal is empty if callers are not authenticated.
 	Principal string     `json:"principal"`
 	Role      model.Role `json:"role"`
-	// SignedIn: a cookie says who he is, which ends when he signs out.
+	// SignedIn is true if a cookie identifies the caller. Signing out ends that session.
 	SignedIn bool `json:"signed_in"`
-	// Projects are those that he has roles in, where he has none for all: the rest is not shown.
+	// Projects lists the caller's projects, if the caller has no role for all projects. Other
+	// projects are hidden.
 	Projects []string `json:"projects,omitempty"`
-	// Needs names the role that a change of each kind takes, where the caller lacks it.
+	// Needs lists the required role for each kind of change that the caller may not make.
 	Needs map[string]model.Role `json:"needs"`
 }
 
-// changeable are the kinds of changes that a session tells of.
+// changeable lists the kinds of changes that a session reports on.
 var changeable = map[string]access.Resource{
 	"packages": access.Packages, "deployments": access.Deployments, "clusters": access.Clusters, "nodes": access.Nodes, "backups": access.Backups,
 	"state": access.State,

@@ -14,53 +14,55 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// One caller must not take what all need. Who he is decides, so this comes after permit: his
-// principal where callers are known, else his address.
+// One caller must not use up the capacity that all callers need. The limits depend on the caller's
+// identity, so they are checked after permit. The identity is the principal if callers are
+// authenticated, and otherwise the address.
 //
-//   - server.rates bounds how often he asks; the default is no bound.
-//   - With auth.mode: enforce he holds at most a quarter of the places for requests, for
-//     waiting and for watch streams.
-//   - Who shows credentials that are wrong may not go on and on: each costs a look at the
-//     store, or the check of a signature.
+//   - server.rates limits a caller's request rate; the default is no limit.
+//   - With auth.mode: enforce, a caller holds at most a quarter of the slots for requests,
+//     for waiting and for watch streams.
+//   - Invalid credentials are rate-limited, because each attempt costs a read of the store
+//     or a signature check.
 
 const (
-	// sharesOfAll is into how many parts the places of a node are divided: one caller has at
+	// sharesOfAll is the number of parts that a node's slots are divided into. One caller gets at
 	// most one part.
 	sharesOfAll = 4
-	// maxShares bounds how many callers are known. All further ones share one share.
+	// maxShares limits how many callers are tracked. All further callers use one common share.
 	maxShares = 16 << 10
-	// wrongPerSecond and wrongAtOnce bound the wrong credentials of one address.
+	// wrongPerSecond and wrongAtOnce are the rate and burst of invalid credentials allowed per
+	// address.
 	wrongPerSecond, wrongAtOnce = 10, 100
 )
 
-// share is what one caller uses.
+// share tracks the resources that one caller uses.
 type share struct {
-	// reads and writes are nil until there is a bound.
+	// reads and writes are nil until a limit is set.
 	reads, writes atomic.Pointer[rate.Limiter]
 	wrong         *rate.Limiter
-	// handled, waiting and watching are the places that he holds.
+	// handled, waiting and watching count the slots that the caller holds.
 	handled, waiting, watching atomic.Int64
 }
 
 func newShare() *share { return &share{wrong: rate.NewLimiter(wrongPerSecond, wrongAtOnce)} }
 
-// isIdle tells that nothing is lost when the share is forgotten.
+// isIdle reports whether the share can be dropped without losing state.
 func (s *share) isIdle(now time.Time) bool {
 	full := func(l *rate.Limiter) bool { return l == nil || l.TokensAt(now) >= float64(l.Burst()) }
 	return s.handled.Load() == 0 && s.waiting.Load() == 0 && s.watching.Load() == 0 && full(s.reads.Load()) && full(s.writes.Load()) && full(s.wrong)
 }
 
-// shares are those of all callers.
+// shares holds the shares of all callers.
 type shares struct {
-	mu sync.RWMutex // guards of
+	mu sync.RWMutex // guards the field "of"
 	of map[string]*share
-	// rest is for who comes when there are too many.
+	// rest is the common share for callers beyond maxShares.
 	rest *share
 }
 
 func newShares() *shares { return &shares{of: map[string]*share{}, rest: newShare()} }
 
-// find returns the share of who.
+// find returns a caller's share.
 func (s *shares) find(who string) *share {
 	s.mu.RLock()
 	found := s.of[who]
@@ -89,8 +91,8 @@ func (s *shares) find(who string) *share {
 	return found
 }
 
-// takeShare refuses a request of somebody who has his share already. The share that it
-// returns, if any, holds a place for the request until leave.
+// takeShare refuses a request if the caller's share is used up. If it returns a share, that share
+// holds a slot for the request until leave is called.
 func (s *Server) takeShare(rq request, r *servedRoute) (*share, error) {
 	cfg := s.live.Load()
 	perSecond := cfg.Rates.Reads
@@ -106,7 +108,7 @@ func (s *Server) takeShare(rq request, r *servedRoute) (*share, error) {
 		who, credential = caller.Principal, caller.Credential
 	}
 	if credential == credentialSocket {
-		return nil, nil // he is there to mend things
+		return nil, nil // the node's owner is here to fix problems
 	}
 	if who == "" {
 		who = networkOf(s.clientAddr(rq.ctx)).String()
@@ -115,7 +117,7 @@ func (s *Server) takeShare(rq request, r *servedRoute) (*share, error) {
 	if mine.handled.Add(1) > part(cfg.MaxInFlight) && fair {
 		mine.leave()
 		s.metrics.throttled.Inc()
-		return nil, model.Errorf(model.CodeThrottled, "%s has a quarter of all requests that this node handles at once (server.max_in_flight is %d); try again", who, cfg.MaxInFlight)
+		return nil, model.Errorf(model.CodeThrottled, "%s already uses a quarter of this node's concurrent requests (server.max_in_flight is %d); try again", who, cfg.MaxInFlight)
 	}
 	if perSecond == 0 {
 		return mine, nil
@@ -127,30 +129,30 @@ func (s *Server) takeShare(rq request, r *servedRoute) (*share, error) {
 	if !rq.mayAsk(bounded(limiter, perSecond), perSecond) {
 		mine.leave()
 		s.metrics.throttled.Inc()
-		return nil, model.Errorf(model.CodeThrottled, "%s sends more than %d of such requests a second (server.rates)", who, perSecond)
+		return nil, model.Errorf(model.CodeThrottled, "%s sends more than %d such requests a second (server.rates)", who, perSecond)
 	}
 	return mine, nil
 }
 
-// part is the largest number of places that one caller may have.
+// part returns the most slots that one caller may hold.
 func part(places int) int64 { return max(1, int64(places/sharesOfAll)) }
 
-// leave gives the place of a request back.
+// leave releases a request's slot.
 func (s *share) leave() {
 	if s != nil {
 		s.handled.Add(-1)
 	}
 }
 
-// Headers that tell a caller what is left of his rate.
+// Headers that report how much of the caller's rate limit is left.
 const (
 	headerRateLimit     = "Ratelimit-Limit"
 	headerRateRemaining = "Ratelimit-Remaining"
 	headerRateReset     = "Ratelimit-Reset"
 )
 
-// bounded returns a caller's limiter, a new one when the setting was another. A second's worth
-// may come at once.
+// bounded returns a caller's limiter, and replaces it if the setting has changed. The burst is one
+// second's worth of requests.
 func bounded(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
 	for {
 		l := at.Load()
@@ -161,7 +163,7 @@ func bounded(at *atomic.Pointer[rate.Limiter], perSecond int) *rate.Limiter {
 	}
 }
 
-// mayAsk takes one of a caller's requests of this second, and tells him what is left.
+// mayAsk counts one request against the caller's rate limit, and reports the remainder in headers.
 func (rq request) mayAsk(l *rate.Limiter, perSecond int) bool {
 	ok := l.Allow()
 	left := max(0, l.Tokens())
@@ -172,14 +174,14 @@ func (rq request) mayAsk(l *rate.Limiter, perSecond int) bool {
 	return ok
 }
 
-// wrongOf is how often the sender of a request has shown wrong credentials, or an error when
-// that was too often.
+// wrongOf returns the limiter for invalid credentials from the request's address, or an error if
+// its limit is exceeded.
 func (s *Server) wrongOf(rq request) (*rate.Limiter, error) {
 	from := networkOf(s.clientAddr(rq.ctx)).String()
 	wrong := s.shares.find(from).wrong
 	if s.cfg.Auth == config.AuthEnforce && wrong.Tokens() < 1 {
 		s.metrics.throttled.Inc()
-		return nil, model.Errorf(model.CodeThrottled, "%s has shown too many wrong credentials; try again", from)
+		return nil, model.Errorf(model.CodeThrottled, "%s has sent too many wrong credentials; try again", from)
 	}
 	return wrong, nil
 }

@@ -19,27 +19,29 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// Snapshots makes backups and restores them. Errors are *model.Error, or defects.
+// Snapshots creates and restores backups. Any error that is not a *model.Error is a bug.
 type Snapshots interface {
 	// Save writes a backup to w; begin gets its header first.
 	Save(ctx context.Context, w io.Writer, consistency storage.Consistency, begin func(backup.Header) error) error
-	// Restore replaces the state of the cluster.
+	// Restore replaces the state of the control plane.
 	Restore(ctx context.Context, file io.ReadSeeker, opts backup.RestoreOptions) (backup.Header, storage.Result, error)
-	// List tells what is at the destinations of scheduled backups, the newest first;
-	// Run makes one there now. Errors: failed_precondition where there is none.
+	// List returns the backups at the scheduled destinations, newest first. Run creates one there
+	// now. Errors: failed_precondition if there is no destination.
 	List(ctx context.Context) ([]model.StoredBackup, error)
 	Run(ctx context.Context) ([]model.StoredBackup, error)
-	// Interval is the time between scheduled backups; 0: there are none.
+	// Interval returns the time between scheduled backups, or 0 if none are scheduled.
 	Interval() time.Duration
-	// Destinations are the places where Run and the schedule put them, without credentials.
+	// Destinations returns where Run and the schedule store backups, without credentials.
 	Destinations() []string
-	// Running tells how far the backup has come that this node is making; nil: it makes none.
+	// Running returns the progress of the backup that this node is creating, or nil if there is
+	// none.
 	Running() *model.RunningBackup
 }
 
 const (
 	snapshotPath = "/api/v1/cluster/snapshot"
-	// restoreTimeout bounds a restore and snapshotTimeout the transfer of a backup.
+	// restoreTimeout is the timeout for a restore, and snapshotTimeout for the transfer of a
+	// backup.
 	restoreTimeout  = 15 * time.Minute
 	snapshotTimeout = time.Hour
 
@@ -48,7 +50,7 @@ const (
 	headerContent = "X-Oprc-Content-Digest"
 )
 
-// limitsOf gives the bodies of backups limits of their own, and those that are passed on.
+// limitsOf sets separate body limits for backups and for requests to the gateway.
 func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
 	if bytes.HasPrefix(path, []byte(gatewayPath)) && s.gateway != nil {
@@ -65,14 +67,14 @@ func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig
 
 func (rq request) snapshots() (Snapshots, error) {
 	if rq.s.deps.Snapshots == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node makes no backups")
+		return nil, model.Errorf(model.CodeFailedPrecondition, "this node does not create backups")
 	}
 	return rq.s.deps.Snapshots, nil
 }
 
-// stillAllowed looks at the caller's rights as the cluster has them. Backups are read and restored
-// without the views of requests, which look at them, and this node may not have heard yet that
-// they were taken away.
+// stillAllowed checks the caller's rights in a view, as fresh as opts asks. Backups are read and
+// restored outside the request views that normally check rights, and this node may not have seen a
+// revocation yet.
 func (rq request) stillAllowed(opts storage.ReadOptions) error {
 	if rq.s.cfg.Auth != config.AuthEnforce {
 		return nil
@@ -81,8 +83,8 @@ func (rq request) stillAllowed(opts storage.ReadOptions) error {
 	return err
 }
 
-// handleSaveSnapshot streams a backup. What goes wrong after the first byte breaks the
-// connection; the file ends in a checksum.
+// handleSaveSnapshot streams a backup. An error after the first byte aborts the connection. The
+// file ends in a checksum.
 func (s *Server) handleSaveSnapshot(rq request) error {
 	snapshots, err := rq.snapshots()
 	if err != nil {
@@ -133,7 +135,7 @@ func (s *Server) handleSaveSnapshot(rq request) error {
 	}
 }
 
-// snapshotStream is the body of an answer. Each piece has a write deadline of its own.
+// snapshotStream is a response body in which each piece has its own write deadline.
 type snapshotStream struct {
 	*io.PipeReader
 	conn     net.Conn
@@ -151,7 +153,7 @@ func (s *snapshotStream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close ends the backup, and returns when it has.
+// Close stops the backup and waits for it.
 func (s *snapshotStream) Close() error {
 	s.cancel()
 	err := s.PipeReader.Close()
@@ -159,7 +161,7 @@ func (s *snapshotStream) Close() error {
 	return err
 }
 
-// restoreAnswer tells what was restored.
+// restoreAnswer describes what was restored.
 type restoreAnswer struct {
 	Status      string            `json:"status"`
 	Index       uint64            `json:"index"`
@@ -169,7 +171,7 @@ type restoreAnswer struct {
 	Documents   map[string]uint64 `json:"documents"`
 }
 
-// handleRestoreSnapshot replaces the cluster's state by that of the backup in the body.
+// handleRestoreSnapshot replaces the control plane's state with the backup in the body.
 func (s *Server) handleRestoreSnapshot(rq request) error {
 	snapshots, err := rq.snapshots()
 	if err != nil {
@@ -205,19 +207,19 @@ func (s *Server) handleRestoreSnapshot(rq request) error {
 	})
 }
 
-// isAdmin tells whether an admin asks, and not somebody who may do the same only because
-// nothing is guarded.
+// isAdmin reports whether the caller is a real admin, and not merely allowed because access control
+// is off.
 func (rq request) isAdmin() bool {
 	c := callerOf(rq.ctx)
 	return c != nil && c.Rights.Has(access.State, access.Write)
 }
 
-// handleListSnapshots tells what scheduled backups there are.
+// handleListSnapshots lists the scheduled backups.
 func (s *Server) handleListSnapshots(rq request) error {
 	return rq.answerBackups(s.live.Load().RequestTimeout, Snapshots.List)
 }
 
-// handleRunSnapshot makes a backup now, where the scheduled ones go.
+// handleRunSnapshot creates a backup now, at the destinations of scheduled backups.
 func (s *Server) handleRunSnapshot(rq request) error {
 	defer s.backups.forget()
 	return rq.answerBackups(restoreTimeout, Snapshots.Run)

@@ -5,14 +5,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// starter is a store that is not of use at once when it was opened. Starting says
-// why it is not yet, and "" from then on, for good. It must answer at once.
+// starter is a store that is not usable immediately after it is opened. Starting returns the reason
+// until the store is usable, and "" forever after. It must not block.
 type starter interface{ Starting() string }
 
-// started refuses what this node can answer only once it has started: its clients
-// have other nodes, and should not wait for this one until their deadline. A node
-// that served and lost its leader holds requests instead, because an election is
-// over sooner than a client comes back.
+// started refuses requests that this node can serve only after it has started. Clients can use
+// other nodes, and should not wait for this one until their deadline. A node that was serving and
+// lost its leader holds requests instead, because an election finishes sooner than a client
+// retries.
 func (s *Server) started() error {
 	if s.starting == nil {
 		return nil
@@ -23,7 +23,7 @@ func (s *Server) started() error {
 	return nil
 }
 
-// startedFor is started for a read: what is stored here can always be had.
+// startedFor is like started, for a read. A stale read of the local state is always possible.
 func (s *Server) startedFor(opts storage.ReadOptions) error {
 	if opts.Consistency == storage.Stale {
 		return nil

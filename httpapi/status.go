@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Codes of errors that only HTTP knows.
+// Error codes that exist only in the HTTP layer.
 const (
 	codeMethodNotAllowed     model.Code = "method_not_allowed"
 	codeUnsupportedMediaType model.Code = "unsupported_media_type"
@@ -15,8 +15,8 @@ const (
 	codeNotImplemented       model.Code = "not_implemented"
 )
 
-// statusOf is the one table from error code to HTTP status. A test holds it
-// equal to the codes of model.
+// statusOf is the only mapping from error code to HTTP status. A test checks it against the codes
+// in model.
 var statusOf = map[model.Code]int{
 	model.CodeInvalid:            fasthttp.StatusBadRequest,
 	model.CodeUnauthenticated:    fasthttp.StatusUnauthorized,
@@ -44,8 +44,8 @@ var statusOf = map[model.Code]int{
 	codeNotImplemented:       fasthttp.StatusNotImplemented,
 }
 
-// status returns the HTTP status of a code; one that is not in the table is a
-// defect, and 500.
+// status returns the HTTP status for a code. A code that is missing from the table is a bug, and
+// gets 500.
 func status(code model.Code) int {
 	if s, ok := statusOf[code]; ok {
 		return s

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// answerStream answers with a body whose length is not known before it ends, and closes
-// it. The body extends the write deadline as it goes on.
+// answerStream responds with a body of unknown length, and closes it. The body extends the write
+// deadline as it progresses.
 //
-// HTTP/1.0, which proxies speak to what is behind them unless told otherwise, has no
-// chunks: there the end of the connection is the end of the body. So that a body which
-// broke off does not look whole, its connection is reset.
+// By default, proxies use HTTP/1.0 for their backends. It has no chunks, so the body ends when the
+// connection closes. If the body breaks off, the connection is reset so that the body does not look
+// complete.
 func (rq request) answerStream(body io.ReadCloser) error {
 	if rq.ctx.Request.Header.IsHTTP11() || rq.ctx.IsHead() {
 		rq.ctx.Response.SetBodyStream(body, -1)
@@ -34,13 +34,13 @@ func (rq request) answerStream(body io.ReadCloser) error {
 		rq.s.deps.Logger.Debug("answer broken off", "err", err)
 		resetOnClose(conn)
 	}
-	// All is written: the library is to do nothing more than close the connection.
+	// Everything is written, so the library only has to close the connection.
 	rq.ctx.HijackSetNoResponse(true)
 	rq.ctx.Hijack(func(net.Conn) {})
 	return nil
 }
 
-// resetOnClose makes the end of a connection look like the failure that it is.
+// resetOnClose makes closing a connection look like a failure to the client.
 func resetOnClose(conn net.Conn) {
 	if c := lazyOf(conn); c != nil {
 		conn = c.Conn
@@ -49,14 +49,14 @@ func resetOnClose(conn net.Conn) {
 	if c == nil {
 		return
 	}
-	_ = c.SetLinger(0) // fails on a connection that has ended already
+	_ = c.SetLinger(0) // fails on a connection that is already closed
 	if _, secure := conn.(*tls.Conn); secure {
-		_ = c.Close() // TLS would say goodbye first, as after a whole body
+		_ = c.Close() // TLS would first send close_notify, as after a complete body
 	}
 }
 
-// flushOld makes the library send the answer to an HTTP/1.0 request at once, also when
-// another request waits in the same connection: answerStream writes past what it holds back.
+// flushOld makes the library send the response to an HTTP/1.0 request immediately, even if another
+// request is queued on the same connection. answerStream bypasses the library's buffer.
 func (rq request) flushOld() {
 	if rq.ctx.Request.Header.IsHTTP11() {
 		return

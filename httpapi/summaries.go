@@ -11,15 +11,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Views of a deployment, as ?view= names them.
+// Values of ?view= for a deployment.
 const (
 	viewFull    = "full"
 	viewSummary = "summary"
 	viewYAML    = "yaml"
 )
 
-// summaryPages is how many times longer a page of summaries may be than one of documents:
-// a summary has a tenth of their size.
+// summaryPages multiplies the page size for summaries, because a summary is a tenth of the size of
+// a document.
 const summaryPages = 20
 
 // queryView reads ?view=, which is one of views; the first is the default.
@@ -37,19 +37,19 @@ func (rq request) queryView(views ...string) (string, error) {
 	return "", invalidField(name, "query parameter %s must be %s, not %q", name, strings.Join(views, " or "), printable([]byte(text)))
 }
 
-// keptSummaries is how many summaries are kept, twice at most: somewhat more than the
-// longest page of them has.
+// keptSummaries is the size of one cache generation; the cache holds at most two. It is somewhat
+// more than the longest page of summaries.
 const keptSummaries = 24_000
 
-// summaryCache keeps the summaries that lists and streams have shown. To make one the whole
-// document is decoded, and a list of ten thousand changes little from one reader to the
-// next. What was not asked for during two fillings is dropped.
+// summaryCache caches the summaries that lists and streams have returned. Building a summary
+// decodes the whole document, and a list of ten thousand changes little between readers. A summary
+// that goes unused while the cache fills twice is dropped.
 type summaryCache struct {
 	mu         sync.Mutex
 	young, old map[[sha256.Size]byte][]byte
 }
 
-// of is the summary of a stored deployment, as JSON. It must not be modified.
+// of returns the summary of a stored deployment, as JSON. The caller must not modify it.
 func (c *summaryCache) of(doc []byte) ([]byte, error) {
 	sum := sha256.Sum256(doc)
 	if summary := c.find(sum); summary != nil {
@@ -102,11 +102,11 @@ func (c *summaryCache) append(dst, doc []byte) ([]byte, error) {
 	return append(append(dst, itemSeparator...), summary...), nil
 }
 
-// watchView is how a stream shows what it sends, besides the kinds that it is for.
+// watchView holds a stream's display options, apart from its kinds.
 type watchView struct {
-	// summaries: deployments come as summaries.
+	// summaries sends deployments as summaries.
 	summaries bool
-	// deployment, when not empty, is the only one whose units and revisions are sent.
+	// deployment, if not empty, is the only deployment whose units and revisions are sent.
 	deployment string
 }
 
@@ -120,7 +120,7 @@ func (rq request) watchView() (watchView, error) {
 	return watchView{summaries: view == viewSummary, deployment: deployment}, err
 }
 
-// wants tells whether an event is for the stream, as far as its kind does not say.
+// wants reports whether an event belongs in the stream, apart from the check of its kind.
 func (v watchView) wants(e storage.Event) bool {
 	if v.deployment == "" || e.Kind != storage.KindUnit && e.Kind != storage.KindRevision {
 		return true
@@ -129,7 +129,7 @@ func (v watchView) wants(e storage.Event) bool {
 	return ours && strings.HasPrefix(rest, "/")
 }
 
-// shortens tells whether the stream shows an event in its short form.
+// shortens reports whether the stream sends an event in its short form.
 func (v watchView) shortens(e storage.Event) bool {
 	return v.summaries && e.Kind == storage.KindDeployment && e.Document != nil
 }

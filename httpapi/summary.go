@@ -10,40 +10,40 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// platformSummary is what concerns everybody and belongs to no single document.
+// platformSummary is the platform-wide state that belongs to no single document.
 type platformSummary struct {
 	Failover failoverSummary `json:"failover"`
 	Backup   backupSummary   `json:"backup"`
 }
 
 type failoverSummary struct {
-	// Braked: most clusters look lost, so nothing is evicted.
+	// Braked is true if most clusters appear lost, so nothing is evicted.
 	Braked bool `json:"braked"`
-	// Since and Message are of the event that told it.
+	// Since and Message come from the event that reported it.
 	Since   *time.Time `json:"since,omitempty"`
 	Message string     `json:"message,omitempty"`
 }
 
 type backupSummary struct {
-	// Scheduled: backups are made without anybody asking for them.
+	// Scheduled is true if backups are created automatically.
 	Scheduled bool `json:"scheduled"`
-	// Destinations are where they go; none: no backup can be made.
+	// Destinations lists where backups are stored. If it is empty, no backup can be created.
 	Destinations []string `json:"destinations"`
-	// ClusterID tells the backups of this control plane from others at the same place.
+	// ClusterID distinguishes this control plane's backups from others at the same destination.
 	ClusterID string `json:"cluster_id,omitempty"`
-	// NewestAt is when the newest one of this control plane was made, NextAt when the next is
-	// due. One that is due now has no time.
+	// NewestAt is when this control plane's newest backup was created, and NextAt is when the next
+	// is due. NextAt is unset if a backup is due now.
 	NewestAt    *time.Time `json:"newest_at,omitempty"`
 	NewestBytes int64      `json:"newest_bytes,omitempty"`
 	NextAt      *time.Time `json:"next_at,omitempty"`
-	// Running is the one that the node which answers is making.
+	// Running is the backup that the responding node is creating.
 	Running *model.RunningBackup `json:"running,omitempty"`
-	// LastError says why backups fail, since FailingSince, or why nobody can tell.
+	// LastError explains why backups have failed since FailingSince, or why their state is unknown.
 	LastError    string     `json:"last_error,omitempty"`
 	FailingSince *time.Time `json:"failing_since,omitempty"`
 }
 
-// handleSummary answers what an operator wants to know of the platform as a whole.
+// handleSummary returns an operator's overview of the whole platform.
 func (s *Server) handleSummary(rq request) error {
 	opts, err := rq.readOptions()
 	if err != nil {
@@ -67,7 +67,7 @@ func (s *Server) handleSummary(rq request) error {
 	return rq.answerValue(answer)
 }
 
-// newestEvent returns the newest event that has one of the reasons; nil: there is none.
+// newestEvent returns the newest event with one of the reasons, or nil.
 func newestEvent(r storage.Reader, q storage.EventQuery, reasons ...string) (found *model.Event, err error) {
 	q.NewestFirst = true
 	err = storage.ListEvents(r, q, func(e model.Event, _ []byte) (bool, error) {
@@ -83,22 +83,22 @@ func newestEvent(r storage.Reader, q storage.EventQuery, reasons ...string) (fou
 }
 
 const (
-	// backupsKept is for how long it is believed what was last seen of the backups: they
-	// are elsewhere, and many may ask.
+	// backupsKept is how long the state of the backups is cached. They are remote, and many clients
+	// may ask.
 	backupsKept = 30 * time.Second
-	// backupsPatience is how long their place may take to answer.
+	// backupsPatience is the timeout for listing their destinations.
 	backupsPatience = 2 * time.Second
 )
 
-// backupsSeen is what was last seen of the backups.
+// backupsSeen caches the state of the backups.
 type backupsSeen struct {
 	mu   sync.Mutex
 	at   time.Time
 	last backupSummary
 }
 
-// look returns what there is to tell of the backups. Who comes while others look waits for
-// what they see.
+// look returns the state of the backups. Concurrent callers wait for the running check and share
+// its result.
 func (b *backupsSeen) look(s *Server) (backupSummary, error) {
 	if s.deps.Snapshots == nil {
 		return backupSummary{Destinations: []string{}}, nil
@@ -115,23 +115,23 @@ func (b *backupsSeen) look(s *Server) (backupSummary, error) {
 		b.at, b.last = time.Now(), now
 	}
 	seen := b.last
-	seen.Running = s.deps.Snapshots.Running() // what changes while one looks
+	seen.Running = s.deps.Snapshots.Running() // never cached, because it changes constantly
 	return seen, nil
 }
 
-// forget has the next one look again.
+// forget invalidates the cache.
 func (b *backupsSeen) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.at = time.Time{}
 }
 
-// judge finds out from all backups, the newest first, how old those of this control plane are.
-// Others may keep theirs at the same place. One that bears a time to come is of a clock that was
-// ahead, and the schedule goes on without it.
+// judge computes the age of this control plane's backups from the list of all backups, newest
+// first. Other control planes may use the same destination. A backup dated in the future comes from
+// a clock that was ahead, and the schedule ignores it.
 func (b *backupSummary) judge(list []model.StoredBackup, interval time.Duration) {
 	newest, soon := map[string]time.Time{}, time.Now().Add(time.Minute)
-	var oldest time.Time // of the newest ones of each place
+	var oldest time.Time // the oldest among each destination's newest backup
 	for _, stored := range list {
 		if _, known := newest[stored.Destination]; known || stored.ClusterID != b.ClusterID || stored.CreatedAt.After(soon) {
 			continue
@@ -155,15 +155,15 @@ func (s *Server) lookAtBackups(ctx context.Context) (backupSummary, error) {
 	list, err := s.deps.Snapshots.List(ctx)
 	switch {
 	case err != nil && model.CodeOf(err) == model.CodeFailedPrecondition:
-		return seen, nil // there is no place for any
+		return seen, nil // no destination is configured
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		seen.LastError = "the place of the backups does not answer"
+		seen.LastError = "the backup destination does not respond"
 	case err != nil:
 		seen.LastError = err.Error()
 	default:
 		seen.judge(list, interval)
 	}
-	// The time above was for the backups' place only; what this node knows is at hand.
+	// The timeout above was only for the backup destination. This read is local.
 	_, err = s.deps.Store.View(s.base, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		event, err := newestEvent(r, storage.EventQuery{Kind: model.EventAboutNode}, model.EventBackupFailed, model.EventBackupRecovered)
 		if err == nil && event != nil && event.Reason == model.EventBackupFailed && seen.Scheduled {

@@ -11,11 +11,11 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// nextTag cuts the first entity tag off the list in If-Match or If-None-Match. version is
-// 0 where the tag is none of ours.
+// nextTag cuts the first entity tag off the list in If-Match or If-None-Match. version is 0 if the
+// tag is not one of ours.
 //
-// Proxies that compress answers mark the tags that pass: W/"7", "7-gzip", "7;br". What
-// they stand for is the same document.
+// Proxies that compress responses modify the tags: W/"7", "7-gzip", "7;br". These still refer to
+// the same document.
 func nextTag(list []byte) (version uint64, rest []byte) {
 	tag, rest, _ := bytes.Cut(list, []byte(","))
 	tag = bytes.TrimPrefix(bytes.TrimSpace(tag), []byte("W/"))
@@ -25,7 +25,7 @@ func nextTag(list []byte) (version uint64, rest []byte) {
 			tag = tag[:i]
 		}
 	}
-	const digits = 19 // of any number that fits
+	const digits = 19 // enough for any number that fits
 	if len(tag) == 0 || len(tag) > digits {
 		return 0, rest
 	}
@@ -38,7 +38,8 @@ func nextTag(list []byte) (version uint64, rest []byte) {
 	return version, rest
 }
 
-// isCoding reports what proxies put behind a tag: separators and the name of a coding.
+// isCoding reports whether mark is a suffix that proxies add to a tag: separators and the name of a
+// content coding.
 func isCoding(mark []byte) bool {
 	name := bytes.TrimLeft(mark, "-;")
 	return len(name) > 0 && !bytes.ContainsFunc(name, func(r rune) bool { return r < 'a' || r > 'z' })
@@ -60,14 +61,15 @@ func matchesTag(header []byte, version uint64) bool {
 
 // precondition is what If-Match and If-None-Match ask for.
 type precondition struct {
-	// version, when not 0, is the resource version that must be present; others would
-	// do as well.
+	// version, if not 0, is the resource version that must be current. Any version in others is
+	// also accepted.
 	version uint64
 	others  []uint64
 	// exists is set by If-Match: *, absent by If-None-Match: *.
 	exists, absent bool
-	// taken is the version that was there although there was to be none. The store refuses it, and
-	// not who looked before: it knows a request that is sent again, and has made what is there.
+	// taken is the version that exists although the request requires that none does. The store
+	// makes the refusal, not this earlier check, because the store recognizes a retried request
+	// that created the document itself.
 	taken uint64
 }
 
@@ -99,8 +101,8 @@ func (rq request) precondition() (precondition, error) {
 	return pre, nil
 }
 
-// on settles what only the present document can tell: which of several versions is
-// there, and whether there is one. It is stored under prefix and name.
+// on resolves the parts of the precondition that depend on the current document: which of several
+// versions it has, and whether it exists. The document is stored under prefix and name.
 func (p precondition) on(rq request, prefix, name string) (precondition, error) {
 	if len(p.others) == 0 && !p.absent {
 		return p, nil
@@ -124,7 +126,7 @@ func (p precondition) on(rq request, prefix, name string) (precondition, error) 
 	return p, nil
 }
 
-// pick returns the present version if it is among those asked for, and else one that
+// pick returns the current version if it is one of the requested versions, and otherwise one that
 // will not match.
 func (p precondition) pick(present uint64) uint64 {
 	if slices.Contains(p.others, present) {
@@ -139,7 +141,7 @@ func (p precondition) mode(mode storage.PutMode) (storage.PutMode, error) {
 	case p.exists && mode == storage.Create:
 		return mode, model.Errorf(model.CodeFailedPrecondition, "header If-Match: * needs an existing resource, and this request creates one")
 	case p.absent && mode == storage.Update:
-		return mode, model.Errorf(model.CodeFailedPrecondition, "header If-None-Match: * needs that there is none, and this request updates one")
+		return mode, model.Errorf(model.CodeFailedPrecondition, "header If-None-Match: * requires that the resource does not exist, but this request updates one")
 	case p.exists:
 		return storage.Update, nil
 	case p.absent:
@@ -148,17 +150,17 @@ func (p precondition) mode(mode storage.PutMode) (storage.PutMode, error) {
 	return mode, nil
 }
 
-// explain turns "not found" into the 412 that If-Match: * stands for, and "exists" into that of
+// explain turns "not found" into the 412 for If-Match: *, and "exists" into the 412 for
 // If-None-Match: *.
 func (p precondition) explain(err error) error {
 	e := asModelError(err)
 	if p.taken != 0 && e.Code == model.CodeConflict {
 		return &model.Error{
 			Code:    model.CodeFailedPrecondition,
-			Message: fmt.Sprintf("header If-None-Match: * needs that there is none, and it exists with resource version %d", p.taken), Err: err,
+			Message: fmt.Sprintf("header If-None-Match: * requires that the resource does not exist, but it exists with resource version %d", p.taken), Err: err,
 		}
 	}
-	// A not_found that names a field is about something else that is missing.
+	// A not_found that names a field refers to some other missing object.
 	if p.exists && e.Code == model.CodeNotFound && len(e.Problems) == 0 {
 		return &model.Error{Code: model.CodeFailedPrecondition, Message: "header If-Match: * needs an existing resource: " + e.Message, Err: err}
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// warnTargets tells of targets that name no cluster and no environment. Such a deployment is
-// stored, since the cluster may come later; but who misspelt one should hear of it. index is that
-// of a write of these deployments.
+// warnTargets warns about targets that match no cluster or environment. Such a deployment is still
+// stored, because the cluster may be added later, but a user who made a typo should be told. index
+// is the log index of a write of these deployments.
 func (rq request) warnTargets(index uint64, stored ...storage.PutDeployment) {
 	var targets []string
 	for _, d := range stored {
@@ -20,7 +20,7 @@ func (rq request) warnTargets(index uint64, stored ...storage.PutDeployment) {
 	if len(unknown) == 0 {
 		return
 	}
-	// It may have been added a moment ago, at another node.
+	// The cluster may have been added a moment ago, through another node.
 	if err := rq.awaitInventory(index); err != nil {
 		return
 	}
@@ -29,7 +29,7 @@ func (rq request) warnTargets(index uint64, stored ...storage.PutDeployment) {
 	}
 }
 
-// targetNames are those of all clusters, and of their environments.
+// targetNames returns the names of all clusters and their environments.
 func (s *Server) targetNames() *manifest.Targets {
 	var names manifest.Targets
 	for _, c := range s.deps.Clusters.Clusters() {
@@ -38,8 +38,8 @@ func (s *Server) targetNames() *manifest.Targets {
 	return &names
 }
 
-// unknownTargets returns each of the targets once that is neither a cluster, nor an environment of
-// one, nor about to be registered.
+// unknownTargets returns, without duplicates, the targets that are not a cluster, not a cluster's
+// environment, and not about to be registered.
 func (s *Server) unknownTargets(targets []string) []string {
 	var unknown []string
 	var clusters []model.ClusterInfo

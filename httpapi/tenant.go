@@ -13,12 +13,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A tenant is a caller who has rights in some projects only. What he is shown comes through a
-// reader that has nothing else, and his changes are limited to these projects where they are
-// committed. Whoever may read in all projects gets the bare reader.
+// A tenant is a caller who has rights in only some projects. A tenant reads through a reader that
+// hides everything else, and a tenant's changes are limited to those projects at commit. A caller
+// who may read all projects gets the unfiltered reader.
 
-// tenantRoutes are the operations that a tenant may call. All others take a role for all
-// projects, also those that would tell him nothing.
+// tenantRoutes are the operations that a tenant may call. All others require a role for all
+// projects, even those that would reveal nothing.
 var tenantRoutes = map[string]bool{
 	"listPackages": true, "createPackage": true, "getPackage": true, "updatePackage": true, "putPackage": true, "deletePackage": true,
 	"listDeployments": true, "postDeployment": true, "getDeployment": true, "putDeployment": true, "deleteDeployment": true,
@@ -33,7 +33,7 @@ var tenantRoutes = map[string]bool{
 	"listGrants": true, "createGrant": true, "deleteGrant": true, "listTokens": true, "createToken": true, "rotateToken": true, "revokeToken": true,
 }
 
-// inSome tells whether a caller may do something in one project at least.
+// inSome reports whether a caller may do something in at least one project.
 func inSome(c *identity.Caller, resource access.Resource, verb access.Verb) bool {
 	for _, rights := range c.Projects {
 		if rights.Has(resource, verb) {
@@ -43,21 +43,21 @@ func inSome(c *identity.Caller, resource access.Resource, verb access.Verb) bool
 	return false
 }
 
-// mayCall tells whether a caller may call an operation at all.
+// mayCall reports whether a caller may call an operation at all.
 func mayCall(c *identity.Caller, r *servedRoute) bool {
 	if c.Rights.Has(r.resource, r.verb) {
 		return true
 	}
-	// What concerns nobody's documents tells a tenant of himself.
+	// Operations that concern no documents show tenants only information about themselves.
 	return r.tenants && (inSome(c, r.resource, r.verb) || r.scope == access.Everywhere && len(c.Projects) > 0)
 }
 
-// isTenant tells whether a caller sees some projects only.
+// isTenant reports whether a caller sees only some projects.
 func (s *Server) isTenant(c *identity.Caller) bool {
 	return c != nil && s.cfg.Auth == config.AuthEnforce && !c.Rights.Has(access.Deployments, access.Read)
 }
 
-// shown is what a caller may read of a view.
+// shown returns the part of a view that a caller may read.
 func (s *Server) shown(r storage.Reader, c *identity.Caller) storage.Reader {
 	if !s.isTenant(c) {
 		return r
@@ -65,7 +65,8 @@ func (s *Server) shown(r storage.Reader, c *identity.Caller) storage.Reader {
 	return &tenantReader{all: r, projects: c.Projects}
 }
 
-// seesProject tells whether somebody with rights in projects sees one; "" is the default one.
+// seesProject reports whether rights in projects make a project visible; "" means the default
+// project.
 func seesProject(projects map[string]access.Set, project string) bool {
 	if project == model.SharedProject {
 		return len(projects) > 0
@@ -76,7 +77,7 @@ func seesProject(projects map[string]access.Set, project string) bool {
 	return projects[project].Has(access.Deployments, access.Read)
 }
 
-// sees tells whether a caller may hear of a change.
+// sees reports whether a caller may see a change.
 func (s *Server) sees(c *identity.Caller, e storage.Event) bool {
 	if !s.isTenant(c) {
 		return true
@@ -95,17 +96,18 @@ func (s *Server) sees(c *identity.Caller, e storage.Event) bool {
 	return false
 }
 
-// aboutDocument tells whether a stored event is about what is in a project. Those about clusters
-// and nodes are for who may read everything: they may name others' deployments.
+// aboutDocument reports whether a stored event concerns an object in a project. Events about
+// clusters and nodes require the right to read everything, because they may name other tenants'
+// deployments.
 func aboutDocument(event []byte) bool {
 	return bytes.Contains(event, []byte(`,"kind":"`+model.EventAboutDeployment+`",`)) || bytes.Contains(event, []byte(`,"kind":"`+model.EventAboutPackage+`",`))
 }
 
-// tenantReader shows what is in some projects, and what belongs to none.
+// tenantReader shows the objects in some projects, and those that belong to no project.
 type tenantReader struct {
 	all      storage.Reader
 	projects map[string]access.Set
-	// owner is the deployment that was looked at last, and owned whether it is shown.
+	// owner is the last deployment that was checked, and owned is true if it is visible.
 	owner string
 	owned bool
 }
@@ -132,14 +134,14 @@ func (t *tenantReader) Scan(start, end []byte, fn func(key, value []byte) (bool,
 	})
 }
 
-// shows tells whether a key is shown. What is not named here is not.
+// shows reports whether a key is visible. Any key that is not listed here is hidden.
 func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 	family, name, _ := strings.Cut(key, "/")
 	switch family + "/" {
 	case storage.PackagePrefix, storage.DeploymentPrefix, storage.RuntimeStatePrefix:
 		return seesProject(t.projects, storage.ProjectOf(value)), nil
 	case storage.ScriptPrefix:
-		// It is in the project of its package, which may have moved since.
+		// It belongs to its package's project, and the package may have moved since.
 		pkg, _, _ := strings.Cut(name, "/")
 		document, err := t.all.Get(storage.PackageKey(pkg))
 		if document == nil {
@@ -155,14 +157,14 @@ func (t *tenantReader) shows(key string, value []byte) (bool, error) {
 	case "index/":
 		return t.showsIndexed(key)
 	case storage.AccessPrefix:
-		// How full his projects are, and nothing of who may do what there.
+		// Tenants see the usage of their projects, but not the access rights there.
 		kind, project, _ := strings.Cut(name, "/")
 		return (kind == "projects" || kind == "usage") && seesProject(t.projects, project), nil
 	}
 	return false, nil
 }
 
-// owns tells whether the deployment that a name begins with is shown.
+// owns reports whether the deployment at the start of name is visible.
 func (t *tenantReader) owns(name string) (bool, error) {
 	owner, _, _ := strings.Cut(name, "/")
 	if owner == t.owner {
@@ -176,7 +178,7 @@ func (t *tenantReader) owns(name string) (bool, error) {
 	return t.owned, nil
 }
 
-// showsIndexed is shows for the key of an index: it names a document.
+// showsIndexed is like shows, for an index key, which names a document.
 func (t *tenantReader) showsIndexed(key string) (bool, error) {
 	_, name, _ := strings.Cut(key, "\x00")
 	in := func(x storage.Index) bool { return strings.HasPrefix(key, string(x)) }
@@ -193,16 +195,16 @@ func (t *tenantReader) showsIndexed(key string) (bool, error) {
 	return false, nil
 }
 
-// headerProject says in which project something new is to be, and that nothing else is changed.
+// headerProject names the project for new objects, and limits changes to that project.
 const headerProject = "X-Oprc-Project"
 
-// projects are those that a change is limited to, see storage.From; "": it is not.
+// projects returns the projects that a change is limited to, or "" for no limit. See storage.From.
 func (rq request) projects(cmd storage.Command) (string, error) {
 	switch cmd := cmd.(type) {
 	case storage.PutPackage, storage.DeletePackage, storage.PutDeployment, storage.DeleteDeployment, storage.UpdateRuntimeState, storage.PutScript, storage.Together:
 	case storage.PutAccess:
 		if slices.ContainsFunc(cmd.Records, storage.AccessRecord.IsProject) {
-			return model.DefaultProject, nil // so that every node must know projects
+			return model.DefaultProject, nil // this requires every node to support projects
 		}
 		return "", nil
 	case storage.DeleteAccess:
@@ -236,8 +238,8 @@ func (rq request) projects(cmd storage.Command) (string, error) {
 	return "," + strings.Join(writable, ","), nil
 }
 
-// foreign is the answer to a change of what is in a project where the caller may change nothing:
-// as if it were not there, unless he may read it.
+// foreign returns the error for a change to an object in a project where the caller may change
+// nothing. Unless the caller may read the object, the error is the same as if it did not exist.
 func (rq request) foreign(cmd storage.Command) error {
 	commands := []storage.Command{cmd}
 	if together, ok := cmd.(storage.Together); ok {
@@ -278,17 +280,17 @@ func (rq request) foreign(cmd storage.Command) error {
 		case !theirs:
 			continue
 		case readable:
-			return model.Errorf(model.CodeForbidden, "%s %q is in a project where this request may change nothing: that needs the role %s there", kind, name, model.RoleDeveloper)
+			return model.Errorf(model.CodeForbidden, "%s %q is in a project that this request may not change: that needs the role %s there", kind, name, model.RoleDeveloper)
 		case makes:
-			return model.Errorf(model.CodeConflict, "%s %q cannot be made: the name is taken", kind, name)
+			return model.Errorf(model.CodeConflict, "%s %q cannot be created: the name is taken", kind, name)
 		}
 		return model.Errorf(model.CodeNotFound, "%s %q does not exist", kind, name)
 	}
-	return model.Errorf(model.CodeConflict, "somebody changed this meanwhile; nothing was changed: try again")
+	return model.Errorf(model.CodeConflict, "another request changed this at the same time; nothing was changed: try again")
 }
 
-// shownUnits are the units of which a tenant may hear from clusters, by their ids there and here;
-// nil: the caller may hear of all.
+// shownUnits returns the units that a tenant may see in clusters, by both their CRM ids and our
+// ids. It returns nil if the caller may see all units.
 func (rq request) shownUnits() (map[string]bool, error) {
 	if !rq.s.isTenant(callerOf(rq.ctx)) {
 		return nil, nil
@@ -307,7 +309,7 @@ func (rq request) shownUnits() (map[string]bool, error) {
 	return units, err
 }
 
-// mayHear refuses a question about a unit of which the caller must not hear.
+// mayHear refuses a request about a unit that the caller may not see.
 func (rq request) mayHear(id string) error {
 	units, err := rq.shownUnits()
 	if err == nil && units != nil && !units[id] {

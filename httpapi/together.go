@@ -8,8 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// losesClasses tells whether a package was refused because it drops classes that are
-// deployed.
+// losesClasses reports whether a package was refused because it drops classes that are deployed.
 func losesClasses(err error) bool {
 	if err == nil {
 		return false
@@ -18,8 +17,8 @@ func losesClasses(err error) bool {
 	return e.Code == model.CodeConflict && slices.ContainsFunc(e.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }
 
-// storeTogether stores a package and its embedded deployments at once: it drops classes
-// that these deployments may leave with the same request.
+// storeTogether stores a package and its embedded deployments atomically. The package drops
+// classes, and the same request may move these deployments off them.
 func (rq request) storeTogether(cmd storage.PutPackage, embedded []storage.PutDeployment, key string, pre precondition) error {
 	commands := []storage.Command{cmd}
 	for _, c := range embedded {
@@ -45,8 +44,9 @@ func (rq request) storeTogether(cmd storage.PutPackage, embedded []storage.PutDe
 	return rq.answerJSON(createdOr200(outcomes[0]), rq.withWarnings(appendPackageAnswer(newAnswer(), cmd.Name, outcomeWord(outcomes[0]), stored)))
 }
 
-// outcomesOf is what became of a package and of its embedded deployments. Those that were
-// stored together have one result: their documents in r, which is as they left it, tell.
+// outcomesOf returns the outcomes for a package and its embedded deployments. If they were stored
+// together there is only one result, so the outcomes come from their documents in r, the state
+// right after the write.
 func outcomesOf(r storage.Reader, cmd storage.PutPackage, embedded []storage.PutDeployment, results []storage.Result) ([]storage.Outcome, error) {
 	outcomes := make([]storage.Outcome, 0, len(embedded)+1)
 	if len(results) == len(embedded)+1 {

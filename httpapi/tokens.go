@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	// maxTokenName bounds what people call a token, in bytes.
+	// maxTokenName limits a token's name, in bytes.
 	maxTokenName = 128
-	// keptExpired is for how long an expired token is still listed.
+	// keptExpired is how long an expired token is still listed.
 	keptExpired = 30 * 24 * time.Hour
 )
 
-// tokenAnswer is a token as it is listed: nothing by which it could be known.
+// tokenAnswer is a token as it is listed, without anything that could reveal its secret.
 type tokenAnswer struct {
 	ID        string `json:"id"`
 	Name      string `json:"name"`
 	Principal string `json:"principal"`
-	// Roles are those for all projects, Projects those in one each.
+	// Roles holds the roles for all projects, and Projects the roles in single projects.
 	Roles    []model.Role          `json:"roles"`
 	Projects map[string]model.Role `json:"projects,omitempty"`
-	// Project is the one whose admins may change it.
+	// Project is the project whose admins may change the token.
 	Project   string               `json:"project,omitempty"`
 	ExpiresAt time.Time            `json:"expires_at"`
 	Rotating  bool                 `json:"rotating"`
 	ManagedBy model.ClusterManager `json:"managed_by,omitempty"`
 	CreatedAt time.Time            `json:"created_at"`
 	CreatedBy string               `json:"created_by"`
-	// Token itself is told once, to whom it was made for.
+	// Token is the secret. It is returned only once, to the caller that requested it.
 	Token string `json:"token,omitempty"`
-	// Warning tells a person who signed in why the groups are unknown.
+	// Warning tells a user who signed in why their groups are unknown.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -55,7 +55,8 @@ func newTokenAnswer(t model.AccessToken, grants []model.Grant) tokenAnswer {
 	return a
 }
 
-// rolesIn are the highest roles that rights in projects come to; nil: there are none.
+// rolesIn returns the highest role that the rights in each project amount to, or nil if there are
+// none.
 func rolesIn(projects map[string]access.Set) map[string]model.Role {
 	if len(projects) == 0 {
 		return nil
@@ -97,15 +98,15 @@ func (s *Server) handleListTokens(rq request) error {
 	return rq.answerValue(list)
 }
 
-// handleCreateToken makes a token, and gives it a role in the same change. With first it is
-// only made where nothing says yet who may do what.
+// handleCreateToken creates a token and grants it a role in the same change. With first, it does so
+// only if no access rights exist yet.
 func (s *Server) handleCreateToken(rq request) error {
 	var wanted struct {
 		Name  string         `json:"name"`
 		Role  model.Role     `json:"role"`
 		TTL   model.Duration `json:"ttl"`
 		First bool           `json:"first"`
-		// Project is where the role holds; empty: in all.
+		// Project is the project in which the role applies. Empty means all projects.
 		Project string `json:"project"`
 	}
 	if err := rq.smallBody(&wanted); err != nil {
@@ -135,13 +136,13 @@ func (s *Server) handleCreateToken(rq request) error {
 	var answer tokenAnswer
 	err = rq.changeAccessAs(func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		if !governs(by, wanted.Project) {
-			return nil, model.Errorf(model.CodeForbidden, "%s cannot make tokens %s", by.Principal, whereHolds(wanted.Project))
+			return nil, model.Errorf(model.CodeForbidden, "%s cannot create tokens %s", by.Principal, whereHolds(wanted.Project))
 		}
 		if err := checkProject(r, wanted.Project); err != nil {
 			return nil, err
 		}
 		if wanted.First && seen != 0 {
-			return nil, model.Errorf(model.CodeFailedPrecondition, "this cluster knows already who may do what; make a further admin with: oprc-pm token create --role admin")
+			return nil, model.Errorf(model.CodeFailedPrecondition, "this control plane already has access rights set up; to add another admin: oprc-pm token create --role admin")
 		}
 		if wanted.Role != "" {
 			if err := mayGive(by, wanted.Role, wanted.Project); err != nil {
@@ -179,14 +180,14 @@ func (s *Server) handleCreateToken(rq request) error {
 	return rq.answerSecret(answer)
 }
 
-// answerSecret answers with what no cache may keep.
+// answerSecret sends a response that must not be cached.
 func (rq request) answerSecret(answer tokenAnswer) error {
 	rq.ctx.Response.Header.Set("Cache-Control", "no-store")
 	return rq.answerValue(answer)
 }
 
-// dropExpired removes tokens that ended long ago, so that they do not pile up. The next
-// new token does it again.
+// dropExpired removes tokens that expired long ago, so that they do not pile up. It runs again with
+// the next new token.
 func (s *Server) dropExpired(rq request) {
 	err := rq.changeAccess(func(r storage.Reader, seen uint64, _ Identity, _ access.Set) (storage.Command, error) {
 		tokens, err := storage.ListTokens(r)
@@ -213,10 +214,10 @@ func (s *Server) dropExpired(rq request) {
 	}
 }
 
-// errNothingToDo ends a change of rights without one.
+// errNothingToDo stops a change of rights that would change nothing.
 var errNothingToDo = errors.New("nothing is to be changed")
 
-// recordsOf are the keys of a token and of the grants that only it has.
+// recordsOf returns the keys of a token and of the grants that belong only to it.
 func recordsOf(r storage.Reader, t model.AccessToken) ([]string, error) {
 	keys := []string{storage.TokenRecord(t.ID)}
 	if t.Person != "" {
@@ -231,12 +232,12 @@ func recordsOf(r storage.Reader, t model.AccessToken) ([]string, error) {
 	return keys, err
 }
 
-// handleRotateToken gives a token a second secret; the one before is good for another day.
+// handleRotateToken gives a token a second secret. The previous secret stays valid for another day.
 func (s *Server) handleRotateToken(rq request) error {
 	var answer tokenAnswer
 	err := rq.changeToken(func(r storage.Reader, seen uint64, t model.AccessToken) (storage.Command, error) {
 		if t.Person != "" {
-			return nil, model.Errorf(model.CodeForbidden, "it is for %s alone, who signs in again for another (oprc-pm login)", t.Person)
+			return nil, model.Errorf(model.CodeForbidden, "this is a login token of %s, who must sign in again to get a new one (oprc-pm login)", t.Person)
 		}
 		t, token, err := identity.Rotate(t, time.Now())
 		if err != nil {
@@ -270,7 +271,7 @@ func (s *Server) handleRevokeToken(rq request) error {
 	return rq.answerValue(answer)
 }
 
-// changeToken changes the token that the path names.
+// changeToken changes the token named in the path.
 func (rq request) changeToken(change func(r storage.Reader, seen uint64, t model.AccessToken) (storage.Command, error)) error {
 	id, err := rq.pathParam("id")
 	if err != nil {
@@ -284,7 +285,7 @@ func (rq request) changeToken(change func(r storage.Reader, seen uint64, t model
 		if !there {
 			return nil, model.Errorf(model.CodeNotFound, "token %q does not exist", id)
 		}
-		// Whoever rotates a token holds it afterwards.
+		// A caller who rotates a token learns its new secret.
 		grants, err := storage.ListGrants(r)
 		if err != nil {
 			return nil, err
@@ -299,7 +300,7 @@ func (rq request) changeToken(change func(r storage.Reader, seen uint64, t model
 	})
 }
 
-// isPlainText tells whether a text can be shown in a line of a table.
+// isPlainText reports whether a text can be shown in one line of a table.
 func isPlainText(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleTopology answers with a graph of what is deployed where: of what is
-// stored or, with ?source=zenoh, of a cluster's data plane as its CRM sees it.
+// handleTopology returns a graph of what is deployed where. It shows the stored state or, with
+// ?source=zenoh, a cluster's data plane as its CRM sees it.
 func (s *Server) handleTopology(rq request) error {
 	source, err := rq.queryName("source")
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Server) handleTopology(rq request) error {
 
 func (rq request) answerDataPlane(cluster string) error {
 	if rq.s.isTenant(callerOf(rq.ctx)) {
-		return model.Errorf(model.CodeForbidden, "what runs in a cluster's data plane is told to who may read in all projects")
+		return model.Errorf(model.CodeForbidden, "you need the right to read all projects to see a cluster's data plane")
 	}
 	if rq.s.deps.Records == nil {
 		return noCRM()
@@ -65,7 +65,7 @@ func (rq request) answerDataPlane(cluster string) error {
 	return rq.answerValue(snapshot)
 }
 
-// Words for the states of nodes, the worst last.
+// States of graph nodes, the worst last.
 const (
 	nodeHealthy   = "healthy"
 	nodeUnknown   = "unknown"
@@ -75,9 +75,9 @@ const (
 
 var nodeStates = []string{nodeHealthy, nodeUnknown, nodeDegraded, nodeUnhealthy}
 
-// topology is a graph in the making. Every node and edge is in it once.
+// topology is a graph under construction. It contains each node and edge once.
 type topology struct {
-	// health of the clusters, as a state of nodes.
+	// health holds the health of each cluster, as a node state.
 	health map[string]string
 	nodes  map[string]*model.TopologyNode
 	edges  map[edge]bool
@@ -135,8 +135,8 @@ func (t *topology) add(d model.Deployment) {
 	}
 }
 
-// classNode is the node of a deployment's class. Existing clients know it by the
-// class alone; a class of the same name in another package gets a longer id.
+// classNode returns the node of a deployment's class. Existing clients identify it by the class
+// name alone, so a class with the same name in another package gets a longer id.
 func (t *topology) classNode(d model.Deployment, state string) *model.TopologyNode {
 	id := "class::" + d.ClassKey
 	if other, taken := t.nodes[id]; taken && other.Metadata["package"] != d.PackageName {
@@ -151,7 +151,7 @@ func (t *topology) classNode(d model.Deployment, state string) *model.TopologyNo
 	return node
 }
 
-// environmentNames is where a deployment is, or else where it should be.
+// environmentNames returns where a deployment runs, or else where it should run.
 func environmentNames(d model.Deployment) []string {
 	if len(d.TargetEnvs) > 0 || d.Status == nil {
 		return d.TargetEnvs
@@ -159,8 +159,8 @@ func environmentNames(d model.Deployment) []string {
 	return d.Status.SelectedEnvs
 }
 
-// node returns a node, made where it is new. It shows the worst of the states it
-// was given.
+// node returns a node, and creates it if it is new. The node shows the worst state that it was
+// given.
 func (t *topology) node(id, kind, state string, metadata map[string]string) *model.TopologyNode {
 	node, known := t.nodes[id]
 	if !known {

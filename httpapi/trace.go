@@ -9,12 +9,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// headerTraceResponse tells the sender of a request under which trace context it was served, in
-// the form of headerTraceParent.
+// headerTraceResponse returns the trace context of a request to its caller, in the format of
+// headerTraceParent.
 var headerTraceResponse = []byte("Traceresponse")
 
-// trace begins the span of a request. It is nil for one that is not traced, as those of probes
-// and scrapers never are.
+// trace starts a request's span. It returns nil if the request is not traced; probes and scrapes
+// never are.
 func (s *Server) trace(ctx *fasthttp.RequestCtx, r *servedRoute) *tracing.Span {
 	if r.probe || r.path == "" {
 		return nil
@@ -26,7 +26,7 @@ func (s *Server) trace(ctx *fasthttp.RequestCtx, r *servedRoute) *tracing.Span {
 	return span
 }
 
-// endTrace ends the span of a request that was answered.
+// endTrace ends the span of a finished request.
 func (rq request) endTrace(r *servedRoute) {
 	status := rq.ctx.Response.StatusCode()
 	rq.span.Text(tracing.Method, r.method)
@@ -39,7 +39,7 @@ func (rq request) endTrace(r *servedRoute) {
 	rq.span.End(nil)
 }
 
-// traceCommand says in the span of a request what that changes.
+// traceCommand records in a request's span what the request changes.
 func (rq request) traceCommand(command storage.Command) {
 	name := tracing.Package
 	switch command.(type) {
@@ -53,7 +53,7 @@ func (rq request) traceCommand(command storage.Command) {
 	rq.span.Text(name, nameOf(command))
 }
 
-// traceID is the id of the trace that an answer belongs to; "" when it belongs to none.
+// traceID returns the id of the response's trace, or "" if it has none.
 func (s *Server) traceID(ctx *fasthttp.RequestCtx) string {
 	if s.deps.Tracer == nil {
 		return ""
@@ -61,7 +61,7 @@ func (s *Server) traceID(ctx *fasthttp.RequestCtx) string {
 	return tracing.IDOf(string(ctx.Response.Header.PeekBytes(headerTraceResponse)))
 }
 
-// logger tells with each line which trace an answer belongs to, if there is one.
+// logger returns a logger that adds the response's trace id, if any, to each line.
 func (s *Server) logger(ctx *fasthttp.RequestCtx) *slog.Logger {
 	if id := s.traceID(ctx); id != "" {
 		return s.deps.Logger.With("trace_id", id)

@@ -29,12 +29,12 @@ const (
 // webPage is a page with the policy that a browser enforces on it.
 type webPage struct {
 	body, compressed []byte
-	// tag changes with the page, so that a browser that has it need not read it again.
+	// tag is the page's ETag, so that a browser with a current copy need not download it again.
 	tag    string
 	policy string
 }
 
-// console is the page that every server has, and consoleAside the same where it is not at /.
+// console is the page that every server has. consoleAside is the same page for when it is not at /.
 var (
 	console      = sync.OnceValue(func() webPage { return newWebPage(indexHTML) })
 	consoleAside = sync.OnceValue(func() webPage {
@@ -43,8 +43,8 @@ var (
 	})
 )
 
-// newWebPage allows the page its own inline script and style, by their hashes,
-// and connections back to where it came from; nothing else.
+// newWebPage sets a policy that allows only the page's own inline script and style, by their
+// hashes, and connections to its own origin.
 func newWebPage(body []byte) webPage {
 	var compressed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression)

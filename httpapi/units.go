@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleListUnits answers with the unit records of one deployment as they are
-// stored. A deployment has few: one per cluster, two while one replaces another.
+// handleListUnits returns the stored unit records of one deployment. A deployment has few: one per
+// cluster, or two while one replaces another.
 func (s *Server) handleListUnits(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -49,8 +49,7 @@ func (s *Server) handleListUnits(rq request) error {
 	return rq.answerJSON(fasthttp.StatusOK, body)
 }
 
-// handleListClusterUnits answers with the unit records of all deployments in one
-// cluster.
+// handleListClusterUnits returns the unit records of all deployments in one cluster.
 func (s *Server) handleListClusterUnits(rq request) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -87,8 +86,8 @@ func (s *Server) handleListClusterUnits(rq request) error {
 	return rq.answerDocuments(docs)
 }
 
-// handleMappings answers by which id each CRM knows the deployment. An unknown
-// deployment has empty maps, as existing clients expect.
+// handleMappings returns the deployment's id in each CRM. An unknown deployment has empty maps, as
+// existing clients expect.
 func (s *Server) handleMappings(rq request) error {
 	key, err := rq.pathParam("key")
 	if err != nil {
@@ -122,8 +121,8 @@ func (s *Server) handleMappings(rq request) error {
 	return rq.answerJSON(fasthttp.StatusOK, append(body, '}', '\n'))
 }
 
-// mappedUnits keeps one unit per cluster that its CRM has confirmed: where one
-// unit is replacing another, the one that stays.
+// mappedUnits keeps one CRM-confirmed unit per cluster. If one unit is replacing another, it keeps
+// the one that stays.
 func mappedUnits(units []model.UnitStatus) []model.UnitStatus {
 	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.CRMID == "" })
 	rank := func(u model.UnitStatus) uint64 {

@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// volumeChecks is how long one request asks clusters for volumes, over all its deployments.
+	// volumeChecks is the total time that one request spends checking volumes in clusters, for all
+	// its deployments.
 	volumeChecks = 3 * time.Second
-	// clockSlack is how far the clock of a Kubernetes may be behind ours.
+	// clockSlack is how far a Kubernetes cluster's clock may lag behind ours.
 	clockSlack = 3 * time.Second
 )
 
-// planWithVolume is plan.Make with what the cluster says about a volume that is not in use yet.
-// warning tells a user that a persistent class gets no volume, or one with objects.
+// planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet.
+// warning tells the user that a persistent class gets no volume, or a volume that already holds
+// objects.
 func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made plan.Plan, warning string, err error) {
 	made, err = plan.Make(in)
 	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
@@ -35,14 +37,14 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 			in.NoVolume = why
 			made, err = plan.Make(in)
 		case !since.IsZero() && d.CreatedAt != nil && d.CreatedAt.Sub(since) > clockSlack:
-			warning = fmt.Sprintf("it goes on with the objects that an earlier deployment %s of %s left on claim %s, made %s",
+			warning = fmt.Sprintf("it continues with the objects that an earlier deployment %s of %s left on claim %s, created %s",
 				d.Key, made.Class, v.Claim, since.UTC().Format(time.RFC3339))
 		}
 	}
 	switch c := d.Persistent(); {
-	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that leaves a volume waits, and says so
+	case made.NoVolume == "", c.Status == model.ConditionTrue: // a change that gives up a volume waits, with its own message
 	case made.NoVolume == plan.StartedInMemory && c.Reason == model.ReasonNoVolume:
-		warning = c.Message // it has the first cause
+		warning = c.Message // the condition has the original cause
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
@@ -52,7 +54,7 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 var persistentMark, volumeMark = []byte(`persistent":true`), []byte(`"volume":{`)
 
 // warnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
-// index. An error costs only the warning.
+// index. On an error, only the warning is lost.
 func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 	if rq.s.deps.PlanInput == nil {
 		return

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// observedDeployment is what a waiting client's request looks at.
+// observedDeployment holds the fields that a waiting request checks.
 type observedDeployment struct {
 	Generation          uint64                         `json:"generation"`
 	ObservedGeneration  uint64                         `json:"observed_generation"`
@@ -25,8 +25,8 @@ type observedDeployment struct {
 	RolloutStatus       *model.RolloutStatus           `json:"rollout_status"`
 }
 
-// settled reports whether the outcome of a generation is known. A newer
-// generation and a deletion settle older ones: they will never be acted on.
+// settled reports whether the outcome of a generation is known. A newer generation or a deletion
+// settles older generations, because they will never be acted on.
 func (d *observedDeployment) settled(generation uint64) bool {
 	switch {
 	case d.deleting(), d.Generation > generation:
@@ -37,18 +37,18 @@ func (d *observedDeployment) settled(generation uint64) bool {
 	return d.failed(generation) || d.Condition == model.DeploymentRunning || d.Condition == model.DeploymentDown
 }
 
-// failed tells that a generation will not get any further by itself, although what
-// ran before may still serve, so that the deployment is not down.
+// failed reports whether a generation is stuck. The previous revision may still be serving, so the
+// deployment is not necessarily down.
 func (d *observedDeployment) failed(generation uint64) bool {
 	r := d.RolloutStatus
 	return r != nil && r.Generation == generation && (r.Phase == model.RolloutFailed || r.Phase == model.RolloutRolledBack)
 }
 
-// deleting tells that the deployment is marked deleted or gone. What it has
-// observed is then of no use: it may be from long before.
+// deleting reports whether the deployment is marked as deleted, or gone. Its observed state is then
+// useless, because it may be very old.
 func (d *observedDeployment) deleting() bool { return d == nil || d.DeletionRequestedAt != nil }
 
-// waits takes a place among those that wait. crowded: there is none, for anybody or for this
+// waits takes a slot for a waiting request. crowded is true if no slot is free, overall or for this
 // caller. leave must be called.
 func (rq request) waits() (crowded bool, leave func()) {
 	places := rq.s.live.Load().MaxWaiters
@@ -64,9 +64,9 @@ func (rq request) waits() (crowded bool, leave func()) {
 	}
 }
 
-// awaitDeployment looks at a deployment from index on, each time it changes,
-// until done or until wait is over. It returns what it saw last; nil stands for
-// a deployment that does not exist. When too many wait already, it looks once.
+// awaitDeployment checks a deployment at every change from index on, until done returns true or
+// wait expires. It returns the last state seen, or nil if the deployment does not exist. If too
+// many requests are already waiting, it checks only once.
 func (rq request) awaitDeployment(key string, index uint64, wait time.Duration, done func(*observedDeployment) bool) (last *observedDeployment, ok bool, err error) {
 	crowded, leave := rq.waits()
 	defer leave()
@@ -77,7 +77,7 @@ func (rq request) awaitDeployment(key string, index uint64, wait time.Duration, 
 		var compacted *storage.CompactedError
 		switch {
 		case errors.As(err, &compacted):
-			// Too slow for the kept history: look again, go on from there.
+			// The watcher fell behind the retained history. Read again and continue from there.
 		case err != nil && ctx.Err() != nil:
 			return last, false, nil
 		default:
@@ -125,7 +125,7 @@ func (rq request) awaitFrom(ctx context.Context, key string, index uint64, last 
 	}
 }
 
-// observe decodes what awaitDeployment needs; no document gives nil.
+// observe decodes the fields that awaitDeployment needs. It returns nil if there is no document.
 func observe(key string, doc []byte) (*observedDeployment, error) {
 	if doc == nil {
 		return nil, nil
@@ -137,8 +137,8 @@ func observe(key string, doc []byte) (*observedDeployment, error) {
 	return &d, nil
 }
 
-// awaitNoUnits looks at a deployment's units from index on until none is left in
-// a cluster, or wait is over.
+// awaitNoUnits watches a deployment's units from index on, until none is left in a cluster or wait
+// expires.
 func (rq request) awaitNoUnits(key, cluster string, index uint64, wait time.Duration) (gone bool, err error) {
 	crowded, leave := rq.waits()
 	defer leave()
@@ -156,7 +156,7 @@ func (rq request) awaitNoUnits(key, cluster string, index uint64, wait time.Dura
 		var compacted *storage.CompactedError
 		switch {
 		case errors.As(err, &compacted):
-			// Too slow for the kept history: look again.
+			// The watcher fell behind the retained history. Read again.
 		case err != nil && ctx.Err() != nil:
 			return false, nil
 		case err != nil, gone, crowded:

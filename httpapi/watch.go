@@ -14,9 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// handleWatch answers with an endless stream of server-sent events, one per
-// change, in index order (see watchStream). The stream takes the connection over
-// so that each write has a deadline of its own.
+// handleWatch responds with an endless stream of server-sent events, one per change, in index order
+// (see watchStream). The stream takes over the connection so that each write has its own deadline.
 func (s *Server) handleWatch(rq request) error {
 	opts, err := rq.watchOptions()
 	if err != nil {
@@ -53,10 +52,10 @@ func (s *Server) handleWatch(rq request) error {
 	return nil
 }
 
-// checkReached refuses an index that the cluster has not reached. Another node
-// may have given it out before this one applied it, so the cluster is asked. One
-// that is still ahead then comes from before the state was replaced, and a stream
-// from it would silently leave out every change until it is reached again.
+// checkReached refuses an index that the control plane has not reached. Another node may have
+// returned the index before this node applied it, so the check uses the control plane's latest
+// index. An index that is still ahead dates from before the state was replaced. A stream from it
+// would silently skip every change until that index is reached again.
 func (rq request) checkReached(since uint64) error {
 	if since <= rq.s.deps.Store.Status().AppliedIndex {
 		return nil
@@ -69,7 +68,7 @@ func (rq request) checkReached(since uint64) error {
 	}
 	return &model.Error{
 		Code:    model.CodeGone,
-		Message: fmt.Sprintf("index %d is ahead of the cluster, which is at %d; read the state again", since, info.Index),
+		Message: fmt.Sprintf("index %d is ahead of the control plane, which is at %d; read the state again", since, info.Index),
 		Err:     &storage.CompactedError{Since: since, Oldest: info.Index},
 	}
 }
@@ -84,7 +83,7 @@ func (rq request) watchOptions() (storage.WatchOptions, error) {
 	if opts.Since, err = rq.queryIndex("since"); err != nil {
 		return opts, err
 	}
-	// A browser that reconnects repeats the old query but knows better.
+	// A reconnecting browser repeats the old query, but sends the newer position in this header.
 	if last := rq.ctx.Request.Header.Peek("Last-Event-ID"); len(last) > 0 {
 		if opts.Since, err = strconv.ParseUint(string(last), 10, 64); err != nil {
 			return opts, invalidField("Last-Event-ID", "header Last-Event-ID must be a log index, not %q", printable(last))
@@ -130,7 +129,7 @@ func joinKinds(kinds []storage.Kind) string {
 	return strings.Join(names, ", ")
 }
 
-// openWatch reserves a place for a stream and opens the store's side of it.
+// openWatch reserves a slot for a stream and opens the watcher in the store.
 func (s *Server) openWatch(rq request, opts storage.WatchOptions, view watchView) (*watchStream, error) {
 	opts.Moves = s.isTenant(callerOf(rq.ctx))
 	stream := &watchStream{s: s, conn: rq.ctx.Conn(), index: opts.Since, wanted: opts, view: view, allowed: rq.standing()}
@@ -142,7 +141,7 @@ func (s *Server) openWatch(rq request, opts storage.WatchOptions, view watchView
 		return nil, err
 	}
 	if stream.allowed.caller != nil {
-		// It ends with the right, also when nothing else changes.
+		// The stream must end when the right is revoked, even if nothing else changes.
 		if len(opts.Kinds) == 0 {
 			opts.Kinds = watchKinds
 		}
@@ -150,7 +149,7 @@ func (s *Server) openWatch(rq request, opts storage.WatchOptions, view watchView
 	}
 	watcher, err := s.deps.Store.Watch(s.watches.ctx, opts)
 	if err == nil {
-		// The right may have gone before the stream could be told.
+		// The right may have been revoked before the stream could see that.
 		if err = stream.allowed.check(s.watches.ctx); err != nil {
 			watcher.Close()
 		}

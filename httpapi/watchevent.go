@@ -7,16 +7,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// sharedEvent returns an event in the form in which all streams send it, or all that show
-// summaries: encoded by the first that needs it, kept by the history as long as it is among the newest, and
-// dropped with it. It begins with the id line; a stream for which another change of
-// the index follows leaves that out (see withoutID). Which changes a stream sends is
-// not part of the form, so streams of different kinds share it.
+// sharedEvent returns an event in the encoding that all streams send, or all streams that show
+// summaries. The first stream that needs it encodes it. The history keeps the encoding while the
+// event is among the newest, and drops it with the event. It begins with the id line, which a
+// stream omits if it sends another change with the same index next (see withoutID). The encoding
+// does not depend on a stream's filter, so streams of different kinds share it.
 //
-// It is safe because nobody writes to these bytes once Keep has published them:
-// streams hold references, which their connections only read from. One that is still
-// being written when the history drops it is kept alive by the stream that does so;
-// a stream holds flushBytes and an event at most.
+// Sharing is safe because nothing writes to these bytes after Keep has published them: streams hold
+// references, and their connections only read. If the history drops an event while a stream is
+// still writing it, that stream keeps it alive. A stream holds at most flushBytes plus one event.
 func sharedEvent(e storage.Event, memo *storage.Memo) []byte {
 	if b := memo.Load(); b != nil {
 		return b
@@ -24,8 +23,8 @@ func sharedEvent(e storage.Event, memo *storage.Memo) []byte {
 	return memo.Keep(appendEvent(make([]byte, 0, len(e.Document)+len(e.Key)+eventText), e))
 }
 
-// eventText is more than what an event says besides its document and its key, if that
-// needs no escapes.
+// eventText is an upper bound for an event's size without its document and key, if the key needs no
+// escapes.
 const eventText = 160
 
 // withoutID cuts the id line off an encoded event.

@@ -10,11 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// watchHub owns the watch streams: it bounds their number, ends them, and waits
-// for them.
+// watchHub owns the watch streams: it limits their number, closes them, and waits for them.
 type watchHub struct {
-	// ctx ends when the server shuts down; streams and ?wait= requests hang on
-	// it.
+	// ctx is canceled when the server shuts down. Streams and ?wait= requests depend on it.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	// drained is closed once the hub is closed and no stream is left.
@@ -24,8 +22,8 @@ type watchHub struct {
 	mu     sync.Mutex
 	limit  int
 	closed bool
-	// streams holds every stream that has a place, and whether it has begun. One
-	// that has not may never do so: its connection can fail before.
+	// streams holds every stream that has a slot, and whether it has started. A stream may never
+	// start, because its connection can fail first.
 	streams map[*watchStream]bool
 	byConn  map[net.Conn]*watchStream
 }
@@ -40,14 +38,14 @@ func newWatchHub() *watchHub {
 	return h
 }
 
-// bound sets how many streams there may be. Those that are there stay.
+// bound sets the limit on streams. Existing streams stay open.
 func (h *watchHub) bound(limit int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.limit = limit
 }
 
-// reserve takes a place for w.
+// reserve takes a slot for w.
 func (h *watchHub) reserve(w *watchStream) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -55,9 +53,9 @@ func (h *watchHub) reserve(w *watchStream) error {
 	case h.closed:
 		return model.Errorf(model.CodeUnavailable, "this node is shutting down")
 	case len(h.streams) >= h.limit:
-		return model.Errorf(model.CodeUnavailable, "all %d watch streams of this node are taken", h.limit)
+		return model.Errorf(model.CodeUnavailable, "all %d watch streams of this node are in use", h.limit)
 	case w.share != nil && w.share.watching.Load() >= part(h.limit):
-		return model.Errorf(model.CodeThrottled, "one caller has a quarter of the %d watch streams of this node (server.max_watchers)", h.limit)
+		return model.Errorf(model.CodeThrottled, "you already use a quarter of the %d watch streams of this node (server.max_watchers)", h.limit)
 	}
 	if w.share != nil {
 		w.share.watching.Add(1)
@@ -67,20 +65,19 @@ func (h *watchHub) reserve(w *watchStream) error {
 	return nil
 }
 
-// start marks w as running; release must follow. It reports false when w lost
-// its place.
+// start marks w as running; release must follow. It returns false if w has lost its slot.
 func (h *watchHub) start(w *watchStream) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if _, reserved := h.streams[w]; !reserved {
 		return false
 	}
-	// A closed hub still lets w begin: it will say goodbye and end at once.
+	// A closed hub still lets w start: it sends the final event and stops immediately.
 	h.streams[w] = true
 	return true
 }
 
-// release gives the place of w back.
+// release frees the slot of w.
 func (h *watchHub) release(w *watchStream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -97,8 +94,7 @@ func (h *watchHub) release(w *watchStream) {
 	}
 }
 
-// abandon gives back the place of a stream whose connection closed before it
-// began.
+// abandon frees the slot of a stream whose connection closed before it started.
 func (h *watchHub) abandon(conn net.Conn) {
 	h.mu.Lock()
 	w, ok := h.byConn[conn]
@@ -116,7 +112,7 @@ func (h *watchHub) count() int {
 	return len(h.streams)
 }
 
-// close ends all streams and lets no new one begin. It may be called once.
+// close stops all streams and refuses new ones. Call it at most once.
 func (h *watchHub) close() {
 	h.mu.Lock()
 	h.closed = true
@@ -127,8 +123,8 @@ func (h *watchHub) close() {
 	h.cancel(errShutdown)
 }
 
-// wait waits for the streams to end. When ctx ends first, their connections are
-// closed under them, which ends them at once.
+// wait waits for the streams to finish. If ctx is done first, it closes their connections, which
+// stops them immediately.
 func (h *watchHub) wait(ctx context.Context) error {
 	select {
 	case <-h.drained:

@@ -18,15 +18,15 @@ import (
 //	event: put              resumed from it never misses the rest of an index
 //	data: {"index":42,"type":"put","kind":"package","key":"shop","document":{…}}
 //
-//	: heartbeat 57          while nothing happens; the id moves on, too
+//	: heartbeat 57          while nothing happens; the id advances too
 //	id: 57
 //
-// It ends with "event: end" when the node shuts down, and with "event: error"
-// (data: an error object) when the client has fallen behind the kept changes. A
-// client that does not read at all is cut off.
+// It ends with "event: end" when the node shuts down, and with "event: error" (data: an error
+// object) when the client has fallen behind the retained changes. A client that does not read at
+// all is disconnected.
 //
-// What a stream costs is per write, not per event: an event is encoded once for all
-// streams (see sharedEvent), and after a write the stream collects for a while.
+// A stream's cost is per write, not per event: an event is encoded once for all streams (see
+// sharedEvent), and after each write the stream collects events for a while.
 type watchStream struct {
 	s       *Server
 	conn    net.Conn
@@ -35,18 +35,18 @@ type watchStream struct {
 	// wanted is what the client asked for.
 	wanted storage.WatchOptions
 	view   watchView
-	// share is the client's, where one may have only a part of all streams.
+	// share is the client's share, if each client is limited to a part of all streams.
 	share *share
-	// allowed tells whether the client still may have it.
+	// allowed rechecks the client's right to the stream.
 	allowed standing
-	// index is the one up to which everything has been sent.
+	// index is the index up to which everything has been sent.
 	index uint64
 	out   gather
-	// batches is memory for looking.
+	// batches is a reusable buffer for polling the watcher.
 	batches []*storage.Batch
-	// heartbeat is when the client must hear something.
+	// heartbeat is when the next heartbeat is due.
 	heartbeat time.Time
-	// timer is for all that the stream waits for, one after the other.
+	// timer is reused for all of the stream's waits.
 	timer *time.Timer
 }
 
@@ -71,7 +71,7 @@ func (w *watchStream) serve(conn net.Conn) {
 	w.timer = time.NewTimer(time.Hour)
 	defer w.timer.Stop()
 	ctx, cancel := context.WithCancelCause(w.s.watches.ctx)
-	// A client says nothing after its request: whatever can be read is its end.
+	// A client sends nothing after its request, so any read that returns means that it has gone.
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
@@ -86,23 +86,21 @@ func (w *watchStream) serve(conn net.Conn) {
 	<-gone
 }
 
-// A stream that has just written, or was woken by changes that it is not for, collects
-// for collectLeast to collectMost before it looks again. Under a steady load that
-// makes one wake-up and one system call per pause out of one per event, and nobody
-// has to wake a stream that pauses. The first change after a quiet time is not
-// delayed.
+// After a stream has written, or was woken by changes that it does not send, it pauses for
+// collectLeast to collectMost before it checks again. Under steady load, this means one wake-up and
+// one system call per pause instead of one per event, and a pausing stream needs no waking. The
+// first change after an idle period is not delayed.
 //
-// Pauses end at multiples of collectStep, so that a processor that wakes for one
-// stream serves others, too. Which multiple is chance: streams that were woken together do
-// not stay together. They would all write at the same moment, and everything else
-// would wait for them.
+// Pauses end at multiples of collectStep, so that a processor that wakes for one stream serves
+// others too. The multiple is random, so that streams that were woken together drift apart.
+// Otherwise they would all write at the same moment, and everything else would wait for them.
 const (
 	collectLeast = 20 * time.Millisecond
 	collectMost  = 30 * time.Millisecond
 	collectStep  = 5 * time.Millisecond
 )
 
-// run sends until something ends the stream.
+// run sends events until the stream ends.
 func (w *watchStream) run(ctx context.Context) error {
 	w.out.buf = append(w.out.buf, w.header...)
 	w.out.buf = append(w.out.buf, "retry: 1000\n"...)
@@ -133,7 +131,7 @@ func (w *watchStream) run(ctx context.Context) error {
 				w.collect(ctx)
 			}
 		case ctx.Err() != nil:
-			// Only now: what there was when the stream ended has been sent.
+			// Check only now, after sending everything that was available when the stream ended.
 			return ctx.Err()
 		case !time.Now().Before(w.due()):
 			if err := w.allowed.check(ctx); err != nil {
@@ -152,7 +150,7 @@ func (w *watchStream) run(ctx context.Context) error {
 	}
 }
 
-// due is when the stream does something although nothing has changed.
+// due returns when the stream must act even if nothing has changed.
 func (w *watchStream) due() time.Time {
 	if until := w.allowed.until(); !until.IsZero() && until.Before(w.heartbeat) {
 		return until
@@ -160,7 +158,7 @@ func (w *watchStream) due() time.Time {
 	return w.heartbeat
 }
 
-// collect lets changes come together.
+// collect pauses so that changes accumulate.
 func (w *watchStream) collect(ctx context.Context) {
 	now := time.Now()
 	end := now.Add(collectLeast + rand.N(collectMost-collectLeast-collectStep)).Truncate(collectStep).Add(collectStep)
@@ -206,7 +204,7 @@ func (w *watchStream) send(batches []*storage.Batch) error {
 	return w.flush()
 }
 
-// add adds an event in the form that the stream is for. Each form is made once for all.
+// add adds an event in the stream's format. Each format is encoded once for all streams.
 func (w *watchStream) add(batch *storage.Batch, i int, last bool) (err error) {
 	e, memo := batch.Events[i], batch.Memo(i)
 	if w.view.shortens(e) {
@@ -232,7 +230,7 @@ func (w *watchStream) appendHeartbeat() {
 	w.out.buf = append(b, "\n\n"...)
 }
 
-// flush writes what is collected, within the deadline that cuts slow clients.
+// flush writes the collected events, with the deadline that disconnects slow clients.
 func (w *watchStream) flush() error {
 	if w.out.size() == 0 {
 		return nil
@@ -254,7 +252,7 @@ func (w *watchStream) flush() error {
 	}
 }
 
-// finish tells the client why the stream ends, if it can still be told.
+// finish tells the client why the stream ends, if the connection still works.
 func (w *watchStream) finish(err, cause error) {
 	var compacted *storage.CompactedError
 	switch {

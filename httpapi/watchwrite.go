@@ -6,21 +6,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// flushBytes is how much is collected before it is written. A client has
-// WatchWriteTimeout to take so much.
+// flushBytes is how much is collected before it is written. A client has WatchWriteTimeout to read
+// that much.
 const flushBytes = 64 << 10
 
-// keptBuffer is how much memory of its own a stream keeps between writes.
+// keptBuffer is the size of the buffer that a stream keeps between writes.
 const keptBuffer = 4 << 10
 
-// gather collects what a stream writes at once: bytes of its own, and references to
-// those that it shares with other streams.
+// gather collects the data for one write of a stream: its own bytes, and references to bytes that
+// it shares with other streams.
 type gather struct {
-	// buf are the stream's own bytes. Those from sealed on are not in pieces yet.
+	// buf holds the stream's own bytes. The bytes from sealed on are not in pieces yet.
 	buf    []byte
 	sealed int
-	// pieces is what is to be written before them, pieceBytes its size. A piece of
-	// buf stays what it is when buf grows into other memory.
+	// pieces holds the data to write before them, and pieceBytes is its size. A piece of buf stays
+	// valid when buf is reallocated.
 	pieces     [][]byte
 	pieceBytes int
 	// rest is what is left of pieces during a write.
@@ -29,7 +29,7 @@ type gather struct {
 
 func (g *gather) size() int { return g.pieceBytes + len(g.buf) - g.sealed }
 
-// event adds an event; memo is nil when its form is not shared (any more).
+// event adds an event. memo is nil if the encoding is not shared, or no longer shared.
 func (g *gather) event(e storage.Event, memo *storage.Memo, lastOfIndex bool) {
 	if memo != nil {
 		b := sharedEvent(e, memo)
@@ -59,8 +59,8 @@ func (g *gather) seal() {
 	}
 }
 
-// writeTo writes everything with one system call, as far as the connection can, and
-// keeps no reference to it.
+// writeTo writes everything, with one system call if the connection allows, and keeps no references
+// afterwards.
 func (g *gather) writeTo(conn net.Conn) error {
 	g.seal()
 	g.rest = g.pieces
@@ -74,8 +74,8 @@ func (g *gather) writeTo(conn net.Conn) error {
 	return err
 }
 
-// writeBuffers writes v to what lies below conn. The library wraps connections to
-// count them, and a wrapper has no gathered write; the address tells what it wraps.
+// writeBuffers writes v to the connection underneath conn. The library wraps connections to count
+// them, and its wrapper has no vectored write. The local address leads to the wrapped connection.
 func writeBuffers(conn net.Conn, v *net.Buffers) error {
 	if a, ok := conn.LocalAddr().(lazyAddr); ok {
 		return a.conn.writeBuffers(v)
@@ -84,8 +84,8 @@ func writeBuffers(conn net.Conn, v *net.Buffers) error {
 	return err
 }
 
-// lazyAddr is the local address of a lazyConn. It is how the connection is found when
-// it is wrapped: wrappers hand the methods of net.Conn on, and nothing else.
+// lazyAddr is the local address of a lazyConn. It is the way to find a wrapped connection, because
+// wrappers forward only the methods of net.Conn.
 type lazyAddr struct {
 	net.Addr
 	conn *lazyConn
@@ -94,7 +94,7 @@ type lazyAddr struct {
 // LocalAddr implements net.Conn.
 func (c *lazyConn) LocalAddr() net.Addr { return lazyAddr{c.Conn.LocalAddr(), c} }
 
-// writeBuffers is Write for several pieces. What has been written is no longer in v.
+// writeBuffers is like Write, for several pieces. It removes the written data from v.
 func (c *lazyConn) writeBuffers(v *net.Buffers) error {
 	for {
 		_, err := v.WriteTo(c.Conn)

@@ -5,11 +5,11 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// askLeader has the node answer that leads.
+// askLeader sends a question to the leader and responds with its answer.
 func (rq request) askLeader(question diagnosis.Question) error {
 	leader := rq.s.deps.Store.Status()
 	if leader.LeaderID == "" {
-		return model.Errorf(model.CodeUnavailable, "no node leads, and none sends events")
+		return model.Errorf(model.CodeUnavailable, "there is no leader, so no node sends events")
 	}
 	answer, err := rq.inspect(leader.LeaderID, question)
 	if err != nil {
@@ -18,7 +18,7 @@ func (rq request) askLeader(question diagnosis.Question) error {
 	return rq.answerJSON(200, answer)
 }
 
-// handleListWebhooks tells how the webhooks do.
+// handleListWebhooks returns the status of the webhooks.
 func (s *Server) handleListWebhooks(rq request) error {
 	return rq.askLeader(diagnosis.Question{About: diagnosis.AboutWebhooks})
 }

@@ -15,19 +15,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// People sign in to the console by a way to their issuer and back. What is to be known at its end
-// is in a cookie, so that any node can finish it. Then their token is in another one, which no
-// script reads, and which counts for requests of the console's own pages only.
+// Users sign in to the console through a redirect to their issuer and back. The state needed to
+// finish the sign-in is in a cookie, so that any node can finish it. Their token then goes in a
+// second cookie, which scripts cannot read and which is valid only for requests from the console's
+// own pages.
 
 const (
-	// Browsers take cookies of such names over HTTPS only, and from this very host.
+	// Browsers accept cookies with this prefix only over HTTPS, and only from this exact host.
 	loginCookie   = "__Host-oprc"
 	attemptCookie = "__Host-oprc-attempt"
-	// warningCookie brings the warning of a sign-in to the console, whose script reads it.
+	// warningCookie carries a sign-in warning to the console, whose script reads it.
 	warningCookie = "__Host-oprc-warning"
-	// attemptLifetime is how long somebody may take to sign in.
+	// attemptLifetime is how long a user has to sign in.
 	attemptLifetime = 10 * time.Minute
-	// maxPage bounds the page that was asked for, maxCode what an issuer sends back, in bytes.
+	// maxPage limits the requested page, and maxCode the code that an issuer sends back, in bytes.
 	maxPage = 1 << 10
 	maxCode = 8 << 10
 )
@@ -35,11 +36,11 @@ const (
 // webAttempt is what attemptCookie holds.
 type webAttempt struct {
 	issuers.Attempt
-	// Page is that of the console to go to then.
+	// Page is the console page to open after the sign-in.
 	Page string `json:"page"`
 }
 
-// handleBeginLogin sends a browser to an issuer.
+// handleBeginLogin redirects a browser to an issuer.
 func (s *Server) handleBeginLogin(rq request) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -65,14 +66,14 @@ func (s *Server) handleBeginLogin(rq request) error {
 	if err != nil {
 		return err
 	}
-	if rq.ctx.IsGet() { // HEAD leaves a sign-in alone that is under way
+	if rq.ctx.IsGet() { // HEAD must not disturb a sign-in in progress
 		rq.setCookie(attemptCookie, base64.RawURLEncoding.EncodeToString(text), attemptLifetime, fasthttp.CookieSameSiteLaxMode)
 	}
 	rq.goTo(flow.URL(attempt.Attempt))
 	return nil
 }
 
-// handleFinishLogin takes a browser that comes back from an issuer.
+// handleFinishLogin handles a browser that returns from an issuer.
 func (s *Server) handleFinishLogin(rq request) error {
 	name, err := rq.pathParam("name")
 	if err != nil {
@@ -81,9 +82,9 @@ func (s *Server) handleFinishLogin(rq request) error {
 	var attempt webAttempt
 	text, err := base64.RawURLEncoding.DecodeString(string(rq.ctx.Request.Header.Cookie(attemptCookie)))
 	if err != nil || json.Unmarshal(text, &attempt) != nil || attempt.Redirect != rq.callback(name) {
-		return model.Errorf(model.CodeInvalid, "this is the end of a login that did not begin in this browser within the last %v: begin at %s/", attemptLifetime, rq.origin()+s.consoleBelow())
+		return model.Errorf(model.CodeInvalid, "this login did not begin in this browser within the last %v: start again at %s/", attemptLifetime, rq.origin()+s.consoleBelow())
 	}
-	// Only the issuer's answer ends the attempt: no probe of the address, and no older tab.
+	// Only the issuer's response ends the attempt. A probe of the URL or an older tab does not.
 	if !rq.ctx.IsGet() {
 		rq.goTo(rq.origin() + s.consoleBelow() + "/")
 		return nil
@@ -121,7 +122,7 @@ func (s *Server) handleFinishLogin(rq request) error {
 	return nil
 }
 
-// issuerFailed words why somebody cannot be signed in.
+// issuerFailed returns an error that explains why the sign-in failed.
 func (rq request) issuerFailed(name string, err error) error {
 	if identity.Refused(err) {
 		return unauthenticated(err)
@@ -130,10 +131,10 @@ func (rq request) issuerFailed(name string, err error) error {
 		return err
 	}
 	rq.s.logger(rq.ctx).Warn("nobody can sign in at an issuer", "issuer", name, "err", err)
-	return &model.Error{Code: model.CodeUnavailable, Message: "the issuer " + name + " does not sign anybody in now: the log of node " + rq.s.deps.NodeName + " says why", Err: err}
+	return &model.Error{Code: model.CodeUnavailable, Message: "the issuer " + name + " cannot sign anybody in right now: the log of node " + rq.s.deps.NodeName + " says why", Err: err}
 }
 
-// origin is where the client finds this server, without a slash at its end.
+// origin returns this server's URL as the client sees it, without a trailing slash.
 func (rq request) origin() string {
 	if public := rq.s.public.origin.Text; public != "" {
 		return public + rq.prefix()
@@ -145,12 +146,12 @@ func (rq request) origin() string {
 	return scheme + string(rq.ctx.Host()) + rq.prefix()
 }
 
-// callback is where an issuer sends browsers back to.
+// callback returns the URL to which an issuer redirects browsers.
 func (rq request) callback(issuer string) string {
 	return rq.origin() + loginPath + "/" + issuer + "/callback"
 }
 
-// goTo sends a browser elsewhere. No cache keeps where.
+// goTo redirects a browser, and forbids caching of the redirect.
 func (rq request) goTo(location string) {
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
@@ -159,7 +160,7 @@ func (rq request) goTo(location string) {
 	rq.ctx.SetStatusCode(fasthttp.StatusSeeOther)
 }
 
-// setCookie gives the browser a cookie for this host alone; without a lifetime it takes it away.
+// setCookie sets a cookie for this host only. A zero lifetime deletes the cookie.
 func (rq request) setCookie(name, value string, lifetime time.Duration, site fasthttp.CookieSameSite) {
 	cookie := fasthttp.AcquireCookie()
 	defer fasthttp.ReleaseCookie(cookie)
@@ -175,8 +176,8 @@ func (rq request) setCookie(name, value string, lifetime time.Duration, site fas
 	rq.ctx.Response.Header.SetCookie(cookie)
 }
 
-// shownCookie is the token in the browser's cookie, if a page of the console sends the request;
-// nil: there is none.
+// shownCookie returns the token in the browser's cookie if the request comes from a console page,
+// and otherwise nil.
 func (rq request) shownCookie() []byte {
 	h := &rq.ctx.Request.Header
 	token := h.Cookie(loginCookie)
@@ -194,12 +195,12 @@ func (rq request) shownCookie() []byte {
 	return nil
 }
 
-// hasCookie tells whether the cookie is what says who sends a request.
+// hasCookie reports whether the cookie is the request's credential.
 func (rq request) hasCookie() bool {
 	return len(rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)) == 0 && rq.shownCookie() != nil
 }
 
-// dropCookie takes away a token that is good for nothing.
+// dropCookie deletes the cookie of a token that is no longer valid.
 func (rq request) dropCookie() {
 	if rq.hasCookie() {
 		rq.setCookie(loginCookie, "", 0, fasthttp.CookieSameSiteStrictMode)

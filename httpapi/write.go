@@ -12,10 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxKeyBytes bounds an Idempotency-Key.
+// maxKeyBytes limits the length of an Idempotency-Key.
 const maxKeyBytes = 128
 
-// idempotencyKey reads the header of that name.
+// idempotencyKey reads the Idempotency-Key header.
 func (rq request) idempotencyKey() (string, error) {
 	raw := rq.ctx.Request.Header.Peek(headerIdempotency)
 	if raw == nil {
@@ -27,9 +27,9 @@ func (rq request) idempotencyKey() (string, error) {
 	return string(raw), nil
 }
 
-// requestID makes the id of a command from the client's key: the same key always
-// gives the same id. part tells apart the commands of one request. No key gives
-// no id (the store then draws one).
+// requestID derives a command's id from the client's key, so the same key always gives the same id.
+// part distinguishes the commands of one request. Without a key the id is empty, and the store
+// generates one.
 func requestID(key, part string) string {
 	switch {
 	case key == "":
@@ -53,12 +53,12 @@ func (rq request) putOptions() (key string, pre precondition, err error) {
 // writeOptions reads the headers that every other write understands.
 func (rq request) writeOptions() (key string, pre precondition, err error) {
 	if key, pre, err = rq.putOptions(); err == nil && pre.absent {
-		err = invalidField("If-None-Match", "header If-None-Match is not supported here: there must be something to change")
+		err = invalidField("If-None-Match", "header If-None-Match is not supported here: this request changes an existing resource")
 	}
 	return key, pre, err
 }
 
-// apply commits a command, and sets the headers that tell where.
+// apply commits a command, and sets the headers that report its index.
 func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) {
 	if err := rq.checkSpelling(); err != nil {
 		return storage.Result{}, err
@@ -79,7 +79,7 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 		return storage.Result{}, err
 	}
 	if from.Projects != "" && id != "" {
-		id = requestID(id, "of "+from.By.By) // a key is his who sent it
+		id = requestID(id, "of "+from.By.By) // keys are scoped to the caller
 	}
 	res, err := rq.s.deps.Store.Apply(ctx, storage.Request{Command: cmd, ID: id, From: from})
 	for err != nil && from.AccessIndex > 0 && res.Code == model.CodeUnavailable {
@@ -93,12 +93,12 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 	if res.Index > 0 {
 		rq.setIndex(res.Index)
 	}
-	if res.Code == model.CodeForbidden && len(res.Problems) == 0 { // with one, a project would grow too large
+	if res.Code == model.CodeForbidden && len(res.Problems) == 0 { // with a problem, the cause is a project limit instead
 		return res, rq.foreign(cmd)
 	}
 	if err != nil {
-		// A store says itself whether a write can have happened. A bare context
-		// error says nothing, so the worst is assumed.
+		// A store's error states whether the write may have happened. A bare context error does
+		// not, so assume the worst.
 		var known *model.Error
 		if !errors.As(err, &known) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
 			err = &model.Error{Code: model.CodeUnknownOutcome, Message: "the write was not confirmed in time; it may still happen", Err: err}
@@ -108,7 +108,7 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 	return res, nil
 }
 
-// outcomeWord is the status field of the answer to a put.
+// outcomeWord returns the status field of the response to a put.
 func outcomeWord(o storage.Outcome) string {
 	switch o {
 	case storage.Created:
@@ -120,7 +120,7 @@ func outcomeWord(o storage.Outcome) string {
 	}
 }
 
-// createdOr200 is the HTTP status of the answer to an upsert.
+// createdOr200 returns the HTTP status for an upsert.
 func createdOr200(o storage.Outcome) int {
 	if o == storage.Created {
 		return fasthttp.StatusCreated
