@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ordered makes a call with a small body that must not be made twice.
+// ordered makes a call that has a small body and must not be repeated.
 func ordered[T any](ctx context.Context, c *Client, body any, path ...string) (T, error) {
 	var text []byte
 	if body != nil {
@@ -24,23 +24,23 @@ func ordered[T any](ctx context.Context, c *Client, body any, path ...string) (T
 	return get[T](ctx, c, order(text, path...), nil)
 }
 
-// Grants say who has which role.
+// Grants has the calls that assign roles to principals and groups.
 type Grants struct{ c *Client }
 
-// Grant is a role that somebody has.
+// Grant is a role assigned to a principal or a group.
 type Grant struct {
-	// ID names it for Delete.
+	// ID identifies the grant for Delete.
 	ID string `json:"id"`
 	model.Grant
 }
 
-// List reads who has which role.
+// List returns the grants.
 func (s Grants) List(ctx context.Context, opts ...Option) iter.Seq2[Grant, error] {
 	return whole[Grant](ctx, s.c, read(nil, "access", "grants"), opts)
 }
 
-// Create gives a principal or a group a role, in a project or, without one, everywhere. Who has
-// it already keeps it.
+// Create grants a role to a principal or a group, in one project or, if none is given, in all. An
+// existing grant is kept.
 func (s Grants) Create(ctx context.Context, g model.Grant) (Grant, error) {
 	return ordered[Grant](ctx, s.c, struct {
 		Principal string     `json:"principal,omitempty"`
@@ -50,56 +50,57 @@ func (s Grants) Create(ctx context.Context, g model.Grant) (Grant, error) {
 	}{g.Principal, g.Group, g.Role, g.Project}, "access", "grants")
 }
 
-// Delete takes a role from somebody.
+// Delete revokes a grant.
 func (s Grants) Delete(ctx context.Context, id string) (Grant, error) {
 	return get[Grant](ctx, s.c, write(http.MethodDelete, 0, nil, "access", "grants", id), nil)
 }
 
-// Tokens are what programs show to say who they are.
+// Tokens has the calls for tokens, which programs use to authenticate.
 type Tokens struct{ c *Client }
 
-// Token is what is known of a token.
+// Token describes a token.
 type Token struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
-	// Principal is how its bearer is called in grants.
+	// Principal is the token's name in grants.
 	Principal string `json:"principal"`
-	// Roles are those that hold everywhere, Projects those that hold in one.
+	// Roles holds the roles for all projects, and Projects the roles in single projects.
 	Roles    []model.Role          `json:"roles"`
 	Projects map[string]model.Role `json:"projects"`
-	// Project that it was made for: it gets no role elsewhere.
+	// Project is the project that the token was created for. The token gets no role elsewhere.
 	Project   string    `json:"project"`
 	ExpiresAt time.Time `json:"expires_at"`
-	// Rotating: the secret before is still good, too.
+	// Rotating is true while the previous secret is still valid.
 	Rotating  bool                 `json:"rotating"`
 	ManagedBy model.ClusterManager `json:"managed_by"`
 	CreatedAt time.Time            `json:"created_at"`
 	CreatedBy string               `json:"created_by"`
-	// Secret is the token itself. Only who makes it is told.
+	// Secret is the token itself. It is returned only to the caller that creates it.
 	Secret string `json:"token"`
-	// Warning says after Login why the person's groups are unknown.
+	// Warning explains, after Login, why the user's groups are unknown.
 	Warning string `json:"warning"`
 }
 
-// NewToken is what a token is to be.
+// NewToken describes a token to create.
 type NewToken struct {
-	// Name for people.
+	// Name is a human-readable name.
 	Name string
-	// Role that its bearer gets, in Project or, without one, everywhere; empty: none yet.
+	// Role is the token's role in Project, or in all projects if Project is empty. An empty Role
+	// grants nothing yet.
 	Role    model.Role
 	Project string
-	// TTL is how long it is good; 0 means 90 days.
+	// TTL is how long the token is valid; 0 means 90 days.
 	TTL time.Duration
-	// First: only if nothing says yet who may do what.
+	// First creates the token only if no access rights exist yet.
 	First bool
 }
 
-// List reads which tokens there are.
+// List returns the tokens.
 func (s Tokens) List(ctx context.Context, opts ...Option) iter.Seq2[Token, error] {
 	return whole[Token](ctx, s.c, read(nil, "access", "tokens"), opts)
 }
 
-// Create makes a token.
+// Create creates a token.
 func (s Tokens) Create(ctx context.Context, t NewToken) (Token, error) {
 	body := struct {
 		Name    string     `json:"name,omitempty"`
@@ -114,12 +115,12 @@ func (s Tokens) Create(ctx context.Context, t NewToken) (Token, error) {
 	return ordered[Token](ctx, s.c, body, "access", "tokens")
 }
 
-// Rotate gives a token another secret. The one before is good for a day more.
+// Rotate gives a token a new secret. The previous secret stays valid for one more day.
 func (s Tokens) Rotate(ctx context.Context, id string) (Token, error) {
 	return ordered[Token](ctx, s.c, nil, "access", "tokens", id, "rotate")
 }
 
-// Revoke ends a token, with all its roles.
+// Revoke deletes a token and all its roles.
 func (s Tokens) Revoke(ctx context.Context, id string) (Token, error) {
 	return get[Token](ctx, s.c, write(http.MethodDelete, 0, nil, "access", "tokens", id), nil)
 }

@@ -11,46 +11,46 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Applied is what became of a text, or would.
+// Applied is the result, or the predicted result, of applying a manifest.
 type Applied struct {
-	// Stored: it is done.
+	// Stored is true if the changes were made.
 	Stored bool           `json:"stored"`
 	Things []AppliedThing `json:"things"`
-	// Problems did not keep it from being stored: fields without effect, and the like.
+	// Problems are warnings that did not prevent storing, such as fields that have no effect.
 	Problems []model.Problem `json:"problems"`
-	// Version, given to Apply with IfVersion, has that refuse the text if somebody has changed
-	// since what it describes.
+	// Version can be passed to Apply with IfVersion. Apply then refuses the manifest if any of its
+	// objects has changed since.
 	Version uint64 `json:"-"`
 }
 
-// AppliedThing is what became of one thing in the text.
+// AppliedThing is the outcome for one object in the manifest.
 type AppliedThing struct {
 	// Kind is cluster, package, deployment or runtime-state.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Outcome is created, updated or unchanged.
 	Outcome string `json:"outcome"`
-	// Line of the text that describes it.
+	// Line is the object's line in the manifest.
 	Line int `json:"line"`
-	// Diff leads from what was stored to the text, as YAML.
+	// Diff compares the stored object with the manifest, as YAML.
 	Diff string `json:"diff"`
-	// Plan is what becomes of the units of a deployment, without the reasons for each cluster.
+	// Plan describes what happens to a deployment's units, without the reasons for each cluster.
 	Plan *Plan `json:"plan"`
-	// Rolls is how many deployments of a package get other units. Others are those of them that
-	// the text does not describe, and Omitted how many were not looked at.
+	// Rolls is how many of a package's deployments get new units. Others has the plans for those
+	// that are not in the manifest, and Omitted counts those that were not planned.
 	Rolls   int    `json:"rolls"`
 	Others  []Plan `json:"others"`
 	Omitted int    `json:"omitted"`
 }
 
-// Apply stores all that a text describes, as oprc-pm apply does: YAML or JSON, with any number
-// of packages, deployments, clusters and runtime states. Deployments are carried out after the
-// call: [Deployments.WaitRunning] waits for one.
+// Apply stores every object in a manifest, like oprc-pm apply. The manifest is YAML or JSON, with
+// any number of packages, deployments, clusters and runtime states. Deployments roll out after the
+// call returns; use [Deployments.WaitRunning] to wait for one.
 func (c *Client) Apply(ctx context.Context, text []byte, opts ...Option) (Applied, error) {
 	return c.apply(ctx, text, useWrite, nil, opts)
 }
 
-// PlanApply tells what Apply would do. Nothing is changed.
+// PlanApply reports what Apply would do. It changes nothing.
 func (c *Client) PlanApply(ctx context.Context, text []byte, opts ...Option) (Applied, error) {
 	return c.apply(ctx, text, useVersion, url.Values{"dry_run": {"true"}}, opts)
 }
@@ -66,32 +66,32 @@ func (c *Client) apply(ctx context.Context, text []byte, uses uses, query url.Va
 	return applied, decode(response, &applied)
 }
 
-// contentYAML is for JSON, too: that is YAML.
+// contentYAML also covers JSON, which is valid YAML.
 const contentYAML = "application/yaml"
 
-// Rehearsal is what a change, and then the loss of a cluster, would lead to.
+// Rehearsal is the predicted result of a change, followed by the loss of a cluster.
 type Rehearsal struct {
-	// At is when the state was that it began with.
+	// At is the time of the state that the rehearsal started from.
 	At    time.Time       `json:"at"`
 	Steps []RehearsalStep `json:"steps"`
-	// Short are deployments that run in fewer places than they want.
+	// Short lists the deployments that run in fewer clusters than desired.
 	Short []Shortage `json:"short"`
-	// Unfinished are deployments that do not get by themselves where they should.
+	// Unfinished lists the deployments that will not reach their desired state without help.
 	Unfinished []Unfinished `json:"unfinished"`
-	// Harm: something is worse than before.
+	// Harm is true if something is worse than before.
 	Harm bool `json:"harm"`
 }
 
 // RehearsalStep is what happens in one step.
 type RehearsalStep struct {
 	Step string `json:"step"`
-	// Seconds until nothing moves any more; Rested: nothing does.
+	// Seconds is the time until nothing changes any more. Rested is true if that point was reached.
 	Seconds float64         `json:"seconds"`
 	Rested  bool            `json:"rested"`
 	Units   []RehearsedUnit `json:"units"`
-	// ObjectsLost are data grids that end with objects that only they have.
+	// ObjectsLost lists the data grids that stop while they hold the only copy of some objects.
 	ObjectsLost []RehearsedUnit `json:"objects_lost"`
-	// Brake is what became of the failover brake: off, on or released.
+	// Brake is the state of the failover brake: off, on or released.
 	Brake string `json:"brake"`
 }
 
@@ -107,30 +107,30 @@ type RehearsedUnit struct {
 	Reason   string `json:"reason"`
 }
 
-// Shortage is a deployment that runs in fewer places than it wants.
+// Shortage is a deployment that runs in fewer clusters than desired.
 type Shortage struct {
 	Deployment string `json:"deployment"`
 	Running    int    `json:"running"`
 	Wanted     int    `json:"wanted"`
 	Reason     string `json:"reason"`
-	// Before: it was so before the change.
+	// Before is true if this was already the case before the change.
 	Before bool `json:"before"`
 }
 
-// Unfinished is a deployment that does not get by itself where it should.
+// Unfinished is a deployment that will not reach its desired state without help.
 type Unfinished struct {
 	Deployment string `json:"deployment"`
 	Reason     string `json:"reason"`
 	Message    string `json:"message"`
-	// Before: it was so before the change.
+	// Before is true if this was already the case before the change.
 	Before bool `json:"before"`
 }
 
-// rehearsalTime is how long a node takes for a rehearsal at most.
+// rehearsalTime is a node's time limit for a rehearsal.
 const rehearsalTime = 10 * time.Minute
 
-// Rehearse tries a text, and then the loss of a cluster, on a simulated copy of the platform.
-// Either may be empty. Nothing is changed. It may take minutes.
+// Rehearse tries a manifest, and then the loss of a cluster, on a simulated copy of the platform.
+// Either may be empty. It changes nothing, and may take minutes.
 func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ...Option) (Rehearsal, error) {
 	k := write(http.MethodPost, useForce|useTakeOver|useStrict, text, "rehearse")
 	k.Query, k.Header, k.Wait = set(url.Values{}, "lose", lose), http.Header{"Content-Type": {contentYAML}}, rehearsalTime
@@ -138,7 +138,7 @@ func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ..
 	if err != nil {
 		return Rehearsal{}, err
 	}
-	// The status was sent before anybody knew how it would end.
+	// The status was sent before the outcome was known.
 	var failed struct {
 		Error     string     `json:"error"`
 		Code      model.Code `json:"code"`

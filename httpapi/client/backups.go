@@ -16,24 +16,25 @@ const (
 	contentBackup = "application/vnd.oprc.backup"
 	// backupStall is how long a server may be silent while it sends a backup.
 	backupStall = 2 * time.Minute
-	// backupTime is how long a node takes at most to make or restore one.
+	// backupTime is a node's time limit for creating or restoring a backup.
 	backupTime = 15 * time.Minute
 )
 
-// Backups have the whole state of the control plane.
+// Backups has the calls for backups, which hold the whole state of the control plane.
 type Backups struct{ c *Client }
 
-// SavedBackup is what is in a backup.
+// SavedBackup describes the content of a backup.
 type SavedBackup struct {
-	// Index of the state.
+	// Index is the log index of the state.
 	Index uint64
-	// Digest is that of all in it, and ContentDigest without what is the cluster's own: equal
-	// after a restore.
+	// Digest covers the whole backup. ContentDigest leaves out the data specific to this control
+	// plane, so it is the same after a restore.
 	Digest, ContentDigest string
 	Bytes                 int64
 }
 
-// Save writes a backup of the whole state. Only what it returns without an error is one.
+// Save writes a backup of the whole state. The output is a valid backup only if Save returns no
+// error.
 func (s Backups) Save(ctx context.Context, to io.Writer, opts ...Option) (SavedBackup, error) {
 	k := read(nil, "cluster", "snapshot")
 	if err := k.with(opts); err != nil {
@@ -48,25 +49,25 @@ func (s Backups) Save(ctx context.Context, to io.Writer, opts ...Option) (SavedB
 	k.answered(meta)
 	saved := SavedBackup{Index: meta.Index, Digest: response.Header.Get("X-Oprc-Digest"), ContentDigest: response.Header.Get("X-Oprc-Content-Digest")}
 	if saved.Bytes, err = io.Copy(to, response.Body); err != nil {
-		return saved, fmt.Errorf("the backup was broken off: %w", err)
+		return saved, fmt.Errorf("the backup was interrupted: %w", err)
 	}
 	return saved, nil
 }
 
-// RestoredBackup is what was restored.
+// RestoredBackup describes what was restored.
 type RestoredBackup struct {
-	// Index of the state now.
+	// Index is the log index after the restore.
 	Index uint64 `json:"index"`
-	// FromCluster and FromIndex are where the backup was made.
+	// FromCluster and FromIndex identify the state that was backed up.
 	FromCluster   string `json:"from_cluster"`
 	FromIndex     uint64 `json:"from_index"`
 	ContentDigest string `json:"content_digest"`
-	// Documents are how many there are of each kind.
+	// Documents counts the documents of each kind.
 	Documents map[string]uint64 `json:"documents"`
 }
 
-// Restore replaces the whole state by that of a backup, at once or not at all. Where there are
-// documents already that takes [Force]: they are lost.
+// Restore atomically replaces the whole state with a backup. If documents already exist, it
+// requires [Force], and those documents are lost.
 func (s Backups) Restore(ctx context.Context, backup io.ReadSeeker, opts ...Option) (RestoredBackup, error) {
 	k := write(http.MethodPost, useForce, nil, "cluster", "snapshot")
 	if err := k.with(opts); err != nil {
@@ -90,12 +91,12 @@ func (s Backups) Restore(ctx context.Context, backup io.ReadSeeker, opts ...Opti
 	return restored, decode(response, &restored)
 }
 
-// List reads the backups that were made where the scheduled ones go, the newest first.
+// List returns the backups at the scheduled destinations, newest first.
 func (s Backups) List(ctx context.Context) iter.Seq2[model.StoredBackup, error] {
 	return whole[model.StoredBackup](ctx, s.c, read(nil, "cluster", "snapshots"), nil)
 }
 
-// Run makes a backup now, where the scheduled ones go: one at each place.
+// Run creates a backup now at each of the scheduled destinations.
 func (s Backups) Run(ctx context.Context) ([]model.StoredBackup, error) {
 	k := write(http.MethodPost, 0, nil, "cluster", "snapshots", "run")
 	k.Once, k.Wait = true, backupTime

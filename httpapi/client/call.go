@@ -13,25 +13,26 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Result is what a write did.
+// Result is the outcome of a write.
 type Result struct {
-	// ID is the name or key of what was changed.
+	// ID is the name or key of the changed object.
 	ID string `json:"id"`
-	// Status is created, updated, unchanged, or what was done: paused, cordoned. With Wait it is
-	// what came of it: running, down, failed, replaced, deleted; or deploying.
+	// Status is created, updated, unchanged, or the action taken: paused, cordoned. With Wait it is
+	// the outcome: running, down, failed, replaced, deleted, or still deploying.
 	Status  string `json:"status"`
 	Message string `json:"message"`
-	// Generation of a deployment that was written, and its Condition, where it was waited for.
+	// Generation is that of a written deployment. Condition is set if the call waited.
 	Generation uint64                    `json:"generation"`
 	Condition  model.DeploymentCondition `json:"condition"`
-	// Revision that a rollback leads to.
+	// Revision is the target revision of a rollback.
 	Revision uint64 `json:"revision"`
-	// Deployments that were stored with a package.
+	// Deployments lists the deployments that were stored with a package.
 	Deployments []Result `json:"deployments"`
-	// Cluster that a deletion named, and Clusters from which a deployment is deleted.
+	// Cluster is the cluster named in a deletion, and Clusters lists those from which the
+	// deployment is deleted.
 	Cluster  string   `json:"cluster"`
 	Clusters []string `json:"deleted_envs"`
-	// Pending: the change is stored, and what was waited for has not come yet.
+	// Pending is true if the change is stored but the awaited outcome has not happened yet.
 	Pending bool `json:"-"`
 	Answer  `json:"-"`
 }
@@ -44,13 +45,12 @@ func read(query url.Values, path ...string) call {
 	return call{Request: core.Request{Method: http.MethodGet, Path: core.Resource(path...), Query: query}, uses: useFresh}
 }
 
-// write is a call that may be sent again: its idempotency key, or what it asks for, keeps it
-// from being carried out twice.
+// write is a call that may be retried: it has an idempotency key, or is idempotent by nature.
 func write(method string, uses uses, body []byte, path ...string) call {
 	return call{Request: core.Request{Method: method, Path: core.Resource(path...), Body: body}, uses: uses}
 }
 
-// order is a call that must not be sent again once it may have arrived.
+// order is a call that must not be retried once it may have arrived.
 func order(body []byte, path ...string) call {
 	k := write(http.MethodPost, 0, body, path...)
 	k.NotTwice = true
@@ -69,7 +69,7 @@ func (c *Client) do(ctx context.Context, k call, opts []Option) (*core.Response,
 	return response, nil
 }
 
-// get makes a call that is answered with one document.
+// get makes a call that returns one document.
 func get[T any](ctx context.Context, c *Client, k call, opts []Option) (T, error) {
 	var value T
 	response, err := c.do(ctx, k, opts)
@@ -79,7 +79,7 @@ func get[T any](ctx context.Context, c *Client, k call, opts []Option) (T, error
 	return value, decode(response, &value)
 }
 
-// text makes a call that is answered with a text.
+// text makes a call that returns text.
 func (c *Client) text(ctx context.Context, k call, opts []Option) (string, error) {
 	response, err := c.do(ctx, k, opts)
 	if err != nil {
@@ -95,7 +95,7 @@ func decode(response *core.Response, into any) error {
 	return nil
 }
 
-// change makes a call that is answered with what it did.
+// change makes a call that returns a Result.
 func (c *Client) change(ctx context.Context, k call, opts []Option) (Result, error) {
 	response, err := c.do(ctx, k, opts)
 	if err != nil {
@@ -110,7 +110,7 @@ func (c *Client) change(ctx context.Context, k call, opts []Option) (Result, err
 	return result, err
 }
 
-// errEnough ends the reading of a list whose rest is not wanted.
+// errEnough stops reading a list when the caller wants no more items.
 var errEnough = errors.New("enough is read")
 
 // pages lists a collection of any length, page by page.
@@ -121,7 +121,7 @@ func pages[T any](ctx context.Context, c *Client, k call, opts []Option) iter.Se
 	})
 }
 
-// whole lists a collection that comes in one answer.
+// whole lists a collection that comes in one response.
 func whole[T any](ctx context.Context, c *Client, k call, opts []Option) iter.Seq2[T, error] {
 	return list[T](ctx, k, opts, func(each func(core.List) error) error {
 		all, err := c.core.ListRaw(ctx, k.Path, k.Query, 0)
@@ -170,14 +170,14 @@ func list[T any](ctx context.Context, k call, opts []Option, read func(each func
 func partial(m core.Meta) *PartialError {
 	e := &PartialError{Clusters: map[string]string{}, Count: m.FailedCount}
 	for _, f := range m.Failed {
-		if f.Class != "" { // the others stand for those that have no names here
+		if f.Class != "" { // entries without a class stand for clusters that are not named
 			e.Clusters[f.Name] = f.Class
 		}
 	}
 	return e
 }
 
-// set adds the parameters of a query that are not empty: name, value, name, value.
+// set adds the non-empty parameters to a query. pairs is name, value, name, value.
 func set(query url.Values, pairs ...string) url.Values {
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {

@@ -15,39 +15,39 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// Config says whom to call, and as whom. Without anything it is a node on this machine, at
-// http://127.0.0.1:8080.
+// Config holds the servers to call and the credentials to use. The zero value calls a node on this
+// machine, at http://127.0.0.1:8080.
 type Config struct {
-	// Servers are the URLs of nodes, or of what stands before them. Any node does; where
-	// several are named, the others are asked when one fails. unix://PATH is the socket of a
-	// node on this machine.
+	// Servers are the URLs of nodes, or of a proxy in front of them. Any node works. If there are
+	// several, the client tries the others when one fails. unix://PATH is the socket of a node on
+	// this machine.
 	Servers []string
-	// Token says who calls; nil: nobody in particular. It is sent to servers at https:// and on
-	// this machine only.
+	// Token identifies the caller; nil means anonymous. It is sent only to https:// servers and to
+	// servers on this machine.
 	Token TokenSource
-	// Project in which new packages are made; empty: the caller's own.
+	// Project is the project for new packages. Empty means the caller's own project.
 	Project string
 
-	// CAFile has the authorities of the servers' certificates; empty: those of the system.
-	// CertFile and KeyFile are shown to servers that ask for a certificate. Files that are
-	// replaced are read again.
+	// CAFile holds the certificate authorities for the servers; empty means the system's. CertFile
+	// and KeyFile are presented to servers that ask for a client certificate. The files are
+	// reloaded when they are replaced.
 	CAFile, CertFile, KeyFile string
-	// TLS is for what the files cannot say, and counts where none is named.
+	// TLS is for settings that the files cannot express. It applies only if no file is named.
 	TLS *tls.Config
-	// HTTP sends the requests in the place of a client of this package's making; what is said
-	// above of TLS does not concern it.
+	// HTTP replaces the HTTP client that this package would create. The TLS settings above do not
+	// apply to it.
 	HTTP *http.Client
 
-	// UserAgent tells servers which program calls.
+	// UserAgent identifies the calling program to servers.
 	UserAgent string
-	// Timeout bounds a call with its repetitions; 0 means 30 s. A call that waits for something
-	// has that time besides.
+	// Timeout limits a call, including its retries; 0 means 30 s. For a call that waits, the
+	// waiting time is added.
 	Timeout time.Duration
-	// AttemptTimeout is how long one server is waited for before the next is asked; 0 means 15 s.
+	// AttemptTimeout is how long to wait for one server before trying the next; 0 means 15 s.
 	AttemptTimeout time.Duration
 }
 
-// Client calls the control plane. Its fields have the calls, by what they are about.
+// Client calls the control plane. Its fields group the calls by resource.
 type Client struct {
 	Packages      Packages
 	Deployments   Deployments
@@ -64,7 +64,7 @@ type Client struct {
 	core *core.Client
 }
 
-// New makes a client. It calls nobody yet.
+// New returns a client. It does not connect yet.
 func New(cfg Config) (*Client, error) {
 	inner := core.DefaultConfig()
 	if len(cfg.Servers) > 0 {
@@ -74,7 +74,7 @@ func New(cfg Config) (*Client, error) {
 	inner.UserAgent = cmp.Or(cfg.UserAgent, "oprc-pm-go")
 	inner.Timeout = cmp.Or(cfg.Timeout, inner.Timeout)
 	inner.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, inner.AttemptTimeout)
-	inner.TrustHint = "name the file of its authority in Config.CAFile"
+	inner.TrustHint = "set Config.CAFile to the file of its certificate authority"
 	if cfg.CAFile != "" || cfg.CertFile != "" || cfg.KeyFile != "" {
 		if err := trustFiles(&inner, cfg); err != nil {
 			return nil, err
@@ -94,7 +94,7 @@ func New(cfg Config) (*Client, error) {
 // Close drops idle connections.
 func (c *Client) Close() { c.core.Close() }
 
-// trustFiles has every new connection made with the files as they are then.
+// trustFiles makes every new connection use the current content of the files.
 func trustFiles(inner *core.Config, cfg Config) error {
 	if cfg.CertFile == "" && cfg.KeyFile != "" {
 		return errors.New("Config.KeyFile needs Config.CertFile")

@@ -22,7 +22,7 @@ func (s Clusters) List(ctx context.Context, opts ...Option) iter.Seq2[model.Clus
 	return whole[model.ClusterInfo](ctx, s.c, refreshed(core.Clusters), opts)
 }
 
-// Health reads how a cluster is.
+// Health returns a cluster's health.
 func (s Clusters) Health(ctx context.Context, name string, opts ...Option) (model.ClusterHealth, error) {
 	return get[model.ClusterHealth](ctx, s.c, refreshed(core.Clusters, name, "health"), opts)
 }
@@ -33,7 +33,7 @@ func refreshed(path ...string) call {
 	return k
 }
 
-// Create adds a cluster; a taken name is an ErrConflict.
+// Create adds a cluster. It returns ErrConflict if the name is taken.
 func (s Clusters) Create(ctx context.Context, cluster model.Cluster, opts ...Option) (Result, error) {
 	return s.store(ctx, http.MethodPost, useKey, cluster, opts, core.Clusters)
 }
@@ -51,43 +51,43 @@ func (s Clusters) store(ctx context.Context, method string, uses uses, cluster m
 	return s.c.change(ctx, write(method, uses, body, path...), opts)
 }
 
-// Delete removes a cluster. While units are recorded there that takes [Force]: they are
-// forgotten, not ended.
+// Delete removes a cluster. If units are recorded there, it requires [Force], and the units are
+// forgotten, not stopped.
 func (s Clusters) Delete(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, useWrite|useForce, nil, core.Clusters, name), opts)
 }
 
-// PlanDelete tells what Delete would lead to. Nothing is changed.
+// PlanDelete reports what Delete would do. It changes nothing.
 func (s Clusters) PlanDelete(ctx context.Context, name string, opts ...Option) (DeletionPlan, error) {
 	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion|useForce, nil, core.Clusters, name).dryAnywhere(), opts)
 }
 
-// Cordon keeps what is new away from a cluster.
+// Cordon stops new placements in a cluster.
 func (s Clusters) Cordon(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Cordon), opts)
 }
 
-// Uncordon ends a cordon, or a drain.
+// Uncordon cancels a cordon or a drain.
 func (s Clusters) Uncordon(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Uncordon), opts)
 }
 
-// Drain moves what is in a cluster to others.
+// Drain moves a cluster's deployments to other clusters.
 func (s Clusters) Drain(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Clusters, name, core.Drain), opts)
 }
 
-// PlanDrain tells what Drain would lead to. Nothing is changed.
+// PlanDrain reports what Drain would do. It changes nothing.
 func (s Clusters) PlanDrain(ctx context.Context, name string, opts ...Option) (DrainPlan, error) {
 	return get[DrainPlan](ctx, s.c, write(http.MethodPost, useVersion, nil, core.Clusters, name, core.Drain).dryAnywhere(), opts)
 }
 
-// Units reads what is recorded of all deployments in a cluster.
+// Units returns the recorded units of all deployments in a cluster.
 func (s Clusters) Units(ctx context.Context, name string, opts ...Option) iter.Seq2[model.UnitStatus, error] {
 	return whole[model.UnitStatus](ctx, s.c, read(nil, core.Clusters, name, "units"), opts)
 }
 
-// Events reads the newest events about a cluster, the oldest of them first.
+// Events returns a cluster's most recent events, oldest first.
 func (s Clusters) Events(ctx context.Context, name string, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
 	return whole[model.Event](ctx, s.c, read(filter.query(), core.Clusters, name, core.Events), opts)
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Deployments ask for classes to run in clusters. What they ask for is carried out after the
-// call; see [Wait], and Follow.
+// Deployments has the calls for deployments, which run classes in clusters. Changes take effect
+// after the call returns; see [Wait] and Follow.
 type Deployments struct{ c *Client }
 
 // DeploymentFilter selects deployments; empty fields select all.
 type DeploymentFilter struct {
 	Package, Class string
-	// Target is a cluster or an environment that they name.
+	// Target is a cluster or an environment that the deployments name.
 	Target string
-	// Cluster is one in which they have units.
+	// Cluster is a cluster in which the deployments have units.
 	Cluster   string
 	Condition model.DeploymentCondition
-	// KeyPattern is a part of the key.
+	// KeyPattern is a substring of the key.
 	KeyPattern string
 }
 
@@ -38,12 +38,12 @@ func (s Deployments) Get(ctx context.Context, key string, opts ...Option) (model
 	return get[model.Deployment](ctx, s.c, read(nil, core.Deployments, key), opts)
 }
 
-// Summary reads how a deployment is, and why, in a line.
+// Summary returns a deployment's status and the reason for it, in one line.
 func (s Deployments) Summary(ctx context.Context, key string, opts ...Option) (model.DeploymentSummary, error) {
 	return get[model.DeploymentSummary](ctx, s.c, read(url.Values{"view": {"summary"}}, core.Deployments, key), opts)
 }
 
-// YAML reads a deployment as the text that can be applied again.
+// YAML returns a deployment as a manifest that can be applied again.
 func (s Deployments) YAML(ctx context.Context, key string, opts ...Option) (string, error) {
 	return s.c.text(ctx, read(url.Values{"view": {"yaml"}}, core.Deployments, key), opts)
 }
@@ -53,14 +53,14 @@ func (s Deployments) List(ctx context.Context, filter DeploymentFilter, opts ...
 	return pages[model.Deployment](ctx, s.c, read(filter.query(), core.Deployments), opts)
 }
 
-// Summaries reads deployments as one line each.
+// Summaries returns a one-line summary of each deployment.
 func (s Deployments) Summaries(ctx context.Context, filter DeploymentFilter, opts ...Option) iter.Seq2[model.DeploymentSummary, error] {
 	q := filter.query()
 	q.Set("view", "summary")
 	return pages[model.DeploymentSummary](ctx, s.c, read(q, core.Deployments), opts)
 }
 
-// Put stores a deployment, whether there is one of its key or not.
+// Put creates or replaces a deployment.
 func (s Deployments) Put(ctx context.Context, d model.Deployment, opts ...Option) (Result, error) {
 	body, err := core.ObjectOf(model.EncodeDeployment(d))
 	if err != nil {
@@ -69,7 +69,7 @@ func (s Deployments) Put(ctx context.Context, d model.Deployment, opts ...Option
 	return s.c.change(ctx, write(http.MethodPut, useWrite|useAbsent|useForce|useTakeOver|useWait, body, core.Deployments, d.Key), opts)
 }
 
-// PlanPut tells where a deployment would run, and why there. Nothing is changed.
+// PlanPut reports where a deployment would run, and why. It changes nothing.
 func (s Deployments) PlanPut(ctx context.Context, d model.Deployment, opts ...Option) (Plan, error) {
 	body, err := core.ObjectOf(model.EncodeDeployment(d))
 	if err != nil {
@@ -79,37 +79,37 @@ func (s Deployments) PlanPut(ctx context.Context, d model.Deployment, opts ...Op
 	return get[Plan](ctx, s.c, k.dry(), opts)
 }
 
-// Plan tells where a deployment belongs now, and why there.
+// Plan reports where a deployment should run now, and why.
 func (s Deployments) Plan(ctx context.Context, key string, opts ...Option) (Plan, error) {
 	return get[Plan](ctx, s.c, read(nil, core.Deployments, key, "plan"), opts)
 }
 
-// Delete ends a deployment and its units, everywhere or with [InCluster] in one cluster.
+// Delete deletes a deployment and its units, everywhere or, with [InCluster], in one cluster.
 func (s Deployments) Delete(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, useWrite|useCluster|useWait, nil, core.Deployments, key), opts)
 }
 
-// PlanDelete tells what Delete would lead to. Nothing is changed.
+// PlanDelete reports what Delete would do. It changes nothing.
 func (s Deployments) PlanDelete(ctx context.Context, key string, opts ...Option) (DeletionPlan, error) {
 	return get[DeletionPlan](ctx, s.c, write(http.MethodDelete, useVersion, nil, core.Deployments, key).dryAnywhere(), opts)
 }
 
-// Revisions reads what a deployment asked for so far, as far as that is kept, the oldest first.
+// Revisions returns a deployment's retained revisions, oldest first.
 func (s Deployments) Revisions(ctx context.Context, key string, opts ...Option) iter.Seq2[model.Revision, error] {
 	return whole[model.Revision](ctx, s.c, read(nil, core.Deployments, key, core.Revisions), opts)
 }
 
-// Revision reads one of them.
+// Revision returns one revision.
 func (s Deployments) Revision(ctx context.Context, key string, revision uint64, opts ...Option) (model.Revision, error) {
 	return get[model.Revision](ctx, s.c, read(nil, core.Deployments, key, core.Revisions, number(revision)), opts)
 }
 
-// RevisionYAML reads one of them as the text that can be applied again.
+// RevisionYAML returns one revision as a manifest that can be applied again.
 func (s Deployments) RevisionYAML(ctx context.Context, key string, revision uint64, opts ...Option) (string, error) {
 	return s.c.text(ctx, read(url.Values{"view": {"yaml"}}, core.Deployments, key, core.Revisions, number(revision)), opts)
 }
 
-// Diff tells what differs between two revisions, as diff -u does; to is 0 for the newest.
+// Diff compares two revisions, like diff -u. If to is 0, it uses the newest.
 func (s Deployments) Diff(ctx context.Context, key string, from, to uint64, opts ...Option) (string, error) {
 	q := url.Values{}
 	if to > 0 {
@@ -120,7 +120,8 @@ func (s Deployments) Diff(ctx context.Context, key string, from, to uint64, opts
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// Rollback returns to a revision; 0 is the newest that ran everywhere and differs.
+// Rollback rolls back to a revision. 0 means the newest revision that ran everywhere and differs
+// from the current one.
 func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, opts ...Option) (Result, error) {
 	k, err := rollback(key, revision, useWrite)
 	if err != nil {
@@ -129,7 +130,7 @@ func (s Deployments) Rollback(ctx context.Context, key string, revision uint64, 
 	return s.c.change(ctx, k, opts)
 }
 
-// PlanRollback tells what Rollback would lead to. Nothing is changed.
+// PlanRollback reports what Rollback would do. It changes nothing.
 func (s Deployments) PlanRollback(ctx context.Context, key string, revision uint64, opts ...Option) (Plan, error) {
 	k, err := rollback(key, revision, useVersion)
 	if err != nil {
@@ -143,17 +144,17 @@ func rollback(key string, revision uint64, uses uses) (call, error) {
 	return write(http.MethodPost, uses, body, core.Deployments, key, "rollback"), err
 }
 
-// Pause holds the rollout of a change where it is.
+// Pause pauses the rollout of a change.
 func (s Deployments) Pause(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.Pause, opts)
 }
 
-// Resume goes on with a rollout that is paused, or tries again one that failed.
+// Resume continues a paused rollout, or retries a failed one.
 func (s Deployments) Resume(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.Resume, opts)
 }
 
-// LoseObjects lets the change that is planned now end data grids with the objects in them.
+// LoseObjects allows the currently planned change to delete data grids and the objects in them.
 func (s Deployments) LoseObjects(ctx context.Context, key string, opts ...Option) (Result, error) {
 	return s.act(ctx, key, core.LoseObjects, opts)
 }
@@ -165,7 +166,7 @@ func (s Deployments) Restart(ctx context.Context, key string) (Result, error) {
 	return s.c.change(ctx, k, nil)
 }
 
-// Logs reads what the pods of a deployment wrote. To follow them, call it again with the answer's
+// Logs returns the logs of a deployment's pods. To follow them, call it again with the result's
 // Next as q.After.
 func (s Deployments) Logs(ctx context.Context, key string, q model.LogQuery) (model.Logs, error) {
 	return get[model.Logs](ctx, s.c, read(core.LogParameters(q), core.Deployments, key, "logs"), nil)
@@ -175,23 +176,23 @@ func (s Deployments) act(ctx context.Context, key, action string, opts []Option)
 	return s.c.change(ctx, write(http.MethodPost, useWrite, nil, core.Deployments, key, action), opts)
 }
 
-// Units reads what runs of a deployment, or should, in each cluster.
+// Units returns a deployment's units in each cluster, whether running or desired.
 func (s Deployments) Units(ctx context.Context, key string, opts ...Option) iter.Seq2[model.UnitStatus, error] {
 	return whole[model.UnitStatus](ctx, s.c, read(nil, core.Deployments, key, "units"), opts)
 }
 
-// EndUnit ends a unit that is held, because an earlier package manager put another one in its
-// place. The call returns before it has ended.
+// EndUnit deletes a unit that is held because an earlier package manager replaced it with another
+// one. The call returns before the unit is gone.
 func (s Deployments) EndUnit(ctx context.Context, key, id string) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, 0, nil, core.Deployments, key, "units", id), nil)
 }
 
-// Events reads the newest events about a deployment, the oldest of them first.
+// Events returns a deployment's most recent events, oldest first.
 func (s Deployments) Events(ctx context.Context, key string, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
 	return whole[model.Event](ctx, s.c, read(filter.query(), core.Deployments, key, core.Events), opts)
 }
 
-// CRMIDs tells by which id the CRM of each cluster knows a deployment.
+// CRMIDs returns the deployment's id in each cluster's CRM.
 func (s Deployments) CRMIDs(ctx context.Context, key string, opts ...Option) (map[string]string, error) {
 	answer, err := get[struct {
 		ClusterIDs map[string]string `json:"cluster_ids"`

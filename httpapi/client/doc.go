@@ -2,16 +2,17 @@
 //
 //	pm, err := client.New(client.Config{Servers: []string{"https://pm.example"}, Token: client.TokenFile("pm.token")})
 //
-// What the API has of one kind is a field of [Client], with the methods for it: pm.Packages.Put,
-// pm.Deployments.Pause. Lists are iterators that read page after page. Options of single calls
+// Each kind of resource is a field of [Client] with its own methods: pm.Packages.Put,
+// pm.Deployments.Pause. Lists are iterators that read page after page. Options for a single call
 // come last: pm.Deployments.Put(ctx, d, client.Wait(time.Minute)).
 //
-// Calls are repeated until their outcome is known or the time is up, at each of the servers in
-// turn; a write has an idempotency key, so that it is carried out once. [Client.Watch] goes on
-// where it was when a connection breaks. Errors of the API are an [*Error] with its code.
+// Calls are retried at each server in turn, until their outcome is known or they time out. A write
+// has an idempotency key, so it is applied only once. [Client.Watch] resumes where it left off when
+// a connection breaks. API errors are an [*Error] with a code.
 //
-// Documents are those of package model. Exported names stay: later releases only add some.
+// The document types are in package model. Exported names are stable: later releases only add new
+// ones.
 //
-// A Client may be used by many goroutines. It starts none that outlives a call. This package
-// must not import what a server consists of: programs would have to compile all that.
+// A Client is safe for concurrent use. It starts no goroutine that outlives a call. This package
+// must not import server packages, because programs would have to compile them all.
 package client

@@ -11,35 +11,37 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What programs ask for most; errors.Is knows them.
+// The most commonly checked errors, for use with errors.Is.
 var (
-	// ErrNotFound: what was named does not exist.
+	// ErrNotFound means that the named object does not exist.
 	ErrNotFound = errors.New("it does not exist")
-	// ErrConflict: the change collides with what is there, or that has changed since.
-	ErrConflict = errors.New("it conflicts with what is there")
-	// ErrCompacted: the changes that a watch should begin with are not kept any more, or the caller
-	// may see other projects than before. Read what there is, and watch from there.
+	// ErrConflict means that the change conflicts with the stored state, or that the state has
+	// changed since it was read.
+	ErrConflict = errors.New("it conflicts with the stored state")
+	// ErrCompacted means that the changes at the start of a watch are no longer retained, or that
+	// the caller's visible projects have changed. Read the current state, and watch from there.
 	ErrCompacted = errors.New("the history begins later")
 )
 
-// Error is why a call failed: what the API answered, or that nobody did.
+// Error describes a failed call: the API returned an error, or no server responded.
 type Error struct {
-	// Code says what kind of failure it is. model.CodeUnknownOutcome: a write may have been
-	// made, and may not.
+	// Code is the kind of failure. model.CodeUnknownOutcome means that a write may or may not have
+	// been applied.
 	Code model.Code
-	// Message is for people.
+	// Message is human-readable.
 	Message string
-	// Problems are the fields that are wrong in what was sent.
+	// Problems lists the invalid fields of the request.
 	Problems []model.Problem
-	// RequestID finds the request in the logs of the node.
+	// RequestID identifies the request in the node's logs.
 	RequestID string
-	// Status is that of HTTP; 0: nobody answered.
+	// Status is the HTTP status, or 0 if no server responded.
 	Status int
-	// Server that answered.
+	// Server is the server that responded.
 	Server string
-	// Cluster that the control plane got no answer from, where that is the reason.
+	// Cluster is the cluster that did not respond to the control plane, if that is the cause.
 	Cluster string
-	// Oldest is from where a watch can begin, for ErrCompacted; 0: what is visible has changed.
+	// Oldest is, for ErrCompacted, the oldest index that a watch can start from. It is 0 if the
+	// visible projects have changed.
 	Oldest uint64
 
 	cause error
@@ -47,7 +49,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Is tells errors.Is which of the errors above this is.
+// Is lets errors.Is match the errors above.
 func (e *Error) Is(target error) bool {
 	switch target {
 	case ErrNotFound:
@@ -60,7 +62,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// Unwrap gives a *model.Error, for model.CodeOf, and why nobody answered.
+// Unwrap returns a *model.Error, for model.CodeOf, and the cause if no server responded.
 func (e *Error) Unwrap() []error {
 	causes := []error{&model.Error{Code: e.Code, Message: e.Message, Problems: e.Problems}}
 	if e.cause != nil {
@@ -69,7 +71,7 @@ func (e *Error) Unwrap() []error {
 	return causes
 }
 
-// outward is an error as callers know it.
+// outward converts an internal error to this package's public form.
 func outward(ctx context.Context, err error) error {
 	if answered, ok := errors.AsType[*core.Error](err); ok {
 		return &Error{
@@ -87,12 +89,12 @@ func outward(ctx context.Context, err error) error {
 	return err
 }
 
-// PartialError comes after the last item of a list that lacks those of some clusters: the
-// control plane asked all, and these did not answer in time.
+// PartialError follows the last item of a list that is missing the items of some clusters, because
+// they did not respond to the control plane in time.
 type PartialError struct {
-	// Clusters by name, with how the call to each failed: retryable, terminal and so on.
+	// Clusters maps each cluster's name to the class of its failure: retryable, terminal and so on.
 	Clusters map[string]string
-	// Count is how many there are; not all may be named.
+	// Count is the number of failed clusters. Clusters may not list them all.
 	Count int
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Follow reads a deployment, and again each time it changes, until ctx ends. It ends with
-// ErrNotFound once the deployment is gone.
+// Follow yields a deployment now and after each change, until ctx is done. It ends with ErrNotFound
+// once the deployment is gone.
 func (s Deployments) Follow(ctx context.Context, key string) iter.Seq2[model.Deployment, error] {
 	return func(yield func(model.Deployment, error) bool) {
 		var seen uint64
@@ -33,7 +33,7 @@ func (s Deployments) Follow(ctx context.Context, key string) iter.Seq2[model.Dep
 }
 
 // followFrom yields the changes after an index. It reports whether the deployment must be read
-// anew, because the changes are not kept any more.
+// again because those changes are no longer retained.
 func (s Deployments) followFrom(ctx context.Context, key string, index uint64, seen *uint64, yield func(model.Deployment, error) bool) (anew bool) {
 	for change, err := range s.c.Watch(ctx, WatchFilter{Since: index, Kinds: []Kind{KindDeployment}}) {
 		var d model.Deployment
@@ -56,9 +56,9 @@ func (s Deployments) followFrom(ctx context.Context, key string, index uint64, s
 	return false
 }
 
-// WaitRunning waits until a deployment runs as it was last asked to, everywhere. It ends with an
-// error when that will not come by itself: the deployment is down, its rollout has failed, or it
-// is deleted.
+// WaitRunning waits until a deployment's latest desired state is running everywhere. It returns an
+// error if that will not happen without help: the deployment is down, its rollout has failed, or it
+// was deleted.
 func (s Deployments) WaitRunning(ctx context.Context, key string) (model.Deployment, error) {
 	for d, err := range s.Follow(ctx, key) {
 		if err != nil {
@@ -71,7 +71,7 @@ func (s Deployments) WaitRunning(ctx context.Context, key string) (model.Deploym
 			(d.RolloutStatus.Phase == model.RolloutFailed || d.RolloutStatus.Phase == model.RolloutRolledBack)
 		switch {
 		case failed || d.Condition == model.DeploymentDown:
-			return d, &Error{Code: model.CodeFailedPrecondition, Message: fmt.Sprintf("deployment %q does not run: %s", key, d.Summary().Why)}
+			return d, &Error{Code: model.CodeFailedPrecondition, Message: fmt.Sprintf("deployment %q is not running: %s", key, d.Summary().Why)}
 		case d.Condition == model.DeploymentRunning:
 			return d, nil
 		}

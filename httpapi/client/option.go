@@ -11,16 +11,16 @@ import (
 	core "github.com/oprc/oprc-pm/internal/client"
 )
 
-// Option changes a single call. One that means nothing to a call makes it fail before anything
+// Option modifies a single call. If the call does not support the option, it fails before anything
 // is sent.
 type Option struct {
 	name string
-	// use is what a call must know; 0: every call does.
+	// use is what a call must support; 0 means that every call supports the option.
 	use uses
 	set func(*call)
 }
 
-// uses are the options that a call knows.
+// uses is the set of options that a call supports.
 type uses uint
 
 const (
@@ -36,45 +36,45 @@ const (
 	useTakeOver
 	useStrict
 
-	// What every write of a document knows.
+	// The options that every write of a document supports.
 	useWrite = useVersion | useKey
 )
 
-// Stale lets the node that is asked answer with what it has, also when it has lost the others.
-// [Answer] tells how old that may be.
+// Stale lets a node respond from its local state, even if it has lost contact with the other nodes.
+// [Answer] reports how old that state may be.
 func Stale() Option { return query(useFresh, "Stale", "consistency", "stale") }
 
 // Lease asks for the newest state, as the default does. Release 0.6 answers it from a lease.
 func Lease() Option { return query(useFresh, "Lease", "consistency", "lease") }
 
-// AtLeast waits until the node that is asked knows an index, as that of an [Answer]: with Stale
-// it then has all that was written up to there.
+// AtLeast waits until the node has applied an index, such as the one in an [Answer]. Even with
+// Stale, the result then includes all writes up to that index.
 func AtLeast(index uint64) Option {
 	return query(useFresh, "AtLeast", "min_index", strconv.FormatUint(index, 10))
 }
 
-// Refresh has clusters asked for their health now.
+// Refresh probes the clusters' health now.
 func Refresh() Option { return query(useRefresh, "Refresh", "refresh", "true") }
 
 // InCluster limits a call to one cluster.
 func InCluster(name string) Option { return query(useCluster, "InCluster", "cluster", name) }
 
-// IfVersion makes a change only to the version of the document that was seen: its
-// ResourceVersion, or the Version of a plan. Another one is an ErrConflict.
+// IfVersion makes a change only if the document still has the given version: its ResourceVersion,
+// or the Version of a plan. Otherwise the call returns ErrConflict.
 func IfVersion(version uint64) Option {
 	return header(useVersion, "IfVersion", "If-Match", strconv.Quote(strconv.FormatUint(version, 10)))
 }
 
-// IfAbsent stores a document only if there is none of its name.
+// IfAbsent stores a document only if none with its name exists.
 func IfAbsent() Option { return header(useAbsent, "IfAbsent", "If-None-Match", "*") }
 
-// IdempotencyKey names a write: with the same key it is carried out once, also when a program
-// that was started again repeats it. Without one every call has a key of its own.
+// IdempotencyKey identifies a write. Writes with the same key are applied only once, even if a
+// restarted program repeats them. By default, every call gets its own key.
 func IdempotencyKey(key string) Option {
 	return Option{"IdempotencyKey", useKey, func(k *call) { k.IdempotencyKey = key }}
 }
 
-// Wait returns once the outcome is there, or after so long: see [Result.Pending].
+// Wait makes a call wait for the outcome, up to the given time. See [Result.Pending].
 func Wait(atMost time.Duration) Option {
 	return Option{"Wait", useWait, func(k *call) {
 		k.Wait = atMost
@@ -82,20 +82,19 @@ func Wait(atMost time.Duration) Option {
 	}}
 }
 
-// Force makes a change although something is lost with it, or no cluster can run what it says.
+// Force makes a change even if it loses something, or if no cluster can run it.
 func Force() Option { return query(useForce, "Force", "force", "true") }
 
-// Cascade deletes the deployments of a package with it.
+// Cascade deletes a package's deployments along with the package.
 func Cascade() Option { return query(useCascade, "Cascade", "cascade", "true") }
 
-// TakeOver stores deployments although they belong to another package.
+// TakeOver stores deployments even if they belong to another package.
 func TakeOver() Option { return query(useTakeOver, "TakeOver", "take_over", "true") }
 
-// Strict refuses a text with unknown fields, in the place of a warning.
+// Strict refuses a manifest with unknown fields, instead of warning about them.
 func Strict() Option { return query(useStrict, "Strict", "strict", "true") }
 
-// Answered tells what an answer says besides its documents. For a list that is done before its
-// first item.
+// Answered stores the response's metadata in into. For a list, this happens before the first item.
 func Answered(into *Answer) Option {
 	return Option{name: "Answered", set: func(k *call) { k.answer = into }}
 }
@@ -108,19 +107,21 @@ func header(use uses, option, name, value string) Option {
 	return Option{option, use, func(k *call) { k.Header.Set(name, value) }}
 }
 
-// Answer is what an answer says besides its documents.
+// Answer is the metadata of a response.
 type Answer struct {
-	// Index of the state that was read, or of the change that was made. A watch since then has
-	// all that comes after it.
+	// Index is the log index of the state that was read, or of the change that was made. A watch
+	// from this index gets every later change.
 	Index uint64
-	// Version of the document, for IfVersion; 0: the answer is about several, or none.
+	// Version is the document's version, for IfVersion. It is 0 unless the response concerns
+	// exactly one document.
 	Version uint64
-	// RequestID finds the request in the logs of the node.
+	// RequestID identifies the request in the node's logs.
 	RequestID string
-	// Warnings are for people: fields and parameters without effect, and the like.
+	// Warnings are human-readable, and report things such as fields and parameters that have no
+	// effect.
 	Warnings []string
-	// LastContact is how long ago the node that answered with Stale heard from the leader;
-	// negative: never.
+	// LastContact is, with Stale, how long ago the responding node heard from the leader. Negative
+	// means never.
 	LastContact time.Duration
 }
 
@@ -128,12 +129,12 @@ func answerOf(m core.Meta) Answer {
 	return Answer{Index: m.Index, Version: m.ResourceVersion, RequestID: m.RequestID, Warnings: m.Warnings, LastContact: m.LastContact}
 }
 
-// call is a request in the making.
+// call is a request under construction.
 type call struct {
 	core.Request
 	uses   uses
 	answer *Answer
-	// partial: of clusters that do not answer, the list lacks what they have.
+	// partial is true if the list may lack the items of clusters that do not respond.
 	partial bool
 }
 
@@ -147,7 +148,7 @@ func (k *call) with(opts []Option) error {
 	}
 	for _, o := range opts {
 		if o.set == nil || o.use&^k.uses != 0 {
-			return fmt.Errorf("the option %s means nothing to %s %s", o.name, k.Method, k.Path)
+			return fmt.Errorf("the option %s does not apply to %s %s", o.name, k.Method, k.Path)
 		}
 		o.set(k)
 	}

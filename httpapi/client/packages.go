@@ -18,13 +18,13 @@ type Packages struct{ c *Client }
 
 // PackageFilter selects packages; empty fields select all.
 type PackageFilter struct {
-	// NamePattern is a part of the name.
+	// NamePattern is a substring of the name.
 	NamePattern string
-	// Tags of which a package has one at least.
+	// Tags selects packages with at least one of these tags.
 	Tags []string
-	// DependsOn is a package that they need.
+	// DependsOn selects packages that depend on this package.
 	DependsOn string
-	// Disabled ones only, or only others.
+	// Disabled selects only disabled packages if true, and only enabled ones if false.
 	Disabled *bool
 }
 
@@ -44,7 +44,7 @@ type PackageSummary struct {
 	ResourceVersion uint64     `json:"resource_version"`
 	UpdatedAt       *time.Time `json:"updated_at"`
 	Classes         []string   `json:"classes"`
-	// Functions and Deployments are how many it has.
+	// Functions and Deployments are counts.
 	Functions    int      `json:"functions"`
 	Deployments  int      `json:"deployments"`
 	Dependencies []string `json:"dependencies"`
@@ -55,7 +55,7 @@ func (s Packages) Get(ctx context.Context, name string, opts ...Option) (model.P
 	return get[model.Package](ctx, s.c, read(nil, core.Packages, name), opts)
 }
 
-// YAML reads a package as the text that can be applied again.
+// YAML returns a package as a manifest that can be applied again.
 func (s Packages) YAML(ctx context.Context, name string, opts ...Option) (string, error) {
 	return s.c.text(ctx, read(url.Values{"view": {"yaml"}}, core.Packages, name), opts)
 }
@@ -65,26 +65,25 @@ func (s Packages) List(ctx context.Context, filter PackageFilter, opts ...Option
 	return pages[model.Package](ctx, s.c, read(filter.query(), core.Packages), opts)
 }
 
-// Summaries reads packages as one line each.
+// Summaries returns a one-line summary of each package.
 func (s Packages) Summaries(ctx context.Context, filter PackageFilter, opts ...Option) iter.Seq2[PackageSummary, error] {
 	q := filter.query()
 	q.Set("view", "summary")
 	return pages[PackageSummary](ctx, s.c, read(q, core.Packages), opts)
 }
 
-// Create stores a new package; a taken name is an ErrConflict. The deployments that it has in it
-// are stored, too.
+// Create stores a new package and its embedded deployments. It returns ErrConflict if the name is
+// taken.
 func (s Packages) Create(ctx context.Context, p model.Package, opts ...Option) (Result, error) {
 	return s.store(ctx, http.MethodPost, p, useKey|useForce|useTakeOver, opts, core.Packages)
 }
 
-// Put stores a package, whether there is one of its name or not, and the deployments that it
-// has in it.
+// Put creates or replaces a package, and stores its embedded deployments.
 func (s Packages) Put(ctx context.Context, p model.Package, opts ...Option) (Result, error) {
 	return s.store(ctx, http.MethodPut, p, useWrite|useAbsent|useForce|useTakeOver, opts, core.Packages, p.Name)
 }
 
-// Update is Put for a package that must be there.
+// Update is like Put, but the package must exist.
 func (s Packages) Update(ctx context.Context, p model.Package, opts ...Option) (Result, error) {
 	return s.store(ctx, http.MethodPost, p, useWrite|useForce|useTakeOver, opts, core.Packages, p.Name)
 }
@@ -106,7 +105,7 @@ func packageCall(method string, p model.Package, uses uses, path ...string) (cal
 	return k, err
 }
 
-// PlanPut tells what Put would lead to. Nothing is changed.
+// PlanPut reports what Put would do. It changes nothing.
 func (s Packages) PlanPut(ctx context.Context, p model.Package, opts ...Option) (PackagePlan, error) {
 	k, err := packageCall(http.MethodPut, p, useVersion|useForce|useTakeOver, core.Packages, p.Name)
 	if err != nil {
@@ -115,12 +114,12 @@ func (s Packages) PlanPut(ctx context.Context, p model.Package, opts ...Option) 
 	return get[PackagePlan](ctx, s.c, k.dry(), opts)
 }
 
-// Delete removes a package. While it has deployments that takes [Cascade].
+// Delete removes a package. If the package has deployments, it requires [Cascade].
 func (s Packages) Delete(ctx context.Context, name string, opts ...Option) (Result, error) {
 	return s.c.change(ctx, write(http.MethodDelete, useWrite|useCascade, nil, core.Packages, name), opts)
 }
 
-// PlanDelete tells what Delete would lead to. Nothing is changed.
+// PlanDelete reports what Delete would do. It changes nothing.
 func (s Packages) PlanDelete(ctx context.Context, name string, opts ...Option) (DeletionPlan, error) {
 	k := write(http.MethodDelete, useVersion|useCascade, nil, core.Packages, name)
 	return get[DeletionPlan](ctx, s.c, k.dryAnywhere(), opts)
@@ -128,9 +127,9 @@ func (s Packages) PlanDelete(ctx context.Context, name string, opts ...Option) (
 
 // PartFilter selects classes or functions; empty fields select all.
 type PartFilter struct {
-	// Package that has them.
+	// Package is the package that contains them.
 	Package string
-	// KeyPattern is a part of the key.
+	// KeyPattern is a substring of the key.
 	KeyPattern string
 }
 

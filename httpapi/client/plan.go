@@ -7,7 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// dry makes a call tell what it would do, in the place of doing it.
+// dry turns a call into a dry run.
 func (k call) dry() call {
 	if k.Query == nil {
 		k.Query = url.Values{}
@@ -16,64 +16,69 @@ func (k call) dry() call {
 	return k
 }
 
-// dryAnywhere is dry for changes that nodes of earlier releases would make all the same: the
-// condition that no document meets keeps them from that, and other nodes know what it means.
+// dryAnywhere is like dry, for changes that nodes of earlier releases would make despite the dry
+// run. It adds a precondition that no document meets, which stops those nodes. Newer nodes
+// recognize it.
 func (k call) dryAnywhere() call {
 	k = k.dry()
 	k.Header = http.Header{"If-Match": {`"9223372036854775807"`}}
 	return k
 }
 
-// Plan is where a deployment belongs, and what leads there from what runs.
+// Plan describes where a deployment should run, and the changes needed to get there.
 type Plan struct {
 	// ID is the deployment's key.
 	ID string `json:"id"`
-	// Would is what becomes of the deployment: create, update, nothing; or roll, when only its
+	// Would is what would happen to the deployment: create, update, nothing, or roll if only its
 	// units change.
 	Would string `json:"would"`
-	// Revision that a rollback would lead to.
+	// Revision is the revision that a rollback would restore.
 	Revision uint64 `json:"revision"`
-	// Reason and Message say why there is no plan.
+	// Reason and Message explain why there is no plan.
 	Reason       string                 `json:"reason"`
 	Message      string                 `json:"message"`
 	Units        []model.DeploymentUnit `json:"units"`
 	PlacedOn     []model.PlacedCluster  `json:"placed_on"`
 	Requirements PlanRequirements       `json:"requirements"`
-	// Verdicts say of each cluster why it was taken or not.
+	// Verdicts explain why each cluster was or was not chosen.
 	Verdicts []Verdict    `json:"verdicts"`
 	Changes  []PlanChange `json:"changes"`
-	// Shortfall says why there are fewer clusters than are wanted.
+	// Shortfall explains why there are fewer clusters than desired.
 	Shortfall string `json:"shortfall"`
 	// UnknownEnvs are targets that do not exist.
 	UnknownEnvs []string `json:"unknown_envs"`
-	// Stranded are clusters that it should leave and cannot, for the reason in Stays.
+	// Stranded lists the clusters that the deployment should leave but cannot. Stays has the
+	// reason.
 	Stranded []string `json:"stranded"`
 	Stays    string   `json:"stays"`
 	// Template names what the units run.
 	Template string `json:"template"`
-	// Objects says where they will be. Warning is about the volume of a persistent class.
+	// Objects describes where the objects will be stored. Warning concerns the volume of a
+	// persistent class.
 	Objects string `json:"objects"`
 	Warning string `json:"warning"`
-	// Waits says which objects would be lost, so that the change waits for Deployments.LoseObjects.
+	// Waits describes the objects that would be lost. If it is set, the change waits for
+	// Deployments.LoseObjects.
 	Waits string `json:"waits"`
-	// Ways are what can be done about a change that waits.
+	// Ways lists the user's options for a change that waits.
 	Ways []string `json:"ways"`
 }
 
-// PlanRequirements is what a plan has to fulfil.
+// PlanRequirements is what a plan has to fulfill.
 type PlanRequirements struct {
 	Clusters int `json:"clusters"`
-	// Availability that was asked for, and that the clusters reach together.
+	// Availability is the requested availability. The next field is what the clusters achieve
+	// together.
 	Availability         float64 `json:"availability"`
 	AchievedAvailability float64 `json:"achieved_availability"`
-	// Quorum: most of the clusters must be up, not just one.
+	// Quorum is true if a majority of the clusters must be up, not just one.
 	Quorum bool `json:"quorum"`
 	// MinScale is how many replicas each function needs in each cluster.
 	MinScale uint32   `json:"min_scale"`
 	Notes    []string `json:"notes"`
 }
 
-// Verdict is why a cluster was taken or not.
+// Verdict explains why a cluster was or was not chosen.
 type Verdict struct {
 	Cluster  string   `json:"cluster"`
 	Selected bool     `json:"selected"`
@@ -83,58 +88,60 @@ type Verdict struct {
 
 // PlanChange is what happens to a unit.
 type PlanChange struct {
-	// Action is create, keep, replace, change (in its place) or remove.
+	// Action is create, keep, replace, change (in place) or remove.
 	Action  string `json:"action"`
 	Cluster string `json:"cluster"`
 	Unit    string `json:"unit"`
-	// Replaces is the unit that goes when this one runs.
+	// Replaces is the unit that is removed once this one is running.
 	Replaces string `json:"replaces"`
 	Reason   string `json:"reason"`
-	// Waits: objects would be lost, so it waits until that is allowed.
+	// Waits is true if objects would be lost, so the change waits for permission.
 	Waits bool `json:"waits"`
 }
 
-// PackagePlan is what storing a package would lead to.
+// PackagePlan is the predicted result of storing a package.
 type PackagePlan struct {
 	ID string `json:"id"`
 	// Would is create, update or nothing.
 	Would string `json:"would"`
-	// Deployments of the package that are stored already, without the reasons for each cluster.
+	// Deployments has the plans of the package's stored deployments, without the reasons for each
+	// cluster.
 	Deployments []Plan `json:"deployments"`
-	// Plans of the deployments that were sent with it.
+	// Plans has the plans of the deployments that were sent with the package.
 	Plans []Plan `json:"plans"`
-	// Omitted is how many deployments were not looked at.
+	// Omitted is how many deployments were not planned.
 	Omitted int `json:"omitted"`
 }
 
-// DeletionPlan is what a deletion would lead to.
+// DeletionPlan is the predicted result of a deletion.
 type DeletionPlan struct {
 	ID string `json:"id"`
-	// Deployments that go with a package, and how many more that are not named.
+	// Deployments lists the deployments that are deleted with a package. Omitted counts those that
+	// are not listed.
 	Deployments []string `json:"deployments"`
 	Omitted     int      `json:"omitted"`
-	// Claims stay, with their objects.
+	// Claims are kept, with their objects.
 	Claims []string `json:"claims"`
-	// Units that end, and the clusters that they are in. Those of a cluster that is removed are
-	// forgotten, and go on there.
+	// Units counts the units that are deleted, and Clusters lists where they are. The units of a
+	// removed cluster are only forgotten, and keep running there.
 	Units    int      `json:"units"`
 	Clusters []string `json:"clusters"`
-	// Message is what else there is to know.
+	// Message holds any further information.
 	Message string `json:"message"`
 }
 
-// DrainPlan is what draining a cluster would lead to.
+// DrainPlan is the predicted result of draining a cluster.
 type DrainPlan struct {
 	ID    string      `json:"id"`
 	Moves []DrainMove `json:"moves"`
-	// Omitted is how many deployments were not looked at.
+	// Omitted is how many deployments were not planned.
 	Omitted int `json:"omitted"`
 }
 
-// DrainMove is where a deployment goes.
+// DrainMove describes where a deployment moves.
 type DrainMove struct {
 	Deployment string   `json:"deployment"`
 	To         []string `json:"to"`
-	// Stays says why it cannot leave.
+	// Stays explains why the deployment cannot leave.
 	Stays string `json:"stays"`
 }

@@ -14,19 +14,22 @@ import (
 
 // EventFilter selects events; empty fields select all.
 type EventFilter struct {
-	// Kind and Name are what they are about: deployment, cluster, package or node. Lists of the
-	// events of one thing leave them out.
+	// Kind and Name select the events' subject; Kind is deployment, cluster, package or node. Calls
+	// that list the events of one object ignore them.
 	Kind, Name string
 	Types      []model.EventType
 	Reason     string
-	// Text is a part of what people read in them, and By one of who led to them.
+	// Text is a substring of the events' human-readable text, and By is a substring of who caused
+	// them.
 	Text, By string
-	// Since is when the oldest was; After its sequence, which counts where both are given.
+	// Since is the earliest time to include. After is the sequence number to start after, and wins
+	// if both are set.
 	Since time.Time
 	After uint64
-	// Before is the sequence that they end at: that of the oldest one known, to go on back.
+	// Before is the sequence number to stop at. To page backwards, set it to the oldest one you
+	// have.
 	Before uint64
-	// Limit keeps the newest so many; 0 means 500.
+	// Limit keeps only this many of the newest events; 0 means 500.
 	Limit int
 }
 
@@ -51,43 +54,44 @@ func (f EventFilter) query() url.Values {
 	return q
 }
 
-// Events reads the newest events, the oldest of them first. [Client.Watch] tells of new ones.
+// Events returns the most recent events, oldest first. [Client.Watch] reports new ones.
 func (c *Client) Events(ctx context.Context, filter EventFilter, opts ...Option) iter.Seq2[model.Event, error] {
 	return whole[model.Event](ctx, c, read(filter.query(), core.Events), opts)
 }
 
-// Summary is what concerns the platform as a whole.
+// Summary is the platform-wide state.
 type Summary struct {
 	Failover FailoverSummary `json:"failover"`
 	Backup   BackupSummary   `json:"backup"`
 }
 
-// FailoverSummary tells whether deployments are moved away from lost clusters.
+// FailoverSummary reports whether deployments are moved away from lost clusters.
 type FailoverSummary struct {
-	// Braked: most clusters look lost, so nothing is moved, since when, and why.
+	// Braked is true if most clusters appear lost, so nothing is moved. The next fields say since
+	// when, and why.
 	Braked  bool       `json:"braked"`
 	Since   *time.Time `json:"since"`
 	Message string     `json:"message"`
 }
 
-// BackupSummary tells how old the newest backup is.
+// BackupSummary reports the age of the newest backup.
 type BackupSummary struct {
 	Scheduled bool `json:"scheduled"`
-	// Destinations are where they go; none: there can't be any.
+	// Destinations lists where backups are stored. If it is empty, no backup can be created.
 	Destinations []string `json:"destinations"`
-	// ClusterID is that of this control plane.
+	// ClusterID is the id of this control plane.
 	ClusterID   string     `json:"cluster_id"`
 	NewestAt    *time.Time `json:"newest_at"`
 	NewestBytes int64      `json:"newest_bytes"`
-	// NextAt is when the next one is due; nil: now.
+	// NextAt is when the next backup is due; nil means now.
 	NextAt *time.Time `json:"next_at"`
-	// Running is the one that the node which answers is making.
+	// Running is the backup that the responding node is creating.
 	Running      *model.RunningBackup `json:"running"`
 	LastError    string               `json:"last_error"`
 	FailingSince *time.Time           `json:"failing_since"`
 }
 
-// Summary reads what concerns the platform as a whole.
+// Summary returns the platform-wide state.
 func (c *Client) Summary(ctx context.Context, opts ...Option) (Summary, error) {
 	return get[Summary](ctx, c, read(nil, "summary"), opts)
 }

@@ -9,10 +9,10 @@ import (
 	core "github.com/oprc/oprc-pm/internal/client"
 )
 
-// Readiness tells whether a node should get requests.
+// Readiness reports whether a node should get requests.
 type Readiness struct {
 	Ready bool `json:"ready"`
-	// Reason says why not.
+	// Reason explains why the node is not ready.
 	Reason string `json:"reason"`
 	Node   string `json:"node"`
 	// Role is leader, follower or candidate.
@@ -20,7 +20,7 @@ type Readiness struct {
 	AppliedIndex uint64 `json:"applied_index"`
 }
 
-// NodeStatus is how a node says that it is.
+// NodeStatus is a node's own report of its health.
 type NodeStatus struct {
 	// Status is healthy or unhealthy.
 	Status    string        `json:"status"`
@@ -31,16 +31,16 @@ type NodeStatus struct {
 	Storage   StorageStatus `json:"storage"`
 }
 
-// StorageStatus is how the storage of a node is.
+// StorageStatus is the health of a node's storage.
 type StorageStatus struct {
 	// Status is ok or error.
 	Status  string `json:"status"`
 	Message string `json:"message"`
-	// Details are JSON, of a node over etcd only.
+	// Details is JSON. Only a node that stores its state in etcd sets it.
 	Details json.RawMessage `json:"details"`
 }
 
-// probe asks a node once. What it answers counts also when that is no success.
+// probe calls a node once. It decodes the response even if the status is not a success.
 func probe[T any](ctx context.Context, c *Client, path string) (T, error) {
 	var value T
 	k := read(nil)
@@ -55,17 +55,17 @@ func probe[T any](ctx context.Context, c *Client, path string) (T, error) {
 	return value, decode(response, &value)
 }
 
-// Ready tells whether this node should get requests.
+// Ready reports whether this node should get requests.
 func (s Nodes) Ready(ctx context.Context) (Readiness, error) {
 	return probe[Readiness](ctx, s.c, "readyz")
 }
 
-// Status tells how this node is.
+// Status returns this node's health.
 func (s Nodes) Status(ctx context.Context) (NodeStatus, error) {
 	return probe[NodeStatus](ctx, s.c, "health")
 }
 
-// Live fails where no process answers.
+// Live fails if the process does not respond.
 func (s Nodes) Live(ctx context.Context) error {
 	_, err := probe[struct{}](ctx, s.c, "livez")
 	return err
@@ -78,7 +78,7 @@ func (s Nodes) Metrics(ctx context.Context) (string, error) {
 	return s.c.text(ctx, k, nil)
 }
 
-// OpenAPI reads the description of the API that this node has.
+// OpenAPI returns this node's API description.
 func (s Nodes) OpenAPI(ctx context.Context) (string, error) {
 	k := read(nil)
 	k.Path = core.Path("openapi.yaml")

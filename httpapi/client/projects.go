@@ -9,15 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Projects are parts of the platform that teams have to themselves.
+// Projects has the calls for projects, which give each team its own part of the platform.
 type Projects struct{ c *Client }
 
-// List reads the projects in which the caller may read, with their limits and what they hold.
+// List returns the projects that the caller may read, with their limits and usage.
 func (s Projects) List(ctx context.Context, opts ...Option) iter.Seq2[model.Project, error] {
 	return whole[model.Project](ctx, s.c, read(nil, "projects"), opts)
 }
 
-// Create makes a project, of its name and limits; a taken name is an ErrConflict.
+// Create creates a project from its name and limits. It returns ErrConflict if the name is taken.
 func (s Projects) Create(ctx context.Context, p model.Project) (model.Project, error) {
 	return ordered[model.Project](ctx, s.c, struct {
 		Name   string               `json:"name"`
@@ -25,8 +25,8 @@ func (s Projects) Create(ctx context.Context, p model.Project) (model.Project, e
 	}{p.Name, p.Limits}, "projects")
 }
 
-// Put bounds what a project may hold, and makes it if it is not there. Limits that are left out
-// are taken away.
+// Put sets a project's limits, and creates the project if it does not exist. Omitted limits are
+// removed.
 func (s Projects) Put(ctx context.Context, p model.Project) (model.Project, error) {
 	body, err := json.Marshal(p)
 	if err != nil {
@@ -35,23 +35,24 @@ func (s Projects) Put(ctx context.Context, p model.Project) (model.Project, erro
 	return get[model.Project](ctx, s.c, write(http.MethodPut, 0, body, "projects", p.Name), nil)
 }
 
-// Delete removes a project that holds nothing.
+// Delete removes an empty project.
 func (s Projects) Delete(ctx context.Context, name string) (model.Project, error) {
 	return get[model.Project](ctx, s.c, write(http.MethodDelete, 0, nil, "projects", name), nil)
 }
 
-// ProjectMove is what was put into a project, or would be.
+// ProjectMove describes what was moved into a project, or would be.
 type ProjectMove struct {
 	Project string `json:"project"`
-	// Status is updated or unchanged. Would is in its place in a plan: update or nothing.
+	// Status is updated or unchanged. A plan sets Would instead: update or nothing.
 	Status string `json:"status"`
 	Would  string `json:"would"`
-	// Packages, and the deployments that went along.
+	// Packages lists the moved packages, and Deployments the deployments that moved with them.
 	Packages    []string `json:"packages"`
 	Deployments []string `json:"deployments"`
 }
 
-// Move puts packages into a project, with all that hangs on them. What runs stays as it is.
+// Move moves packages into a project, with everything that belongs to them. Running units are not
+// affected.
 func (s Projects) Move(ctx context.Context, project string, packages []string, opts ...Option) (ProjectMove, error) {
 	k, err := move(project, packages)
 	if err != nil {
@@ -61,7 +62,7 @@ func (s Projects) Move(ctx context.Context, project string, packages []string, o
 	return get[ProjectMove](ctx, s.c, k, opts)
 }
 
-// PlanMove tells what Move would do. Nothing is changed.
+// PlanMove reports what Move would do. It changes nothing.
 func (s Projects) PlanMove(ctx context.Context, project string, packages []string) (ProjectMove, error) {
 	k, err := move(project, packages)
 	if err != nil {

@@ -9,19 +9,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Records are what the CRMs of the clusters say themselves. They are asked for it at once.
+// Records has the calls that query the clusters' CRMs directly, at the time of the call.
 type Records struct{ c *Client }
 
 // RecordFilter selects records; empty fields select all.
 type RecordFilter struct {
 	Cluster, Package, Class string
-	// Environment as the CRM calls it, or the name of the cluster.
+	// Environment is the CRM's name for the environment, or the name of the cluster.
 	Environment string
 	// Status is a condition or a phase.
 	Status string
 }
 
-// List reads what the clusters hold. When some do not answer, a [*PartialError] comes last.
+// List returns the clusters' records. If some clusters do not respond, a [*PartialError] comes
+// last.
 func (s Records) List(ctx context.Context, filter RecordFilter, opts ...Option) iter.Seq2[model.DeploymentRecord, error] {
 	k := read(set(url.Values{}, "cluster", filter.Cluster, "package_name", filter.Package, "class_key", filter.Class,
 		"environment", filter.Environment, "status", filter.Status), core.Records)
@@ -29,29 +30,30 @@ func (s Records) List(ctx context.Context, filter RecordFilter, opts ...Option) 
 	return whole[model.DeploymentRecord](ctx, s.c, k, opts)
 }
 
-// Get reads the record of a unit, by its id or its deployment's key, wherever it is or [InCluster].
+// Get returns a unit's record, by its id or its deployment's key. It searches all clusters, or one
+// with [InCluster].
 func (s Records) Get(ctx context.Context, id string, opts ...Option) (model.DeploymentRecord, error) {
 	k := read(nil, core.Records, id)
 	k.uses = useCluster
 	return get[model.DeploymentRecord](ctx, s.c, k, opts)
 }
 
-// Status is how a deployment or a unit is, in the words of CRMs.
+// Status is the state of a deployment or a unit, in the CRMs' terms.
 type Status struct {
 	ID string `json:"id"`
 	// Status is Running, Down or Pending.
 	Status  string `json:"status"`
 	Phase   string `json:"phase"`
 	Message string `json:"message"`
-	// LastUpdated is as whoever answered writes it, mostly RFC 3339.
+	// LastUpdated is in the format of its source, usually RFC 3339.
 	LastUpdated string `json:"last_updated"`
-	// Condition and Units are those of a deployment.
+	// Condition and Units are set for a deployment.
 	Condition model.DeploymentCondition `json:"condition"`
 	Units     []model.UnitStatus        `json:"units"`
 }
 
-// Status reads how a deployment is, by its key, or a unit, by its id. With a key and [InCluster] it is the
-// deployment's unit there.
+// Status returns the status of a deployment, by its key, or of a unit, by its id. With a key and
+// [InCluster], it returns the status of the deployment's unit in that cluster.
 func (s Records) Status(ctx context.Context, id string, opts ...Option) (Status, error) {
 	k := read(nil, "deployment-status", id)
 	k.uses |= useCluster

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// RuntimeStates are what is reported of running classes.
+// RuntimeStates has the calls for the reported state of running classes.
 type RuntimeStates struct{ c *Client }
 
 // Get reads a runtime state.
@@ -22,7 +22,7 @@ func (s RuntimeStates) List(ctx context.Context, opts ...Option) iter.Seq2[model
 	return pages[model.RuntimeState](ctx, s.c, read(nil, core.RuntimeStates), opts)
 }
 
-// Put stores a runtime state, whether there is one of its key or not.
+// Put creates or replaces a runtime state.
 func (s RuntimeStates) Put(ctx context.Context, state model.RuntimeState, opts ...Option) (Result, error) {
 	body, err := core.ObjectOf(model.EncodeRuntimeState(state))
 	if err != nil {

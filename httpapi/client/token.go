@@ -7,11 +7,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// TokenSource gives the token for a request. It is called for each one, by many goroutines, and
-// its error is that of the call.
+// TokenSource returns the token for a request. It is called for every request, possibly
+// concurrently. If it fails, the call returns its error.
 type TokenSource func(ctx context.Context) (string, error)
 
-// StaticToken is a token that stays.
+// StaticToken is a token that never changes.
 func StaticToken(token string) TokenSource {
 	return func(context.Context) (string, error) { return token, nil }
 }

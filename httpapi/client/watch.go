@@ -9,10 +9,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Kind of a document whose changes can be watched.
+// Kind is a kind of document whose changes can be watched.
 type Kind string
 
-// The kinds that there are.
+// The kinds of documents.
 const (
 	KindPackage       Kind = "package"
 	KindDeployment    Kind = "deployment"
@@ -24,12 +24,12 @@ const (
 	KindEvent         Kind = "event"
 )
 
-// WatchFilter selects changes; without anything all that come from now on.
+// WatchFilter selects changes. The zero value selects all changes from now on.
 type WatchFilter struct {
-	// Since is the index after which to begin, as Answer.Index of what was read before.
+	// Since is the index to start after, such as Answer.Index of an earlier read.
 	Since uint64
 	Kinds []Kind
-	// Deployment whose units and revisions are wanted; empty: those of all.
+	// Deployment limits units and revisions to one deployment. Empty means all.
 	Deployment string
 }
 
@@ -40,10 +40,10 @@ type Change struct {
 	// Key is the name of a package or cluster, the key of a deployment, DEPLOYMENT/ID of a unit.
 	Key     string
 	Deleted bool
-	// Document is JSON, as Get reads it; nil: it was deleted.
+	// Document is the JSON that Get would return, or nil if the document was deleted.
 	Document json.RawMessage
-	// Position is WatchFilter.Since of a watch that goes on after this change. It may repeat
-	// some that came at the same moment, and misses none.
+	// Position is the WatchFilter.Since that resumes a watch after this change. The resumed watch
+	// may repeat changes made at the same moment, but misses none.
 	Position uint64
 }
 
@@ -56,10 +56,10 @@ func (c Change) Decode(into any) error {
 	return nil
 }
 
-// Watch tells of changes in their order, each once, until ctx ends: connections that break are
-// made again, at any of the servers, and go on where the last one was. When changes come faster
-// than they are taken, a position is old, or the caller may see other projects than before, it
-// ends with ErrCompacted.
+// Watch yields each change once, in order, until ctx is done. If a connection breaks, it reconnects
+// to any of the servers and resumes. It ends with ErrCompacted if changes arrive faster than the
+// caller consumes them, if the position is too old, or if the caller's visible projects have
+// changed.
 func (c *Client) Watch(ctx context.Context, filter WatchFilter) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		kinds := make([]storage.Kind, len(filter.Kinds))
