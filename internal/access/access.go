@@ -1,61 +1,61 @@
-// Package access says who may do what: what each role may, and what follows from somebody's
-// grants. Rights add up; there is nothing that takes one away, no pattern and no prefix.
-// What is not in the table is refused.
+// Package access defines who may do what: the rights of each role, and the rights that follow from
+// a caller's grants. Rights only add up. There are no deny rules, patterns or prefixes. Anything
+// that is not in the table is refused.
 //
-// It is pure: no I/O, no clock, no state. Who somebody is, is for internal/identity.
+// The package is pure: no I/O, no clock, no state. internal/identity determines who the caller is.
 package access
 
 import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Resource is what something is done to.
+// Resource is the object of an action.
 type Resource uint8
 
 const (
-	// Public is for everybody, known or not: probes and the description of the API.
+	// Public is open to everyone, authenticated or not: probes and the API description.
 	Public Resource = iota
-	// Packages are also their classes and functions.
+	// Packages include their classes and functions.
 	Packages
-	// Deployments are also all that hangs on them: units, revisions, plans, events.
+	// Deployments include their units, revisions, plans and events.
 	Deployments
 	RuntimeStates
 	Clusters
 	// Nodes are the servers of the control plane.
 	Nodes
 	Metrics
-	// Backups are those that a schedule makes: their list, and one more.
+	// Backups covers scheduled backups: listing them, and running an extra one.
 	Backups
-	// State is everything at once: saving it to a file and restoring it.
+	// State covers the whole state: saving it to a file and restoring it.
 	State
-	// Access is who may do what.
+	// Access covers the access rights themselves.
 	Access
-	// Insides are what nodes tell of themselves: settings, log lines, profiles.
+	// Insides are a node's diagnostics: settings, log lines, profiles.
 	Insides
-	// Logs are what the pods of deployments write. They may hold the data of users.
+	// Logs are the logs of the deployments' pods. They may contain user data.
 	Logs
 	resources
 )
 
-// Verb is what is done.
+// Verb is the kind of action.
 type Verb uint8
 
 const (
 	Read Verb = iota
-	// Write is every change.
+	// Write covers every change.
 	Write
 	verbs
 )
 
-// Scope says how much a request is about.
+// Scope describes how many objects a request concerns.
 type Scope uint8
 
 const (
-	// Everywhere is what belongs to no project: it takes a grant for all of them.
+	// Everywhere is for objects that belong to no project. It requires a grant for all projects.
 	Everywhere Scope = iota
-	// One is the document that the path names.
+	// One is the document named in the path.
 	One
-	// Many are all those that the caller may read.
+	// Many is all documents that the caller may read.
 	Many
 )
 
@@ -64,19 +64,19 @@ type Set uint32
 
 func right(resource Resource, verb Verb) Set { return 1 << (uint(resource)*uint(verbs) + uint(verb)) }
 
-// The bits have room.
+// Compile-time check that the bits fit in a Set.
 var _ [32 - uint(resources)*uint(verbs)]struct{}
 
-// Has tells whether a right is in the set.
+// Has reports whether a right is in the set.
 func (s Set) Has(resource Resource, verb Verb) bool {
 	return resource == Public || s&right(resource, verb) != 0
 }
 
-// Everything is all rights there are.
+// Everything is the set of all rights.
 const Everything = ^Set(0)
 
-// roles is the table: what a role may do besides all that the one before it may. inProject
-// holds wherever the role is granted, everywhere only where it is granted for all projects.
+// roles lists the rights that each role adds to those of the previous role. inProject applies
+// wherever the role is granted, and everywhere applies only if it is granted for all projects.
 var roles = []struct {
 	role                  model.Role
 	inProject, everywhere Set
@@ -101,7 +101,7 @@ var roles = []struct {
 	},
 }
 
-// RightsOf is what a role granted for all projects may do; an unknown role may nothing.
+// RightsOf returns the rights of a role granted for all projects. An unknown role has none.
 func RightsOf(role model.Role) Set {
 	var all Set
 	for _, r := range roles {
@@ -113,16 +113,16 @@ func RightsOf(role model.Role) Set {
 	return 0
 }
 
-// Holder is what somebody's grants come to.
+// Holder is the sum of a caller's grants.
 type Holder struct {
-	// Role is the highest one that holds for all projects; "": there is none.
+	// Role is the highest role that applies to all projects, or "".
 	Role model.Role
-	// Rights are those for all projects.
+	// Rights are the rights for all projects.
 	Rights Set
 }
 
-// RightsIn is what a role granted in one project may do there. One that holds for all projects
-// only may nothing, as an unknown one.
+// RightsIn returns the rights of a role granted in one project. An unknown role has none, and
+// neither has a role that can only be granted for all projects.
 func RightsIn(role model.Role) Set {
 	var all Set
 	for _, r := range roles {
@@ -134,7 +134,7 @@ func RightsIn(role model.Role) Set {
 	return 0
 }
 
-// RoleIn is the highest role in a project that rights there include; "": none.
+// RoleIn returns the highest project role that these rights include, or "".
 func (s Set) RoleIn() (role model.Role) {
 	for _, r := range roles {
 		if given := RightsIn(r.role); given != 0 && given&^s == 0 {
@@ -144,8 +144,8 @@ func (s Set) RoleIn() (role model.Role) {
 	return role
 }
 
-// InProjects adds up the grants of a principal and its groups that hold in one project each, by
-// project; nil: there are none.
+// InProjects adds up the single-project grants of a principal and its groups, by project. It
+// returns nil if there are none.
 func InProjects(grants []model.Grant, principal string, groups ...string) map[string]Set {
 	var projects map[string]Set
 	for _, g := range grants {
@@ -164,7 +164,7 @@ func InProjects(grants []model.Grant, principal string, groups ...string) map[st
 	return projects
 }
 
-// Holds adds up the grants of a principal and its groups that hold for all projects.
+// Holds adds up the grants of a principal and its groups that apply to all projects.
 func Holds(grants []model.Grant, principal string, groups ...string) Holder {
 	var h Holder
 	for _, g := range grants {
@@ -172,14 +172,15 @@ func Holds(grants []model.Grant, principal string, groups ...string) Holder {
 			continue
 		}
 		if rights := RightsOf(g.Role); rights&^h.Rights != 0 {
-			// Each role has the rights of those before it, so the one with more is higher.
+			// Each role includes the rights of the earlier roles, so the role with more rights is
+			// higher.
 			h.Role, h.Rights = g.Role, h.Rights|rights
 		}
 	}
 	return h
 }
 
-// means tells whether a grant is for somebody. Names are compared whole.
+// means reports whether a grant applies to a principal or its groups. Names must match exactly.
 func means(g model.Grant, principal string, groups []string) bool {
 	if g.Group == "" {
 		return g.Principal != "" && g.Principal == principal
@@ -192,7 +193,7 @@ func means(g model.Grant, principal string, groups []string) bool {
 	return false
 }
 
-// Least is the lowest role that may do something.
+// Least returns the lowest role that has a right.
 func Least(resource Resource, verb Verb) model.Role {
 	for _, r := range roles {
 		if (r.inProject | r.everywhere).Has(resource, verb) {
@@ -202,14 +203,14 @@ func Least(resource Resource, verb Verb) model.Role {
 	return ""
 }
 
-// MayGrantIn is MayGrant for a role in a project, where somebody has rights.
+// MayGrantIn is like MayGrant, for a role in the project in which the caller has these rights.
 func (s Set) MayGrantIn(role model.Role) bool {
 	given := RightsIn(role)
 	return given != 0 && s.Has(Access, Write) && given&^s == 0
 }
 
-// MayGrant tells whether somebody with rights may give a role to others: never more than the
-// own ones.
+// MayGrant reports whether a caller with these rights may grant a role. Callers can never grant
+// more than their own rights.
 func (s Set) MayGrant(role model.Role) bool {
 	given := RightsOf(role)
 	return given != 0 && s.Has(Access, Write) && given&^s == 0
