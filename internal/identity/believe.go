@@ -11,36 +11,36 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Issuers say who somebody is by the tokens that they signed.
+// Issuers identify users by the tokens that they signed for them.
 type Issuers interface {
-	// Verify returns whom a token is of. Errors are ErrDistrusted, or tell that this cannot be
-	// found out now.
+	// Verify returns the owner of a token. Any error other than ErrDistrusted means that the token
+	// cannot be verified right now.
 	Verify(ctx context.Context, token string) (Known, error)
 }
 
-// Known is somebody whom an issuer knows.
+// Known is a user that an issuer has identified.
 type Known struct {
 	// Principal and Groups begin with the issuer's name.
 	Principal string
 	Groups    []string
-	// Until is when the issuer's word ends.
+	// Until is when the issuer's token expires.
 	Until time.Time
 }
 
-// ErrDistrusted is for tokens of others that are not believed.
+// ErrDistrusted is returned for an external token that is not trusted.
 var ErrDistrusted = errors.New("the token is not accepted")
 
-// belief is for how long an issuer's word is taken before its keys are looked at again: one of
-// them may have been withdrawn.
+// belief is how long a verified token is trusted before it is checked against the issuer's keys
+// again, because a key may have been withdrawn.
 const belief = 10 * time.Minute
 
-// isSigned tells whether a text may be a signed token (JWT): three parts, the first of which is
-// a JSON object.
+// isSigned reports whether a text may be a signed token (JWT): three parts, the first of which is a
+// JSON object.
 func isSigned(token string) bool {
 	return strings.HasPrefix(token, "ey") && strings.Count(token, ".") == 2
 }
 
-// believe finds out who somebody is by the word of an issuer.
+// believe identifies a caller by an issuer's token.
 func (g *Guard) believe(ctx context.Context, token string) (*Caller, error) {
 	known, err := g.issuers.Verify(ctx, token)
 	if err != nil {
@@ -49,19 +49,20 @@ func (g *Guard) believe(ctx context.Context, token string) (*Caller, error) {
 	hash := HashOf([]byte(token))
 	who := Caller{
 		Principal: known.Principal, groups: known.Groups, Until: known.Until, believedUntil: g.now().Add(belief), hash: hash,
-		// What names the token in records gives nothing away: who has it can find it there.
+		// The token's id in records reveals nothing, but anyone who has the token can compute the
+		// id and search for it.
 		Credential: "jwt:" + hash.String()[:idLength],
 	}
 	return g.admit(ctx, who)
 }
 
-// Person gives somebody his rights who has just signed in.
+// Person returns a user who has just signed in, with that user's rights.
 func (g *Guard) Person(ctx context.Context, known Known) (*Caller, error) {
 	return g.admit(ctx, Caller{Principal: known.Principal, groups: known.Groups, Until: known.Until})
 }
 
-// Certified finds out who somebody is by the certificate that he showed, which is verified; nil:
-// it names nobody.
+// Certified identifies a caller by a client certificate, which must already be verified. It returns
+// nil if the certificate names nobody.
 func (g *Guard) Certified(ctx context.Context, cert *x509.Certificate) (*Caller, error) {
 	principal := "cert:" + cert.Subject.CommonName
 	if !model.ValidPrincipal(principal) {
@@ -74,10 +75,10 @@ func (g *Guard) Certified(ctx context.Context, cert *x509.Certificate) (*Caller,
 	return g.admit(ctx, Caller{Principal: principal, Until: cert.NotAfter, Credential: cert.SerialNumber.Text(serialBase), hash: hash})
 }
 
-// serialBase is how other programs write the serials of certificates.
+// serialBase is the base in which other programs print certificate serial numbers.
 const serialBase = 16
 
-// admit gives somebody his rights by what this node has.
+// admit looks up a caller's rights in this node's local state.
 func (g *Guard) admit(ctx context.Context, who Caller) (c *Caller, err error) {
 	_, failed := g.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		c, err = g.judge(r, who)

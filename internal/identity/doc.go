@@ -1,9 +1,9 @@
-// Package identity finds out who somebody is by what he shows, and keeps tokens: makes them,
-// rotates them, knows them again.
+// Package identity identifies callers by their credentials, and creates, rotates and verifies
+// tokens.
 //
-// A verified caller is remembered by the hash of his credential, together with the access
-// index that the decision saw: where that is another one, it is decided anew. What is unknown
-// is never remembered. Nothing of a credential but its hash and its id leaves this package.
+// A verified caller is cached by the hash of the credential, together with the access index of the
+// decision. If that index changes, the decision is made again. Unknown credentials are never
+// cached. Only a credential's hash and id leave this package.
 //
-// It starts no goroutine; a Guard may be used by many.
+// The package starts no goroutines. A Guard is safe for concurrent use.
 package identity

@@ -13,42 +13,43 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Caller is somebody whose credential was verified.
+// Caller is a client whose credential was verified.
 type Caller struct {
 	access.Holder
-	// Principal is how he is called, Credential the id of what he showed. Name is for people,
-	// and others may have the same.
+	// Principal is the caller's name in grants, and Credential is the id of the credential. Name is
+	// human-readable and not unique.
 	Principal, Credential, Name string
-	// Projects are the rights that he has besides, in one project each.
+	// Projects holds the caller's additional rights in single projects.
 	Projects map[string]access.Set
-	// Until is when the credential ends; zero: never.
+	// Until is when the credential expires; zero means never.
 	Until time.Time
-	// Index is the access index that this was decided at.
+	// Index is the access index at which the rights were determined.
 	Index uint64
 	hash  Hash
-	// groups are those that his issuer says he is in.
+	// groups are the caller's groups, according to the issuer.
 	groups []string
-	// owner needs no grants: he could change the files anyway.
+	// owner is true for a caller who needs no grants, because that caller could change the files
+	// anyway.
 	owner bool
-	// stored: his token is kept here, and can be revoked.
+	// stored is true if the token is stored here, and can be revoked.
 	stored bool
-	// believedUntil is when an issuer's word for him is to be verified again; zero: no issuer
-	// speaks for him.
+	// believedUntil is when the issuer's token must be verified again. It is zero if the caller has
+	// no issuer.
 	believedUntil time.Time
 }
 
-// Owner is whoever can open a socket in the data directory.
+// Owner returns the caller for anyone who can open a socket in the data directory.
 func Owner(principal string) *Caller {
 	return &Caller{Holder: access.Holder{Role: model.RoleAdmin, Rights: access.Everything}, Principal: principal, Credential: "socket", owner: true}
 }
 
-// Errors of Look and Find. They name nothing of the credential.
+// Errors of Look and Find. They reveal nothing about the credential.
 var (
 	ErrUnknown = errors.New("the token is unknown, or was revoked")
 	ErrExpired = errors.New("the token has expired")
 )
 
-// Refused tells whether an error is about the credential, and not about finding out.
+// Refused reports whether an error rejects the credential, as opposed to a failure to verify it.
 func Refused(err error) bool {
 	return errors.Is(err, ErrUnknown) || errors.Is(err, ErrExpired) || errors.Is(err, ErrMalformed) || errors.Is(err, ErrDistrusted)
 }
@@ -58,17 +59,18 @@ type Viewer interface {
 	View(ctx context.Context, opts storage.ReadOptions, fn func(storage.Reader) error) (storage.ReadInfo, error)
 }
 
-// settled is a Viewer that knows where somebody's rights last changed, without a view. It says
-// 0 while they change; any other index is no older than what the views show that are open.
+// settled is a Viewer that knows the index of the last change of rights, without opening a view. It
+// returns 0 while rights are changing. Any other index is at least as new as that of every open
+// view.
 type settled interface{ SettledRights() uint64 }
 
-// maxKnown bounds how many verified callers are remembered.
+// maxKnown limits how many verified callers are cached.
 const maxKnown = 16 << 10
 
-// Guard knows callers by their tokens.
+// Guard identifies callers by their tokens.
 type Guard struct {
 	store Viewer
-	// settled is the store, if it is that; nil otherwise.
+	// settled is the store if it implements that interface, and otherwise nil.
 	settled settled
 	issuers Issuers
 	now     func() time.Time
@@ -78,15 +80,15 @@ type Guard struct {
 	known map[Hash]*Caller
 }
 
-// NewGuard makes a guard over the access data of a store. It believes issuers about others than
-// the bearers of tokens; nil: there are none.
+// NewGuard returns a guard over a store's access data. issuers identify callers that have no
+// oprc-pm token, and may be nil.
 func NewGuard(store Viewer, issuers Issuers, now func() time.Time) *Guard {
 	s, _ := store.(settled)
 	return &Guard{store: store, settled: s, issuers: issuers, now: now, known: map[Hash]*Caller{}}
 }
 
-// Known returns who a credential was found to belong to, or nil. He may have other rights
-// meanwhile, or none: see Renewed.
+// Known returns the cached caller for a credential, or nil. The caller's rights may have changed or
+// been revoked since; see Renewed.
 func (g *Guard) Known(h Hash) *Caller {
 	g.mu.RLock()
 	c := g.known[h]
@@ -99,14 +101,14 @@ func (g *Guard) Known(h Hash) *Caller {
 
 func (g *Guard) remember(c *Caller) {
 	if c.hash == (Hash{}) {
-		return // what he showed is good for nothing more
+		return // there is no credential hash to cache the caller under
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.known) >= maxKnown {
 		clear(g.known)
 	}
-	// A view that is behind takes nothing back.
+	// An older view must not overwrite a newer result.
 	if before := g.known[c.hash]; before == nil || before.Index <= c.Index {
 		g.known[c.hash] = c
 	}
@@ -118,7 +120,7 @@ func (g *Guard) forget(h Hash) {
 	g.mu.Unlock()
 }
 
-// HasNoAdmin tells whether there are no tokens and no roles yet, as far as this node knows.
+// HasNoAdmin reports whether there are no tokens and no roles yet, as far as this node knows.
 func (g *Guard) HasNoAdmin(ctx context.Context) bool {
 	held := false
 	_, err := g.store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
@@ -128,8 +130,8 @@ func (g *Guard) HasNoAdmin(ctx context.Context) bool {
 	return err == nil && !held
 }
 
-// Find verifies a token: by what this node has, and if that does not know it, by what the
-// cluster has, since it may be new.
+// Find verifies a token against this node's local state. If the token is unknown there, it checks
+// the control plane's latest state, because the token may be new.
 func (g *Guard) Find(ctx context.Context, token string) (c *Caller, err error) {
 	if g.issuers != nil && isSigned(token) {
 		return g.believe(ctx, token)
@@ -143,7 +145,7 @@ func (g *Guard) Find(ctx context.Context, token string) (c *Caller, err error) {
 		_, failed := g.store.View(ctx, storage.ReadOptions{Consistency: consistency}, func(r storage.Reader) error {
 			c, err = g.look(r, id, hash)
 			if Refused(err) {
-				return nil // an answer, and no failure of the view
+				return nil // a result, not a failure of the view
 			}
 			return err
 		})
@@ -157,8 +159,8 @@ func (g *Guard) Find(ctx context.Context, token string) (c *Caller, err error) {
 	return nil, err
 }
 
-// Renewed returns the caller with the rights that he has in a view. It costs a look at one
-// key at most, as long as nobody's rights have changed.
+// Renewed returns the caller with the rights found in a view. If no rights have changed, it reads
+// at most one key.
 func (g *Guard) Renewed(r storage.Reader, c *Caller) (*Caller, error) {
 	if c.owner {
 		return c, nil
@@ -180,7 +182,7 @@ func (g *Guard) Renewed(r storage.Reader, c *Caller) (*Caller, error) {
 	return g.judge(r, *c)
 }
 
-// Current is Renewed by what this node has.
+// Current is like Renewed, but uses this node's local state.
 func (g *Guard) Current(ctx context.Context, c *Caller) (now *Caller, err error) {
 	if c.owner {
 		return c, nil
@@ -208,13 +210,13 @@ func (g *Guard) look(r storage.Reader, id string, hash Hash) (*Caller, error) {
 		return nil, ErrExpired
 	}
 	c := Caller{Principal: token.Principal(), Credential: id, Until: until, hash: hash, groups: token.Groups, stored: true}
-	if token.Person == "" { // he has a name of his own
+	if token.Person == "" { // a login token has its user's name instead
 		c.Name = shortName(token.Name)
 	}
 	return g.judge(r, c)
 }
 
-// judge gives somebody who is known the rights that he has in a view.
+// judge looks up an identified caller's rights in a view.
 func (g *Guard) judge(r storage.Reader, c Caller) (*Caller, error) {
 	index, err := storage.AccessIndex(r)
 	if err != nil {
@@ -229,14 +231,14 @@ func (g *Guard) judge(r storage.Reader, c Caller) (*Caller, error) {
 	return &c, nil
 }
 
-// shortName is a token's name as it is noted with what its bearer changes. One of a file may be
-// of any length.
+// shortName shortens a token's name for the records of its changes. A name from a file may have any
+// length.
 func shortName(name string) string {
 	return strings.ToValidUTF8(name[:min(len(name), storage.MaxFrom)], "")
 }
 
-// secretOf finds the secret of a token that has a hash, and until when it is good. All of
-// them are compared, each in constant time.
+// secretOf finds the token's secret with the given hash, and returns its expiry. It compares all
+// secrets, each in constant time.
 func secretOf(t model.AccessToken, hash Hash) (until time.Time, known bool) {
 	shown := []byte(hash.String())
 	for _, s := range t.Secrets {

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// DefaultLifetime of a token, and the longest.
+	// DefaultLifetime is a token's default lifetime, and MaxLifetime is the longest allowed.
 	DefaultLifetime = 90 * 24 * time.Hour
 	MaxLifetime     = 10 * 365 * 24 * time.Hour
-	// LoginLifetime of the token that somebody gets who signs in.
+	// LoginLifetime is the lifetime of the token that a user gets by signing in.
 	LoginLifetime = 12 * time.Hour
-	// grace is for how long the secret before is good after a rotation.
+	// grace is how long the previous secret stays valid after a rotation.
 	grace = 24 * time.Hour
 )
 
-// Issue makes a token: what is stored of it, and the token itself.
+// Issue creates a token. It returns the record to store, and the token itself.
 func Issue(name, by string, lifetime time.Duration, now time.Time) (model.AccessToken, string, error) {
 	now = now.UTC().Truncate(time.Second)
 	t := model.AccessToken{ID: NewID(), Name: name, CreatedAt: now, CreatedBy: by, ExpiresAt: now.Add(lifetime)}
@@ -28,15 +28,15 @@ func Issue(name, by string, lifetime time.Duration, now time.Time) (model.Access
 	return t, token, nil
 }
 
-// IssueLogin makes a token for somebody who signed in. It stands for him.
+// IssueLogin creates a token that represents a user who signed in.
 func IssueLogin(known Known, now time.Time) (model.AccessToken, string, error) {
 	t, token, err := Issue(known.Principal, known.Principal, LoginLifetime, now)
 	t.Person, t.Groups = known.Principal, known.Groups
 	return t, token, err
 }
 
-// Rotate gives a token another secret and a new life as long as its first. The newest one
-// before stays good for a day, older ones end: there are never more than two.
+// Rotate gives a token a new secret, and renews it for its original lifetime. The previous secret
+// stays valid for a day and older ones are dropped, so there are never more than two.
 func Rotate(t model.AccessToken, now time.Time) (model.AccessToken, string, error) {
 	now = now.UTC().Truncate(time.Second)
 	lifetime := t.ExpiresAt.Sub(t.CreatedAt)

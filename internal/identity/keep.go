@@ -9,14 +9,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Applier is the part of a storage.Store that Keep changes.
+// Applier is the part of a storage.Store that Keep uses.
 type Applier interface {
 	Viewer
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 }
 
-// Keep makes the grants and tokens that the nodes' configuration manages those that it names,
-// and leaves all others alone. It changes nothing where nothing differs.
+// Keep reconciles the grants and tokens that the nodes' configuration manages with the given ones,
+// and leaves all others alone. If nothing differs, it writes nothing.
 func Keep(ctx context.Context, store Applier, term uint64, grants []model.Grant, tokens []model.AccessToken, now time.Time) error {
 	var put storage.PutAccess
 	var remove storage.DeleteAccess
@@ -25,12 +25,12 @@ func Keep(ctx context.Context, store Applier, term uint64, grants []model.Grant,
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("look who may do what: %w", err)
+		return fmt.Errorf("read the access rights: %w", err)
 	}
 	if len(put.Records) > 0 {
 		result, err := store.Apply(ctx, storage.Request{Command: put, LeaderTerm: term})
 		if err != nil {
-			return fmt.Errorf("keep the configured grants: %w", err)
+			return fmt.Errorf("store the configured grants: %w", err)
 		}
 		if len(remove.Keys) > 0 {
 			_, err := store.View(ctx, storage.ReadOptions{MinIndex: result.Index}, func(r storage.Reader) (err error) {
@@ -38,7 +38,7 @@ func Keep(ctx context.Context, store Applier, term uint64, grants []model.Grant,
 				return err
 			})
 			if err != nil {
-				return fmt.Errorf("look who may do what: %w", err)
+				return fmt.Errorf("read the access rights: %w", err)
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func Keep(ctx context.Context, store Applier, term uint64, grants []model.Grant,
 	return nil
 }
 
-// differences are the changes that make the managed records those that are wanted.
+// differences returns the changes that bring the managed records to the desired state.
 func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessToken, now time.Time) (put storage.PutAccess, remove storage.DeleteAccess, err error) {
 	if put.Seen, err = storage.AccessIndex(r); err != nil {
 		return put, remove, err
@@ -60,7 +60,7 @@ func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessTo
 	for _, g := range grants {
 		key := storage.GrantRecord(g.ID())
 		wanted[key] = true
-		// One that a person gave stays his.
+		// A grant that a person created stays unmanaged.
 		if present, err := r.Get([]byte(storage.AccessPrefix + key)); err != nil || present != nil {
 			if err != nil {
 				return put, remove, err
@@ -94,7 +94,7 @@ func differences(r storage.Reader, grants []model.Grant, tokens []model.AccessTo
 	return put, remove, err
 }
 
-// unwanted are the managed records that the configuration does not name any more.
+// unwanted returns the managed records that are no longer in the configuration.
 func unwanted(r storage.Reader, wanted map[string]bool) (keys []string, err error) {
 	present, err := storage.ListGrants(r)
 	if err != nil {

@@ -11,45 +11,46 @@ import (
 	"strings"
 )
 
-// A token is oprc_ID_SECRET. ID names it, in lists and logs too; SECRET is 256 random bits
-// and, in its last six letters, a checksum of all before them: a mistyped token is known
-// without a look, and so is one that somebody left where scanners search. It is never stored,
-// only its SHA-256: what has so many random bits needs no slower hash.
+// A token has the form oprc_ID_SECRET. ID identifies it, also in lists and logs. SECRET is 256
+// random bits followed by a six-character checksum of everything before it. The checksum reveals a
+// mistyped token without a lookup, and lets secret scanners recognize a leaked one. Only the
+// token's SHA-256 is stored; with that many random bits, a slower hash is unnecessary.
 const (
 	tokenPrefix = "oprc" + separator
 	separator   = "_"
 	secretBits  = 256
-	// secretLength is how many letters hold secretBits, checksumLength 32 bits.
+	// secretLength is the number of characters that hold secretBits, and checksumLength holds 32
+	// bits.
 	secretLength   = 43
 	checksumLength = 6
 	idLength       = 12
 )
 
-// letters of a number in a token, without any that ends a word.
+// letters are the digits of the numbers in a token. None of them is a word boundary.
 const letters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 // Hash is the SHA-256 of a credential.
 type Hash [sha256.Size]byte
 
-// HashOf is how a credential is known once it was seen.
+// HashOf returns the hash by which a credential is recognized.
 func HashOf(credential []byte) Hash { return sha256.Sum256(credential) }
 
-// String is the hash as it is stored.
+// String returns the hash in its stored form.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// ErrMalformed says nothing about what it was given: that may be a secret.
-var ErrMalformed = errors.New("the credentials are no token of this program: Authorization: Bearer " + tokenPrefix + "… is wanted")
+// ErrMalformed does not quote the input, which may be a secret.
+var ErrMalformed = errors.New("not an oprc-pm token: expected Authorization: Bearer " + tokenPrefix + "…")
 
-var errMistyped = fmt.Errorf("%w; it is mistyped or cut off, since its checksum does not fit", ErrMalformed)
+var errMistyped = fmt.Errorf("%w; its checksum does not match, so it is mistyped or cut off", ErrMalformed)
 
-// NewID draws the id of a token.
+// NewID generates a random token id.
 func NewID() string { return strings.ToLower(rand.Text()[:idLength]) }
 
-// NewToken draws a token with an id.
+// NewToken generates a random token with the given id.
 func NewToken(id string) (string, error) {
 	secret, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), secretBits))
 	if err != nil {
-		return "", fmt.Errorf("draw a secret: %w", err)
+		return "", fmt.Errorf("generate a secret: %w", err)
 	}
 	text := tokenPrefix + id + separator + inLetters(secret, secretLength)
 	return text + checksum(text), nil
@@ -59,7 +60,7 @@ func checksum(text string) string {
 	return inLetters(new(big.Int).SetUint64(uint64(crc32.ChecksumIEEE([]byte(text)))), checksumLength)
 }
 
-// inLetters writes n with exactly so many letters.
+// inLetters encodes n with exactly length characters.
 func inLetters(n *big.Int, length int) string {
 	out := make([]byte, length)
 	base, digit := big.NewInt(int64(len(letters))), new(big.Int)
@@ -70,12 +71,12 @@ func inLetters(n *big.Int, length int) string {
 	return string(out)
 }
 
-// ValidID tells whether a text may be the id of a token.
+// ValidID reports whether a text is a well-formed token id.
 func ValidID(id string) bool {
 	return len(id) == idLength && !strings.ContainsFunc(id, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 }
 
-// IDOf reads the id out of a token, and refuses what cannot be one.
+// IDOf returns a token's id, or an error if the text is not a well-formed token.
 func IDOf(token string) (string, error) {
 	rest, ours := strings.CutPrefix(token, tokenPrefix)
 	id, secret, both := strings.Cut(rest, separator)
