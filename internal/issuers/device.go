@@ -13,19 +13,19 @@ import (
 )
 
 const (
-	// deviceTimeout bounds each request of a sign-in on another device.
+	// deviceTimeout is the timeout for each request of a device sign-in.
 	deviceTimeout = 30 * time.Second
-	// The pause between two polls, in seconds: where the issuer names none, and the longest
-	// that failures lead to.
+	// The interval between polls, in seconds: the default if the issuer names none, and the maximum
+	// after failures.
 	defaultPollInterval = 5
 	maxPollInterval     = 30
 )
 
-// Device signs in a person whose browser is elsewhere. tell shows the address to open, and the
+// Device signs in a user whose browser is on another device. tell displays the URL to open, and the
 // code to enter there.
 func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens, error) {
 	if f.oauth.Endpoint.DeviceAuthURL == "" {
-		return Tokens{}, errors.New("the issuer has no way to sign in from another device")
+		return Tokens{}, errors.New("the issuer does not support signing in from another device")
 	}
 	client := *f.client
 	client.Timeout = deviceTimeout
@@ -35,7 +35,7 @@ func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens,
 		return Tokens{}, exchangeError(err)
 	}
 	tell(cmp.Or(begun.VerificationURIComplete, begun.VerificationURI), begun.UserCode)
-	expired := errors.New("the code expired before anybody signed in: begin again")
+	expired := errors.New("the code expired before anybody signed in: start again")
 	for {
 		answer, err := f.oauth.DeviceAccessToken(ctx, begun)
 		switch {
@@ -48,11 +48,11 @@ func (f *Flow) Device(ctx context.Context, tell func(url, code string)) (Tokens,
 		}
 		// The library gives up at the first failure; RFC 8628 3.5 says to poll less often.
 		begun.Interval = max(begun.Interval, min(2*cmp.Or(begun.Interval, defaultPollInterval), maxPollInterval))
-		expired = fmt.Errorf("the code expired: begin again. The last failure: %w", exchangeError(err))
+		expired = fmt.Errorf("the code expired: start again. The last failure: %w", exchangeError(err))
 	}
 }
 
-// temporary tells whether the issuer was busy or unreachable, and decided nothing.
+// temporary reports whether the issuer was busy or unreachable, and made no decision.
 func temporary(err error) bool {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		status := refused.Response.StatusCode

@@ -1,7 +1,7 @@
-// Package issuers believes others about who somebody is: OpenID providers, and the issuers of
-// service accounts in Kubernetes, as the settings name them (auth.issuers). It verifies the
-// tokens that they sign, and keeps their keys.
+// Package issuers authenticates callers through external identity providers: OpenID providers and
+// the issuers of Kubernetes service accounts, as configured in auth.issuers. It verifies the tokens
+// that they sign, and caches their keys.
 //
-// A Set may be used by many. Run is its only goroutine; everything works without it, but then
-// keys are fetched when somebody waits for them.
+// A Set is safe for concurrent use. Run is its only goroutine. Everything works without Run, but
+// then keys are fetched while a caller waits.
 package issuers

@@ -13,59 +13,61 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Door is where people sign in at an issuer, as nodes tell it to everybody.
+// Door describes how users sign in at an issuer. Nodes publish it to everyone.
 type Door struct {
-	// Name is that of the issuer.
+	// Name is the issuer's name.
 	Name string `json:"name"`
 	URL  string `json:"url"`
-	// ClientID is as whom `oprc-pm login` asks there.
+	// ClientID is the client id that `oprc-pm login` uses at the issuer.
 	ClientID string `json:"client_id"`
-	// ClientSecret is for issuers that want one from programs that can't keep it (RFC 8252 8.5).
+	// ClientSecret is for issuers that require one even from programs that can't keep it secret
+	// (RFC 8252 8.5).
 	ClientSecret string   `json:"client_secret,omitempty"`
 	Scopes       []string `json:"scopes"`
-	// GroupsClaim names the groups. If the ID token lacks it, the node wants the access token.
+	// GroupsClaim is the claim that lists the groups. If the ID token lacks it, the node needs the
+	// access token.
 	GroupsClaim string `json:"groups_claim,omitempty"`
-	// Refusal says why the node would refuse a sign-in now.
+	// Refusal explains why the node would refuse a sign-in now.
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// Tokens are what an issuer gives for a sign-in.
+// Tokens are the tokens that an issuer returns for a sign-in.
 type Tokens struct {
 	ID string `json:"id_token"`
 	// Access lets a node ask UserInfo for groups that the ID token lacks.
 	Access string `json:"access_token,omitempty"`
 }
 
-// Flow signs people in at an issuer.
+// Flow signs users in at an issuer.
 type Flow struct {
 	oauth       oauth2.Config
 	client      *http.Client
 	groupsClaim string
 }
 
-// Attempt is one way to an issuer and back. Who begins it keeps it, and knows by it that the
-// answer is to his own question.
+// Attempt is one round trip to an issuer. The side that starts it keeps it, and uses it to check
+// that the response belongs to its own request.
 type Attempt struct {
-	// Redirect is where the issuer sends the browser then.
+	// Redirect is where the issuer sends the browser afterwards.
 	Redirect string `json:"redirect"`
 	State    string `json:"state"`
 	Nonce    string `json:"nonce"`
-	// Verifier makes the issuer's answer worthless for others (PKCE).
+	// Verifier makes the issuer's response useless to anyone else (PKCE).
 	Verifier string `json:"verifier"`
 }
 
-// NewAttempt begins one.
+// NewAttempt starts an attempt.
 func NewAttempt(redirect string) Attempt {
 	return Attempt{Redirect: redirect, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier()}
 }
 
-// NewFlow asks the issuer behind a door how people sign in there.
+// NewFlow fetches the sign-in endpoints of a door's issuer.
 func NewFlow(ctx context.Context, door Door, client *http.Client) (*Flow, error) {
 	a, err := announced(ctx, client, door.URL)
 	if err != nil {
 		return nil, err
 	}
-	// Trying how a secret is wanted would use up the code that is shown with it.
+	// Probing for the right way to send the secret would use up the code that is sent with it.
 	style := oauth2.AuthStyleInParams
 	if door.ClientSecret != "" && (a.AuthMethods == nil || slices.Contains(a.AuthMethods, "client_secret_basic")) {
 		style = oauth2.AuthStyleInHeader
@@ -76,18 +78,18 @@ func NewFlow(ctx context.Context, door Door, client *http.Client) (*Flow, error)
 	}}, nil
 }
 
-// URL is where a browser goes first.
+// URL returns the address that the browser opens first.
 func (f *Flow) URL(a Attempt) string {
 	config := f.oauth
 	config.RedirectURL = a.Redirect
 	return config.AuthCodeURL(a.State, oauth2.S256ChallengeOption(a.Verifier), oauth2.SetAuthURLParam("nonce", a.Nonce))
 }
 
-// Finish takes what the issuer sent the browser back with, and gets the token that says who
-// signed in. Nobody has verified that yet.
+// Finish exchanges the code from the issuer's redirect for the token that identifies the user. It
+// does not verify that token.
 func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (Tokens, error) {
 	if subtle.ConstantTimeCompare([]byte(state), []byte(a.State)) != 1 || a.State == "" {
-		return Tokens{}, distrusted("the answer is to another question than was asked")
+		return Tokens{}, distrusted("the response belongs to a different sign-in")
 	}
 	config := f.oauth
 	config.RedirectURL = a.Redirect
@@ -100,7 +102,7 @@ func (f *Flow) Finish(ctx context.Context, a Attempt, state, code string) (Token
 	return f.tokensOf(answer, a.Nonce)
 }
 
-// exchangeError tells what an issuer refused, without the answer that it did so in.
+// exchangeError describes the issuer's refusal, without the response body.
 func exchangeError(err error) error {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refused.ErrorCode != "" {
 		return distrusted("the issuer says %s: %s", shortened(refused.ErrorCode), shortened(refused.ErrorDescription))
@@ -110,12 +112,12 @@ func exchangeError(err error) error {
 	return fmt.Errorf("ask the issuer: %w", err)
 }
 
-// tokensOf takes the tokens that a node needs out of an answer. With a nonce it must be
-// for the question that had it.
+// tokensOf extracts the tokens that a node needs from a response. If nonce is set, the ID token
+// must carry it.
 func (f *Flow) tokensOf(answer *oauth2.Token, nonce string) (Tokens, error) {
 	token, _ := answer.Extra("id_token").(string)
 	if token == "" {
-		return Tokens{}, errors.New("the issuer does not say who signed in: it must know the scope openid")
+		return Tokens{}, errors.New("the issuer did not identify the user: it must support the scope openid")
 	}
 	var claims map[string]json.RawMessage
 	err := json.Unmarshal(payloadOf(token), &claims)

@@ -14,7 +14,7 @@ func (i *issuer) groups(claim json.RawMessage) ([]string, error) {
 	if len(claim) > 0 && json.Unmarshal(claim, &names) != nil {
 		names = []string{""}
 		if json.Unmarshal(claim, &names[0]) != nil {
-			return nil, distrusted("its claim %s is no list of names", i.cfg.GroupsClaim)
+			return nil, distrusted("its claim %s is not a list of names", i.cfg.GroupsClaim)
 		}
 	}
 	groups := make([]string, 0, len(names))
@@ -24,13 +24,13 @@ func (i *issuer) groups(claim json.RawMessage) ([]string, error) {
 	return groups, nil
 }
 
-// has tells whether a claim is there. An empty list is an answer; null is none.
+// has reports whether a claim is present. An empty list counts; null does not.
 func has(claims map[string]json.RawMessage, name string) bool {
 	return len(claims[name]) > 0 && string(claims[name]) != "null"
 }
 
-// groupsBeside finds the groups of a person whose ID token has none. Its error tells the
-// person why they are unknown.
+// groupsBeside finds the groups of a user whose ID token lists none. Its error tells the user why
+// the groups are unknown.
 func (i *issuer) groupsBeside(ctx context.Context, token *verifiedToken, accessToken string) ([]string, error) {
 	claim := i.cfg.GroupsClaim
 	var elsewhere map[string]json.RawMessage
@@ -48,15 +48,16 @@ func (i *issuer) groupsBeside(ctx context.Context, token *verifiedToken, accessT
 	return i.groups(claims[claim])
 }
 
-// userInfo asks the issuer for the claims of the person of a token (OpenID Connect Core 5.3).
-// There are none without an access token, or where the issuer has no such endpoint.
+// userInfo fetches the claims of a token's user from the issuer (OpenID Connect Core 5.3). It
+// returns none without an access token, or if the issuer has no such endpoint.
 func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken string) (claims map[string]json.RawMessage, err error) {
 	if accessToken == "" {
 		return claims, nil
 	}
-	// The person sends both tokens. One that another client got may show other groups.
+	// The user sends both tokens. An access token issued to another client may show different
+	// groups.
 	if token.AccessTokenHash != "" && token.VerifyAccessToken(accessToken) != nil {
-		return nil, errors.New("the access token is not of this sign-in (at_hash)")
+		return nil, errors.New("the access token does not belong to this sign-in (at_hash)")
 	}
 	ctx, cancel := context.WithTimeout(ctx, siteTimeout)
 	defer cancel()
@@ -74,7 +75,7 @@ func (i *issuer) userInfo(ctx context.Context, token *verifiedToken, accessToken
 	}
 	document, err := get(ctx, client, a.UserInfoURL, accessToken)
 	if document = bytes.TrimSpace(document); err == nil && !bytes.HasPrefix(document, []byte("{")) {
-		document, err = (&attempt{keys: i.keys}).VerifySignature(ctx, string(document)) // answers may be signed
+		document, err = (&attempt{keys: i.keys}).VerifySignature(ctx, string(document)) // responses may be signed
 	}
 	if err != nil {
 		return nil, err

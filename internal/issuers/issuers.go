@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// maxToken bounds a token, in bytes. Entra's 200 groups make 12 KiB; others have no bound,
-	// and longer names.
+	// maxToken limits a token's size, in bytes. Entra's 200 groups take 12 KiB; other issuers have
+	// no limit, and longer names.
 	maxToken = 64 << 10
-	// skew is how far the clock of an issuer may be from ours.
+	// skew is how far an issuer's clock may differ from ours.
 	skew = time.Minute
 )
 
-// Set is all issuers that are believed.
+// Set holds all trusted issuers.
 type Set struct {
 	byURL map[string]*issuer
 	now   func() time.Time
 }
 
-// issuer is one of them.
+// issuer is one trusted issuer.
 type issuer struct {
 	name string
 	cfg  config.Issuer
@@ -36,7 +36,7 @@ type issuer struct {
 	keys keySet
 }
 
-// New makes the issuers of valid settings. It does no I/O.
+// New builds the issuers from settings, which must be valid. It does no I/O.
 func New(settings map[string]config.Issuer, logger *slog.Logger) *Set {
 	return newSet(settings, logger, time.Now)
 }
@@ -56,7 +56,7 @@ func newSet(settings map[string]config.Issuer, logger *slog.Logger, now func() t
 	return s
 }
 
-// Run keeps the keys fresh until ctx ends, so that they outlast an outage of who gives them.
+// Run refreshes the keys until ctx is done, so that they outlast an outage of their issuer.
 func (s *Set) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	for _, i := range s.byURL {
@@ -65,8 +65,9 @@ func (s *Set) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// Verify implements identity.Issuers: it finds out whom a token is of that a program shows as
-// it is. Errors are identity.ErrDistrusted, or tell that this cannot be found out now.
+// Verify implements identity.Issuers: it returns the owner of a token that a program presents
+// directly. Any error other than identity.ErrDistrusted means that the token cannot be verified
+// right now.
 func (s *Set) Verify(ctx context.Context, token string) (identity.Known, error) {
 	i, err := s.issuerOf(token)
 	if err != nil {
@@ -76,7 +77,7 @@ func (s *Set) Verify(ctx context.Context, token string) (identity.Known, error) 
 	return known, err
 }
 
-// issuerOf finds whom a token says it is from, which nobody has verified.
+// issuerOf returns the issuer that a token claims to come from. The claim is not verified yet.
 func (s *Set) issuerOf(token string) (*issuer, error) {
 	if len(token) > maxToken {
 		return nil, distrusted("it is longer than %d bytes", maxToken)
@@ -84,17 +85,17 @@ func (s *Set) issuerOf(token string) (*issuer, error) {
 	var claims struct {
 		Issuer string `json:"iss"`
 	}
-	_ = json.Unmarshal(payloadOf(token), &claims) // what cannot be read is from nobody
+	_ = json.Unmarshal(payloadOf(token), &claims) // an unreadable token has no issuer
 	if claims.Issuer == "accounts.google.com" {
 		claims.Issuer = "https://" + claims.Issuer // Google documents both spellings
 	}
 	if i := s.byURL[claims.Issuer]; i != nil {
 		return i, nil
 	}
-	return nil, distrusted("its issuer (iss) is %q, which auth.issuers of the node does not name", shortened(claims.Issuer))
+	return nil, distrusted("its issuer (iss) is %q, which is not in the node's auth.issuers", shortened(claims.Issuer))
 }
 
-// payloadOf is what a token says; nil where that cannot be read.
+// payloadOf returns a token's payload, or nil if it is unreadable.
 func payloadOf(token string) []byte {
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, _ := strings.Cut(rest, ".")
@@ -105,12 +106,13 @@ func payloadOf(token string) []byte {
 	return text
 }
 
-// distrusted says what is wrong with a token; who shows it may know all that is in it.
+// distrusted returns an error that describes what is wrong with a token. It may quote the token's
+// content, because the caller has the token.
 func distrusted(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{identity.ErrDistrusted}, args...)...)
 }
 
-// shortened keeps messages readable, whatever a token says.
+// shortened truncates text from a token, so that messages stay readable.
 func shortened(text string) string {
 	const limit = 200
 	if len(text) > limit {

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// keyFile has the keys of an issuer that cannot be asked.
+// keyFile holds the keys of an issuer that is not reachable.
 type keyFile struct {
 	path   string
 	file   *secretfile.File
@@ -20,7 +20,7 @@ type keyFile struct {
 
 	// mu guards all below.
 	mu sync.Mutex
-	// read is the content that was looked at last, and keys those of the last one with any.
+	// read is the content that was read last. keys come from the last content that had any.
 	read *secretfile.Content
 	keys []jose.JSONWebKey
 	err  error
@@ -30,7 +30,7 @@ func newKeyFile(path string, logger *slog.Logger) *keyFile {
 	return &keyFile{path: path, file: secretfile.New(path), logger: logger}
 }
 
-// find implements keySet. A file that cannot be used leaves the keys of before in force.
+// find implements keySet. If the file is unusable, the previous keys stay in effect.
 func (k *keyFile) find(_ context.Context, id string) ([]jose.JSONWebKey, error) {
 	content, err := k.file.Read()
 	k.mu.Lock()
@@ -45,7 +45,7 @@ func (k *keyFile) find(_ context.Context, id string) ([]jose.JSONWebKey, error) 
 		err = k.err
 	}
 	if err != nil && (k.err == nil || k.err.Error() != err.Error()) {
-		k.logger.Warn("the keys of an issuer cannot be read; those of before stay in force", "file", k.path, "err", err)
+		k.logger.Warn("the keys of an issuer cannot be read; the previous keys stay in effect", "file", k.path, "err", err)
 	}
 	k.err = err
 	if k.keys == nil {
@@ -54,7 +54,7 @@ func (k *keyFile) find(_ context.Context, id string) ([]jose.JSONWebKey, error) 
 	return matching(k.keys, id), nil
 }
 
-// findNewer implements keySet: there are none, since the file was looked at just now.
+// findNewer implements keySet. There are no newer keys, because the file was just read.
 func (*keyFile) findNewer(context.Context, string) ([]jose.JSONWebKey, error) { return nil, nil }
 
 // run implements keySet: the file is read when it is needed.

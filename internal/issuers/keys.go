@@ -15,28 +15,28 @@ import (
 )
 
 const (
-	// keysInterval is how often keys are fetched, so that one which was withdrawn ends.
+	// keysInterval is how often keys are fetched, so that a withdrawn key stops working.
 	keysInterval = 10 * time.Minute
-	// askInterval is how often at most they are fetched because somebody needs them:
-	// strangers can name keys that do not exist.
+	// askInterval is the minimum time between on-demand fetches, because anyone can name keys that
+	// do not exist.
 	askInterval = 30 * time.Second
-	// keysLifetime is for how long keys are good while nobody gives newer ones.
+	// keysLifetime is how long keys stay valid if they cannot be refreshed.
 	keysLifetime = 24 * time.Hour
 )
 
 // keySet is the public keys of an issuer.
 type keySet interface {
-	// find returns the keys that an id may mean; without an id, all. It is an error when the
-	// keys are not known.
+	// find returns the keys that match an id, or all keys if id is empty. It returns an error if
+	// the keys are not known.
 	find(ctx context.Context, id string) ([]jose.JSONWebKey, error)
-	// findNewer is find after the issuer was asked again, for when none that was found fits. Not
-	// every issuer gives another key another id, or any.
+	// findNewer is like find, but fetches the keys again first. Use it when no key from find fits:
+	// not every issuer gives a new key a new id, or any id.
 	findNewer(ctx context.Context, id string) ([]jose.JSONWebKey, error)
-	// run keeps them fresh until ctx ends.
+	// run refreshes the keys until ctx is done.
 	run(ctx context.Context)
 }
 
-// parseKeys reads a set of keys, without those that are no public keys for signatures.
+// parseKeys parses a key set, and keeps only the public keys for signatures.
 func parseKeys(document []byte) ([]jose.JSONWebKey, error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -47,7 +47,7 @@ func parseKeys(document []byte) ([]jose.JSONWebKey, error) {
 	var keys []jose.JSONWebKey
 	for _, one := range set.Keys {
 		var key jose.JSONWebKey
-		// A kind of key that the library does not know is no reason to do without the others.
+		// A key type that the library does not know must not invalidate the other keys.
 		if key.UnmarshalJSON(one) == nil && key.Valid() && key.IsPublic() && key.Use != "enc" {
 			keys = append(keys, key)
 		}
@@ -58,7 +58,7 @@ func parseKeys(document []byte) ([]jose.JSONWebKey, error) {
 	return keys, nil
 }
 
-// matching are the keys that an id may mean.
+// matching returns the keys that match an id.
 func matching(keys []jose.JSONWebKey, id string) []jose.JSONWebKey {
 	if id == "" {
 		return keys
@@ -78,14 +78,14 @@ type remoteKeys struct {
 	fetch  func(ctx context.Context) ([]jose.JSONWebKey, error)
 	now    func() time.Time
 	logger *slog.Logger
-	// asking has a place for who fetches them; others wait for what he gets.
+	// asking has one slot, for the goroutine that fetches the keys. Others wait for its result.
 	asking chan struct{}
 
 	// mu guards all below.
 	mu   sync.Mutex
 	keys []jose.JSONWebKey
-	// since is when they were fetched, asked when that was tried last, and failure what came
-	// of it.
+	// since is when the keys were fetched, asked is the time of the last attempt, and failure is
+	// that attempt's error.
 	since, asked time.Time
 	failure      error
 }
@@ -94,7 +94,7 @@ func newRemoteKeys(name string, from *site, now func() time.Time, logger *slog.L
 	return &remoteKeys{name: name, fetch: from.keys, now: now, logger: logger, asking: make(chan struct{}, 1)}
 }
 
-// known returns the keys for an id, and false when they are too old, or were never there.
+// known returns the keys for an id. It returns false if the keys are too old or were never fetched.
 func (k *remoteKeys) known(id string) ([]jose.JSONWebKey, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -123,11 +123,11 @@ func (k *remoteKeys) findNewer(ctx context.Context, id string) ([]jose.JSONWebKe
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return nil, &model.Error{Code: model.CodeUnavailable, Err: k.failure,
-		Message: fmt.Sprintf("the keys of the issuer %s cannot be had, so nobody can be known by its word: the log of this node says why", k.name)}
+		Message: fmt.Sprintf("the keys of the issuer %s are unavailable, so its tokens cannot be verified: the log of this node says why", k.name)}
 }
 
-// refresh fetches the keys, unless that was tried less than an interval ago. That it fails
-// shows in what is known; its error is that ctx ended.
+// refresh fetches the keys, unless the last attempt was less than interval ago. A failed fetch is
+// recorded, not returned. refresh returns an error only if ctx is done.
 func (k *remoteKeys) refresh(ctx context.Context, interval time.Duration) error {
 	select {
 	case k.asking <- struct{}{}:
@@ -143,7 +143,7 @@ func (k *remoteKeys) refresh(ctx context.Context, interval time.Duration) error 
 	}
 	keys, err := k.fetch(ctx)
 	if err != nil && ctx.Err() != nil {
-		return ctx.Err() // who asked had no time, which says nothing about the issuer
+		return ctx.Err() // the caller ran out of time, which says nothing about the issuer
 	}
 	k.mu.Lock()
 	failed := k.failure != nil
@@ -155,9 +155,9 @@ func (k *remoteKeys) refresh(ctx context.Context, interval time.Duration) error 
 	k.mu.Unlock()
 	switch {
 	case err != nil && !failed:
-		k.logger.Warn("the keys of an issuer cannot be fetched; those that are known are good for a day", "known_since", since, "err", err)
+		k.logger.Warn("the keys of an issuer cannot be fetched; the cached keys are valid for a day", "known_since", since, "err", err)
 	case err == nil && failed:
-		k.logger.Info("the keys of an issuer are fetched again")
+		k.logger.Info("the keys of an issuer can be fetched again")
 	}
 	return nil
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// scopeOpenID asks an issuer to say who signed in.
+// scopeOpenID asks an issuer to identify the user.
 const scopeOpenID = "openid"
 
-// Doors lists where people can sign in, by name.
+// Doors lists the issuers where users can sign in, by name.
 func (s *Set) Doors() []Door {
 	doors := []Door{}
 	for _, i := range s.byURL {
@@ -34,21 +34,21 @@ func (i *issuer) door(client, secret string) Door {
 	}
 }
 
-// Person is somebody who signed in.
+// Person is a user who signed in.
 type Person struct {
 	identity.Known
-	// NoGroups tells the person why the groups are unknown; "": they are known.
+	// NoGroups tells the user why the groups are unknown. It is empty if they are known.
 	NoGroups string
 }
 
-// SignIn finds out who signed in, and in which groups that person is.
+// SignIn identifies the user who signed in, and that user's groups.
 func (s *Set) SignIn(ctx context.Context, tokens Tokens) (Person, error) {
 	i, err := s.issuerOf(tokens.ID)
 	if err != nil {
 		return Person{}, err
 	}
 	if i.cfg.ClientID == "" {
-		return Person{}, distrusted("nobody signs in at %s: auth.issuers names no client_id there", i.name)
+		return Person{}, distrusted("sign-in at %s is not enabled: it has no client_id in auth.issuers", i.name)
 	}
 	clients := []string{i.cfg.ClientID}
 	if i.cfg.CLIClientID != "" {
@@ -58,14 +58,14 @@ func (s *Set) SignIn(ctx context.Context, tokens Tokens) (Person, error) {
 	if err != nil {
 		return Person{}, err
 	}
-	// One that somebody else asked for may name us as well.
+	// A token that another client requested may also list us as an audience.
 	var party string
 	if claim := token.claims["azp"]; len(claim) > 0 && (json.Unmarshal(claim, &party) != nil || !slices.Contains(clients, party)) {
-		return Person{}, distrusted("another client asked for it (azp)")
+		return Person{}, distrusted("it was issued to another client (azp)")
 	}
 	person := Person{Known: known}
 	if i.cfg.GroupsClaim != "" && !has(token.claims, i.cfg.GroupsClaim) {
-		// Roles of the person's own hold without groups, so the sign-in goes on.
+		// The user's own roles apply without groups, so the sign-in continues.
 		if person.Groups, err = i.groupsBeside(ctx, token, tokens.Access); err != nil {
 			person.NoGroups = fmt.Sprintf("%s did not name your groups, so their roles don't apply: %v", i.name, err)
 		}
@@ -73,7 +73,7 @@ func (s *Set) SignIn(ctx context.Context, tokens Tokens) (Person, error) {
 	return person, nil
 }
 
-// Flow signs people in at the issuer of a name, as the client that nodes are.
+// Flow returns the sign-in flow for the named issuer, with the nodes' client id.
 func (s *Set) Flow(ctx context.Context, name string) (*Flow, error) {
 	for _, i := range s.byURL {
 		if i.name != name || i.cfg.ClientID == "" {
@@ -85,5 +85,5 @@ func (s *Set) Flow(ctx context.Context, name string) (*Flow, error) {
 		}
 		return NewFlow(ctx, i.door(i.cfg.ClientID, i.cfg.ClientSecret.Reveal()), client)
 	}
-	return nil, model.Errorf(model.CodeNotFound, "nobody signs in at %q: auth.issuers names no client_id there", name)
+	return nil, model.Errorf(model.CodeNotFound, "sign-in at %q is not enabled: it has no client_id in auth.issuers", name)
 }

@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	// siteTimeout bounds what is asked for one purpose, and maxAnswer each answer, in bytes.
+	// siteTimeout is the timeout for all requests of one operation. maxAnswer limits each response,
+	// in bytes.
 	siteTimeout = 5 * time.Second
 	maxAnswer   = 1 << 20
 )
 
-// site is where an issuer can be asked.
+// site is an issuer's HTTP endpoint.
 type site struct {
 	cfg   config.Issuer
 	tls   *secretfile.TLS
@@ -37,7 +38,7 @@ func newSite(cfg config.Issuer, logger *slog.Logger) *site {
 	}
 }
 
-// announcement is what an issuer tells of itself.
+// announcement is an issuer's discovery document.
 type announcement struct {
 	Issuer      string   `json:"issuer"`
 	JWKSURL     string   `json:"jwks_uri"`
@@ -56,7 +57,7 @@ func (s *site) keys(ctx context.Context) ([]jose.JSONWebKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer client.CloseIdleConnections() // the next question is minutes away
+	defer client.CloseIdleConnections() // the next request is minutes away
 	url, token := s.cfg.JWKSURL, ""
 	if url == "" {
 		a, err := announced(ctx, client, s.cfg.URL)
@@ -79,7 +80,7 @@ func (s *site) keys(ctx context.Context) ([]jose.JSONWebKey, error) {
 	return parseKeys(document)
 }
 
-// announced asks the issuer at a URL about itself.
+// announced fetches the discovery document of the issuer at a URL.
 func announced(ctx context.Context, client *http.Client, url string) (a announcement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, siteTimeout)
 	defer cancel()
@@ -88,15 +89,15 @@ func announced(ctx context.Context, client *http.Client, url string) (a announce
 		return a, err
 	}
 	if err := json.Unmarshal(document, &a); err != nil {
-		return a, fmt.Errorf("read what the issuer announces: %w", err)
+		return a, fmt.Errorf("read the issuer's discovery document: %w", err)
 	}
 	if a.Issuer != url {
-		return a, fmt.Errorf("the issuer calls itself %q, and not %q: url must be that, to the letter", shortened(a.Issuer), url)
+		return a, fmt.Errorf("the issuer calls itself %q, not %q: url must match exactly", shortened(a.Issuer), url)
 	}
 	return a, checkEncrypted(url, a.JWKSURL, a.AuthURL, a.TokenURL, a.DeviceURL)
 }
 
-// checkEncrypted refuses endpoints without TLS of an issuer that has it.
+// checkEncrypted refuses endpoints without TLS if the issuer itself uses TLS.
 func checkEncrypted(issuer string, endpoints ...string) error {
 	for _, endpoint := range endpoints {
 		if endpoint != "" && strings.HasPrefix(issuer, "https://") && !strings.HasPrefix(endpoint, "https://") {
@@ -106,13 +107,14 @@ func checkEncrypted(issuer string, endpoints ...string) error {
 	return nil
 }
 
-// get asks for a document.
+// get fetches a document.
 func get(ctx context.Context, client *http.Client, url, token string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return nil, fmt.Errorf("ask the issuer: %w", err)
 	}
-	// No Accept: Kubernetes has its keys as application/jwk-set+json and refuses who wants anything else.
+	// No Accept header: Kubernetes serves its keys as application/jwk-set+json, and refuses
+	// requests for any other type.
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -134,7 +136,7 @@ func get(ctx context.Context, client *http.Client, url, token string) ([]byte, e
 	return document, nil
 }
 
-// client makes connections with the authorities as they are now.
+// client returns an HTTP client that trusts the current certificate authorities.
 func (s *site) client() (*http.Client, error) {
 	state, err := s.tls.State()
 	if err != nil {
@@ -143,7 +145,7 @@ func (s *site) client() (*http.Client, error) {
 	return NewClient(state.Config.Clone()), nil
 }
 
-// NewClient makes a client for issuers. It follows nobody elsewhere.
+// NewClient returns an HTTP client for issuers. It does not follow redirects.
 func NewClient(settings *tls.Config) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = settings

@@ -16,28 +16,28 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// algorithms that a signature may be of. All of them have a public key for who verifies: with
-// others, that key would be all that one needs to sign.
+// algorithms lists the accepted signature algorithms. All are asymmetric: with a symmetric one, the
+// verification key would be enough to sign.
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
-// verifiedToken is a token whose signature, audience and times are good.
+// verifiedToken is a token whose signature, audience and times are valid.
 type verifiedToken struct {
 	*oidc.IDToken
 	claims map[string]json.RawMessage
 }
 
-// verify finds out whom a token is of, if it is for one of audiences and good at a time, and
-// what else it says.
+// verify returns a token's owner and its other claims, if the token is for one of audiences and is
+// valid at the given time.
 func (i *issuer) verify(ctx context.Context, token string, audiences []string, now time.Time) (identity.Known, *verifiedToken, error) {
 	supported := make([]string, 0, len(algorithms))
 	for _, a := range algorithms {
 		supported = append(supported, string(a))
 	}
 	keys := &attempt{keys: i.keys}
-	// Audiences and times are looked at below: the library knows one audience, and lets a
-	// token begin five minutes early.
+	// Audiences and times are checked below, because the library supports only one audience, and
+	// accepts a token five minutes early.
 	verifier := oidc.NewVerifier(i.cfg.URL, keys, &oidc.Config{SkipClientIDCheck: true, SkipExpiryCheck: true, SupportedSigningAlgs: supported})
 	verified, err := verifier.Verify(ctx, token)
 	switch {
@@ -56,23 +56,23 @@ func (i *issuer) verify(ctx context.Context, token string, audiences []string, n
 	begins, err := instant(claims["nbf"])
 	switch {
 	case err != nil:
-		return identity.Known{}, nil, distrusted("nbf is no time")
+		return identity.Known{}, nil, distrusted("nbf is not a time")
 	case verified.Expiry.IsZero():
 		return identity.Known{}, nil, distrusted("it never expires (exp)")
 	case !now.Before(verified.Expiry.Add(skew)):
 		return identity.Known{}, nil, distrusted("it expired at %s", verified.Expiry.UTC().Format(time.RFC3339))
 	case now.Add(skew).Before(begins):
-		return identity.Known{}, nil, distrusted("it is good from %s on", begins.UTC().Format(time.RFC3339))
+		return identity.Known{}, nil, distrusted("it is not valid before %s", begins.UTC().Format(time.RFC3339))
 	}
 	known := identity.Known{Principal: i.name + ":" + verified.Subject, Until: verified.Expiry.Add(skew)}
 	if !model.ValidPrincipal(known.Principal) {
-		return identity.Known{}, nil, distrusted("its subject (sub) is %q, which cannot be a name", shortened(verified.Subject))
+		return identity.Known{}, nil, distrusted("its subject (sub) is %q, which is not a valid name", shortened(verified.Subject))
 	}
 	known.Groups, err = i.groups(claims[i.cfg.GroupsClaim])
 	return known, &verifiedToken{verified, claims}, err
 }
 
-// instant reads seconds since 1970; nothing is the beginning of time.
+// instant parses seconds since 1970. A missing claim gives the earliest time.
 func instant(claim json.RawMessage) (time.Time, error) {
 	if len(claim) == 0 {
 		return time.Time{}, nil
@@ -84,8 +84,8 @@ func instant(claim json.RawMessage) (time.Time, error) {
 	return time.Unix(int64(seconds), 0), nil
 }
 
-// attempt is an oidc.KeySet for one token. It keeps why the keys are not known, of which the
-// library leaves the text only.
+// attempt is an oidc.KeySet for one token. It keeps the error if the keys are not known, because
+// the library passes on only its text.
 type attempt struct {
 	keys keySet
 	err  error
@@ -113,5 +113,5 @@ func (a *attempt) VerifySignature(ctx context.Context, token string) ([]byte, er
 			}
 		}
 	}
-	return nil, errors.New("no key of the issuer fits its signature")
+	return nil, errors.New("no key of the issuer matches its signature")
 }
