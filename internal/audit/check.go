@@ -10,13 +10,13 @@ import (
 	"slices"
 )
 
-// Finding is what a check found first.
+// Finding is the first problem that a check found.
 type Finding struct {
 	File string `json:"file"`
 	Line int    `json:"line"`
 	// What is altered, missing, moved or lost.
 	What Damage `json:"what"`
-	// Text says it in words.
+	// Text describes the problem.
 	Text string `json:"text"`
 }
 
@@ -24,11 +24,11 @@ type Finding struct {
 type Damage string
 
 const (
-	// Altered: the line is not as it was written.
+	// Altered means that the line was changed after it was written.
 	Altered Damage = "altered"
-	// Missing: lines are not there that must have been before this one.
+	// Missing means that lines before this one are gone.
 	Missing Damage = "missing"
-	// Moved: the line belongs elsewhere, or is there twice.
+	// Moved means that the line belongs elsewhere, or appears twice.
 	Moved Damage = "moved"
 )
 
@@ -38,16 +38,16 @@ type Report struct {
 	Node  string `json:"node"`
 	Files int    `json:"files"`
 	Lines int    `json:"lines"`
-	// First and Last are the lines that the record begins and ends with.
+	// First and Last are the first and last lines of the audit log.
 	First Head `json:"first"`
 	Last  Head `json:"last"`
 	// Lost is how many records the node itself could not write.
 	Lost uint64 `json:"lost"`
-	// Finding is nil when everything is as it was written.
+	// Finding is nil if the audit log is intact.
 	Finding *Finding `json:"finding,omitempty"`
 }
 
-// NodeOf tells whose record is in a folder, as far as it says so.
+// NodeOf returns the node whose audit log is in a folder, if the log names one.
 func NodeOf(dir string) (node string, err error) {
 	names, err := files(dir)
 	for i := 0; err == nil && node == "" && i < len(names); i++ {
@@ -60,9 +60,9 @@ func NodeOf(dir string) (node string, err error) {
 	return node, err
 }
 
-// Check reads a whole record, of a node that runs or not, and names the first line that is not
-// as it was written or not where it was. known are heads that somebody else has of it: with them
-// it also finds a record that was written anew from some line on, or that lacks its end.
+// Check reads a node's whole audit log, whether or not the node is running, and reports the first
+// line that was altered or moved. known holds heads of the log that were stored elsewhere. With
+// them, Check also detects a log that was rewritten from some line on, or truncated.
 func Check(dir string, known []Head) (Report, error) {
 	c := checker{report: Report{Dir: dir}, known: make(map[uint64][]string, len(known))}
 	var newest Head
@@ -86,7 +86,7 @@ func Check(dir string, known []Head) (Report, error) {
 		}
 	}
 	if newest.Sequence > c.report.Last.Sequence {
-		c.find(Missing, "the record ends with number %d, and the cluster knows of number %d", c.report.Last.Sequence, newest.Sequence)
+		c.find(Missing, "the record ends with number %d, but the control plane knows of number %d", c.report.Last.Sequence, newest.Sequence)
 	}
 	return c.report, nil
 }
@@ -94,15 +94,16 @@ func Check(dir string, known []Head) (Report, error) {
 type checker struct {
 	report Report
 	known  map[uint64][]string
-	// path and line are where it is; before is where the last good line was.
+	// path and line are the current position; before is the position of the last good line.
 	path   string
 	line   int
 	before Finding
-	// wanted is the number that was missed where the check ended, found the one in its place.
+	// wanted is the sequence number that was expected where the check stopped, and found is the
+	// actual one.
 	wanted, found uint64
 }
 
-// find notes what is wrong with the present line.
+// find records what is wrong with the current line.
 func (c *checker) find(what Damage, format string, args ...any) {
 	c.report.Finding = &Finding{File: c.path, Line: c.line, What: what, Text: fmt.Sprintf(format, args...)}
 }
@@ -112,7 +113,7 @@ func (c *checker) file(path string, last bool) error {
 	c.path, c.line = path, 0
 	return eachLine(path, func(line []byte, ended bool) bool {
 		if !ended && last {
-			return false // the node is writing it, or was killed while it did
+			return false // the node is writing this line, or was killed while writing it
 		}
 		c.line++
 		r, head, whole := parseLine(line)
@@ -120,15 +121,15 @@ func (c *checker) file(path string, last bool) error {
 		begins := c.report.Lines == 0
 		switch {
 		case !whole:
-			c.find(Altered, "it is not as it was written")
+			c.find(Altered, "it was changed after it was written")
 		case !begins && head.Sequence != previous.Sequence+1:
 			c.wanted, c.found = previous.Sequence+1, head.Sequence
-			c.find(Missing, "number %d is here, and %d was to come", head.Sequence, c.wanted)
+			c.find(Missing, "found number %d, expected %d", head.Sequence, c.wanted)
 		case !begins && r.Previous != previous.Hash:
 			c.path, c.line = c.before.File, c.before.Line
-			c.find(Altered, "number %d is not what number %d was written after", previous.Sequence, head.Sequence)
+			c.find(Altered, "number %d is not the line that number %d was written after", previous.Sequence, head.Sequence)
 		case slices.ContainsFunc(c.known[head.Sequence], func(hash string) bool { return hash != head.Hash }):
-			c.find(Altered, "number %d has another hash than the cluster knows: the record was written anew, from here or from an earlier line on", head.Sequence)
+			c.find(Altered, "number %d has a different hash than the control plane stored: the record was rewritten from this or an earlier line on", head.Sequence)
 		default:
 			if begins {
 				c.report.First, c.report.Node = head, r.Node
@@ -142,7 +143,7 @@ func (c *checker) file(path string, last bool) error {
 	})
 }
 
-// explain finds out whether a line that was missed stands elsewhere.
+// explain checks whether a missing line appears elsewhere.
 func (c *checker) explain(names []string) error {
 	if c.wanted == 0 {
 		return nil
@@ -159,7 +160,7 @@ func (c *checker) explain(names []string) error {
 				return true
 			}
 			c.report.Finding.What = Moved
-			c.report.Finding.Text += fmt.Sprintf(", which stands in line %d of %s", line, path)
+			c.report.Finding.Text += fmt.Sprintf(", which is in line %d of %s", line, path)
 			return false
 		})
 		if err != nil || c.report.Finding.What == Moved {
@@ -169,8 +170,8 @@ func (c *checker) explain(names []string) error {
 	return nil
 }
 
-// eachLine calls fn for each line of a file, without its end, until that returns false. ended
-// is false for a last one that has no end.
+// eachLine calls fn for each line of a file, without the newline, until fn returns false. ended is
+// false for a last line that has no newline.
 func eachLine(path string, fn func(line []byte, ended bool) bool) (err error) {
 	file, err := os.Open(path) //nolint:gosec // the user names its folder
 	if err != nil {
@@ -184,7 +185,7 @@ func eachLine(path string, fn func(line []byte, ended bool) bool) (err error) {
 		switch {
 		case ended:
 			line = line[:len(line)-1]
-		case errors.Is(err, bufio.ErrBufferFull): // none that was written is as long
+		case errors.Is(err, bufio.ErrBufferFull): // the writer never produces a line this long
 			fn(nil, true)
 			return nil
 		case !errors.Is(err, io.EOF):

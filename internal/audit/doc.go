@@ -1,13 +1,13 @@
-// Package audit keeps who did what: a folder of files with one line of JSON for each thing
-// that was done. Each line has the hash of the one before, across files, so Check finds what
-// was altered, taken out or put elsewhere later.
+// Package audit records who did what, in a folder of files with one line of JSON per action. Each
+// line has the hash of the previous line, across files, so Check detects lines that were later
+// altered, removed or moved.
 //
-// Whoever notes something never waits for the disk: there is one writer behind a bounded
-// queue. What does not fit is counted, and the next line says how many are missing; or, with
-// config.AuditRefuse, whoever is about to change something is told before that.
+// Callers never wait for the disk: a single writer drains a bounded queue. Records that do not fit
+// are counted, and the next line reports how many are missing. With config.AuditRefuse, changes are
+// refused before that happens.
 //
-// What must not come in: headers, queries and bodies of requests. They hold secrets.
+// Never record the headers, queries or bodies of requests. They contain secrets.
 //
-// Goroutines and locks: one that writes, which Close ends. A folder is locked (flock) while
+// Goroutines and locks: one writer goroutine, which Close stops. A folder is locked (flock) while
 // it is open.
 package audit

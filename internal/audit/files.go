@@ -16,14 +16,14 @@ const (
 	filePrefix, fileSuffix = "audit-", ".jsonl"
 	lockName               = "LOCK"
 	reserveName            = "reserve"
-	// tailBytes is how much of the newest file is read to go on after it.
+	// tailBytes is how much of the newest file is read to find where to continue.
 	tailBytes = 2 * maxLineBytes
 )
 
-// ErrInUse tells that another process has the folder.
+// ErrInUse means that another process has locked the folder.
 var ErrInUse = errors.New("in use by another process")
 
-// fileName is that of the file that begins with a line; names sort as lines do.
+// fileName returns the name of the file that begins with the given line. Names sort in line order.
 func fileName(first uint64) string { return fmt.Sprintf("%s%020d%s", filePrefix, first, fileSuffix) }
 
 // files returns the names of the files in dir, the oldest first.
@@ -42,7 +42,7 @@ func files(dir string) ([]string, error) {
 	return names, nil
 }
 
-// lock takes a folder until the file is closed.
+// lock locks a folder until the returned file is closed.
 func lock(dir string) (*os.File, error) {
 	file, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -58,8 +58,8 @@ func lock(dir string) (*os.File, error) {
 	return nil, fmt.Errorf("lock %s: %w", dir, err)
 }
 
-// newest finds the last whole line in dir, and the file that it is in with the size up to
-// there: a process that was killed may have left the begin of another.
+// newest finds the last complete line in dir, its file, and the file's size up to that line's end.
+// A killed process may have left a partial line after it.
 func newest(dir string) (head Head, name string, size int64, err error) {
 	names, err := files(dir)
 	if err != nil || len(names) == 0 {
@@ -74,8 +74,8 @@ func newest(dir string) (head Head, name string, size int64, err error) {
 	return head, "", 0, nil
 }
 
-// dropBegun empties the newest file of dir if its first line has no end: the process was killed
-// in it, and the file that goes on may be the one before.
+// dropBegun empties the newest file in dir if its first line is incomplete. The process was killed
+// while writing that line, and the log may continue in the previous file.
 func dropBegun(dir string) error {
 	names, err := files(dir)
 	if err != nil || len(names) == 0 {
@@ -88,7 +88,7 @@ func dropBegun(dir string) error {
 	return os.Truncate(path, 0)
 }
 
-// lastLine returns the head of a file and where its last line that has an end does end.
+// lastLine returns the head of a file, and the end offset of its last complete line.
 func lastLine(path string) (head Head, end int64, err error) {
 	file, err := os.Open(path) //nolint:gosec // in the folder that was configured
 	if err != nil {
@@ -107,7 +107,7 @@ func lastLine(path string) (head Head, end int64, err error) {
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
 	lines := bytes.Split(bytes.TrimSuffix(whole, []byte("\n")), []byte("\n"))
 	for _, line := range slices.Backward(lines) {
-		// One that was altered keeps its place: the check names it.
+		// An altered line keeps its place, and the check reports it.
 		if _, found, _ := parseLine(line); found.Sequence > 0 {
 			return found, from + int64(len(whole)), nil
 		}

@@ -15,54 +15,53 @@ import (
 )
 
 const (
-	// queueRecords is how many records wait for the disk at most.
+	// queueRecords is the maximum number of records that wait for the disk.
 	queueRecords = 4096
-	// syncInterval is how often what was written is made to outlive the machine's power, and
-	// how often is tried again what the disk refused.
+	// syncInterval is how often the file is synced, and how often a failed write is retried.
 	syncInterval = time.Second
-	// lockPatience is how long the process before may take to end.
+	// lockPatience is how long to wait for the previous process to exit.
 	lockPatience = 5 * time.Second
 	lockInterval = 50 * time.Millisecond
 )
 
-// Config says where a node's record is and what it does when that is full.
+// Config sets where a node's audit log is, and what happens when it is full.
 type Config struct {
 	config.Audit
-	// Node is the name in the records.
+	// Node is the node's name in the records.
 	Node string
-	// Fault is asked before each write, and what it returns takes its place. It is nil but in
-	// tests.
+	// Fault is called before each write. If it returns an error, the write fails with that error.
+	// It is nil except in tests.
 	Fault func(path string) error
 }
 
-// Log is the record of a node. Its methods may be called from many goroutines.
+// Log is a node's audit log. It is safe for concurrent use.
 type Log struct {
 	cfg     Config
 	logger  *slog.Logger
 	queue   chan Record
-	lost    atomic.Uint64 // not yet told by a Gap
-	failing atomic.Bool   // the disk takes nothing
+	lost    atomic.Uint64 // not yet reported by a Gap
+	failing atomic.Bool   // writes to the disk are failing
 	stop    chan struct{}
 	once    sync.Once
 	done    chan struct{}
 	// closeErr is set before done is closed.
 	closeErr error
-	// head is the newest line that is on disk, finished the last ones of files.
+	// head is the newest line on disk. finished carries the last line of each completed file.
 	head     atomic.Pointer[Head]
 	finished chan Head
 
 	written, dropped *metrics.Counter
 	lock             *os.File
-	// w and short, that there is no room in reserve, belong to the goroutine.
+	// w and short belong to the writer goroutine. short is true if no disk space is reserved.
 	w     writer
 	short bool
 }
 
-// Open locks the folder, finds where the record ends, and goes on there. A full disk is no
-// error: what is to happen then is configured.
+// Open locks the folder, finds the end of the audit log, and continues there. A full disk is not an
+// error: the configuration decides what happens then.
 func Open(cfg Config, logger *slog.Logger, set *metrics.Set) (*Log, error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the audit folder: %w", err)
+		return nil, fmt.Errorf("create the audit folder: %w", err)
 	}
 	held, err := lock(cfg.Dir)
 	for begun := time.Now(); errors.Is(err, ErrInUse) && time.Since(begun) < lockPatience; held, err = lock(cfg.Dir) {
@@ -92,19 +91,19 @@ func Open(cfg Config, logger *slog.Logger, set *metrics.Set) (*Log, error) {
 	return l, nil
 }
 
-// Refuses tells whether changes are to be refused, because they could not be recorded.
+// Refuses reports whether changes must be refused because they could not be recorded.
 func (l *Log) Refuses() bool {
 	return l.cfg.OnFull == config.AuditRefuse && (l.failing.Load() || len(l.queue) > queueRecords/2)
 }
 
-// Intends tells whether a change must be noted before it is made.
+// Intends reports whether a change must be recorded before it is made.
 func (l *Log) Intends() bool { return l.cfg.OnFull == config.AuditRefuse }
 
-// Reads tells whether reads are recorded, too.
+// Reads reports whether reads are recorded too.
 func (l *Log) Reads() bool { return l.cfg.Reads }
 
-// Note records something that happens now. It never waits; false: the record was lost, and
-// is counted.
+// Note records something that is happening now. It never blocks. If it returns false, the record
+// was lost and counted.
 func (l *Log) Note(r Record) bool {
 	r.Time, r.Node = time.Now().UTC(), l.cfg.Node
 	select {
@@ -123,7 +122,7 @@ func (l *Log) lose(n uint64) {
 	}
 }
 
-// Head is the newest line that is on disk.
+// Head returns the newest line on disk.
 func (l *Log) Head() Head {
 	if head := l.head.Load(); head != nil {
 		return *head
@@ -131,11 +130,10 @@ func (l *Log) Head() Head {
 	return Head{}
 }
 
-// Finished tells the last line of each file that another one follows. Who does not listen
-// misses some.
+// Finished delivers the last line of each completed file. A slow receiver misses some.
 func (l *Log) Finished() <-chan Head { return l.finished }
 
-// Close writes what was noted before, as far as the disk takes it, and ends.
+// Close writes the pending records, as far as the disk accepts them, and stops the writer.
 func (l *Log) Close() error {
 	l.once.Do(func() {
 		l.Note(Record{Event: Closed})
@@ -145,7 +143,7 @@ func (l *Log) Close() error {
 	return l.closeErr
 }
 
-// run is the one writer.
+// run is the only writer.
 func (l *Log) run() {
 	defer close(l.done)
 	tick := time.NewTicker(syncInterval)
@@ -174,8 +172,8 @@ func (l *Log) run() {
 	}
 }
 
-// take prepares a record for the disk, with those behind it. While the disk takes nothing,
-// they stay in the queue, which then is full one day.
+// take adds a record, and those queued behind it, to the batch. While writes fail, records stay in
+// the queue, which eventually fills up.
 func (l *Log) take(r Record) {
 	for {
 		if lost := l.lost.Swap(0); lost > 0 {
@@ -194,14 +192,14 @@ func (l *Log) take(r Record) {
 }
 
 func (l *Log) add(r Record) {
-	if err := l.w.add(r); err != nil { // of texts and numbers there is none
+	if err := l.w.add(r); err != nil { // encoding strings and numbers cannot fail
 		l.logger.Error("an audit record cannot be written", "route", r.Route, "err", err)
 		l.lose(1)
 	}
 }
 
-// flush writes what is prepared. What the disk refuses is tried again until it takes it:
-// nothing else is written before.
+// flush writes the batch. A failed write is retried until it succeeds, and nothing else is written
+// before that.
 func (l *Log) flush() {
 	for {
 		had := l.w.reserved
@@ -212,9 +210,9 @@ func (l *Log) flush() {
 		l.short = l.short || had && !l.w.reserved
 		if failing := err != nil || l.short; l.failing.Swap(failing) != failing {
 			if failing {
-				l.logger.Error("audit records find no room", "dir", l.cfg.Dir, "on_full", string(l.cfg.OnFull), "err", err)
+				l.logger.Error("no room for audit records", "dir", l.cfg.Dir, "on_full", string(l.cfg.OnFull), "err", err)
 			} else {
-				l.logger.Info("audit records find room again", "dir", l.cfg.Dir)
+				l.logger.Info("there is room for audit records again", "dir", l.cfg.Dir)
 			}
 		}
 		if err == nil {
@@ -238,7 +236,7 @@ func (l *Log) flush() {
 
 func (l *Log) sync() {
 	if err := l.w.sync(); err != nil {
-		l.logger.Error("audit records may not outlive a loss of power", "dir", l.cfg.Dir, "err", err)
+		l.logger.Error("audit records may not survive a power loss", "dir", l.cfg.Dir, "err", err)
 		return
 	}
 	if !l.w.pending() {

@@ -9,71 +9,72 @@ import (
 	"time"
 )
 
-// Event is what kind of thing a record is about.
+// Event is the kind of a record.
 type Event string
 
 // The events.
 const (
-	// Change is a request that changes something, or tried to. Intent is written before it
-	// where no change may go without its record.
+	// Change is a request that changes something, or tried to. If unrecorded changes are forbidden,
+	// an Intent is written before it.
 	Change Event = "change"
 	Intent Event = "intent"
-	// Denied is a request that was refused for who sent it.
+	// Denied is a request that was refused because of its caller.
 	Denied Event = "denied"
-	// Login is somebody who signs in or out.
+	// Login is a sign-in or a sign-out.
 	Login Event = "login"
-	// Backup is a copy of everything that was made or put back.
+	// Backup is a backup that was created or restored.
 	Backup Event = "backup"
-	// Socket is a request through the node's own socket, and Read any other that reads.
+	// Socket is a request through the node's own socket, and Read is any other read request.
 	Socket Event = "socket"
 	Read   Event = "read"
-	// Opened and Closed are of the record itself: what happened in between, it has.
+	// Opened and Closed refer to the audit log itself, which covers the time between them.
 	Opened Event = "opened"
 	Closed Event = "closed"
-	// Gap tells how many records were lost since the one before.
+	// Gap reports how many records were lost since the previous one.
 	Gap Event = "gap"
 )
 
-// Record is one line. What is not known is left out.
+// Record is one line. Unknown values are omitted.
 type Record struct {
-	// Sequence counts the lines of a node, from 1 on.
+	// Sequence numbers a node's lines, starting at 1.
 	Sequence uint64    `json:"sequence"`
 	Time     time.Time `json:"time"`
 	Node     string    `json:"node"`
 	Event    Event     `json:"event"`
-	// RequestID is that of the answer, and of the node's log.
+	// RequestID is the id in the response and in the node's log.
 	RequestID string `json:"request_id,omitempty"`
-	// TraceID is that of the trace which the request belongs to, if it was traced.
+	// TraceID identifies the request's trace, if it was traced.
 	TraceID string `json:"trace_id,omitempty"`
-	// Principal is who did it, Credential the id of what he showed, Address where from.
+	// Principal is the caller, Credential is the id of the caller's credential, and Address is the
+	// caller's address.
 	Principal  string `json:"principal,omitempty"`
 	Credential string `json:"credential,omitempty"`
 	Address    string `json:"address,omitempty"`
-	// Route is the operation, as the API's description names it, and Name what it is about.
+	// Route is the operation's name in the API description, and Name is the object's name.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"`
-	// Status is that of the answer, Index where the change is in the cluster's log.
+	// Status is the response status, and Index is the change's index in the control plane's log.
 	Status int    `json:"status,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
 	// Lost is how many records are missing before a Gap.
 	Lost uint64 `json:"lost,omitempty"`
-	// Previous is the hash of the line before; "" in the first.
+	// Previous is the hash of the previous line. It is empty in the first line.
 	Previous string `json:"previous"`
 }
 
-// Head is a line of a node's record, as its hash fixes it and all before.
+// Head identifies a line of a node's audit log. Its hash covers that line and all earlier ones.
 type Head struct {
 	Sequence uint64 `json:"sequence"`
 	Hash     string `json:"hash"`
 }
 
-// hashMember begins the end of each line: the hash of all that is before it.
+// hashMember begins the last member of each line, which is the hash of everything before it.
 const hashMember = `,"hash":"`
 
-// maxLineBytes is more than a record can have: names and ids in it are bounded.
+// maxLineBytes exceeds the size of any record, because names and ids have limited lengths.
 const maxLineBytes = 64 << 10
 
-// appendLine appends the line of a record that follows the head previous, and returns its own.
+// appendLine appends the line for a record that follows previous, and returns the new head.
 func appendLine(dst []byte, r Record, previous Head) ([]byte, Head, error) {
 	r.Sequence, r.Previous = previous.Sequence+1, previous.Hash
 	text, err := json.Marshal(r)
@@ -91,7 +92,7 @@ func hashOf(text []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// parseLine reads a line without its end. whole tells whether it is as it was written.
+// parseLine parses a line without its newline. whole is true if the line is intact.
 func parseLine(line []byte) (r Record, head Head, whole bool) {
 	at := len(line) - len(hashMember) - 2*sha256.Size - len(`"}`)
 	if at < 0 || !bytes.HasPrefix(line[at:], []byte(hashMember)) || !bytes.HasSuffix(line, []byte(`"}`)) {

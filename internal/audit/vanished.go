@@ -4,8 +4,9 @@ import (
 	"os"
 )
 
-// replaceVanished makes anew what a person or a log rotation deleted, moved or emptied: records
-// would go into a file that nobody can open. The chain of hashes goes on, so the check shows the gap.
+// replaceVanished recreates files that a person or a log rotation deleted, moved or emptied.
+// Otherwise records would go into a file that nobody can open. The hash chain continues, so the
+// check shows the gap.
 func (l *Log) replaceVanished() error {
 	if !inPlace(l.lock, 0) {
 		if err := os.MkdirAll(l.cfg.Dir, 0o700); err != nil {
@@ -19,19 +20,19 @@ func (l *Log) replaceVanished() error {
 		l.lock, l.w.reserved = held, false
 	}
 	if l.w.file != nil && !inPlace(l.w.file, l.w.size) {
-		l.logger.Warn("the audit file was deleted, moved or emptied; records go on in a new one", "file", l.w.file.Name())
-		_ = l.w.sync() // as far as the file still exists
+		l.logger.Warn("the audit file was deleted, moved or emptied; records continue in a new one", "file", l.w.file.Name())
+		_ = l.w.sync() // in case the file still exists
 		_ = l.w.close()
 		l.w.file = nil
 	}
 	return nil
 }
 
-// inPlace tells whether an open file still has its name, and at least a size.
+// inPlace reports whether an open file still has its name, and at least the given size.
 func inPlace(file *os.File, size int64) bool {
 	named, err := os.Stat(file.Name())
 	if err != nil {
-		return !os.IsNotExist(err) // the next write shows other faults
+		return !os.IsNotExist(err) // the next write reveals any other error
 	}
 	open, err := file.Stat()
 	return err == nil && os.SameFile(open, named) && named.Size() >= size

@@ -13,29 +13,30 @@ import (
 const (
 	// batchBytes is how much is written at once.
 	batchBytes = 256 << 10
-	// reserveBytes is room that is given up when the disk is full, so that what was noted by
-	// then is written all the same. It is more than the queue holds.
+	// reserveBytes is disk space that is freed when the disk is full, so that the records already
+	// queued can still be written. It is more than the queue holds.
 	reserveBytes = 8 << 20
 )
 
-// writer is the newest file of a folder. It belongs to one goroutine.
+// writer writes the newest file of a folder. It belongs to one goroutine.
 type writer struct {
 	cfg  Config
-	file *os.File // nil: the next write makes one
-	// size is how much of file is whole lines; dirty: some of it is not synced.
+	file *os.File // if nil, the next write creates one
+	// size is the length of the complete lines in file. dirty is true if some of them are not
+	// synced.
 	size  int64
 	dirty bool
-	// batch is what is to be written next, records how many they are. next is the head after
-	// it, onDisk the one before.
+	// batch is the data to write next, and records counts its records. next is the head after the
+	// batch, and onDisk is the head before it.
 	batch        []byte
 	records      int
 	next, onDisk Head
 	reserved     bool
-	// finished is the last line of a file that was finished since somebody looked.
+	// finished is the last line of a file that was completed since the field was last read.
 	finished Head
 }
 
-// open finds where to go on.
+// open finds where to continue.
 func (w *writer) open(cfg Config) error {
 	w.cfg = cfg
 	if err := dropBegun(cfg.Dir); err != nil {
@@ -54,11 +55,11 @@ func (w *writer) open(cfg Config) error {
 		return err
 	}
 	w.size = size
-	// A line that was cut short was never complete, and nothing may come after it.
+	// A truncated line was never complete, and nothing may follow it.
 	return w.rewind()
 }
 
-// rewind takes back what was written in part.
+// rewind undoes a partial write.
 func (w *writer) rewind() error {
 	if err := w.file.Truncate(w.size); err != nil {
 		return err
@@ -86,14 +87,14 @@ func (w *writer) taken() int {
 	return n
 }
 
-// flush writes the batch, whole or not at all.
+// flush writes the batch completely or not at all.
 func (w *writer) flush() error {
 	if len(w.batch) == 0 {
 		return nil
 	}
 	err := w.write()
 	if err != nil && w.reserved {
-		// What was noted was done already.
+		// The queued records describe actions that have already happened.
 		if w.reserved = os.Remove(w.path(reserveName)) != nil; !w.reserved {
 			err = w.write()
 		}
@@ -132,7 +133,7 @@ func (w *writer) fault(path string) error {
 
 func (w *writer) path(name string) string { return filepath.Join(w.cfg.Dir, name) }
 
-// rotate begins a file with the next line.
+// rotate starts a new file at the next line.
 func (w *writer) rotate() error {
 	path := w.path(fileName(w.onDisk.Sequence + 1))
 	if err := w.fault(path); err != nil {
@@ -142,7 +143,7 @@ func (w *writer) rotate() error {
 	if err != nil {
 		return err
 	}
-	// It is empty, or somebody put it there: then it stays for the check.
+	// The file is empty, unless someone else put it there. Then keep its content for the check.
 	size, err := file.Seek(0, io.SeekEnd)
 	if err := errors.Join(err, w.sync(), syncDir(w.cfg.Dir)); err != nil {
 		return errors.Join(err, file.Close())
@@ -155,7 +156,7 @@ func (w *writer) rotate() error {
 	return errors.Join(err, w.prune())
 }
 
-// prune removes the oldest files beyond those that are to be kept.
+// prune removes the oldest files beyond the number to keep.
 func (w *writer) prune() error {
 	if w.cfg.KeepFiles == 0 {
 		return nil
@@ -167,8 +168,8 @@ func (w *writer) prune() error {
 	return err
 }
 
-// reserve takes room for what is noted while the disk fills up, where changes are refused from
-// then on. It reports whether there is as much as is wanted.
+// reserve sets disk space aside for the records that arrive while the disk fills up, if changes are
+// refused on a full disk. It reports whether the required space is reserved.
 func (w *writer) reserve() bool {
 	if w.reserved || w.cfg.OnFull != config.AuditRefuse {
 		return true
@@ -176,11 +177,11 @@ func (w *writer) reserve() bool {
 	path := w.path(reserveName)
 	err := w.fault(path)
 	if err == nil {
-		// Of bytes, not of a hole: only those take room.
+		// Write real bytes, because a sparse file takes no space.
 		err = os.WriteFile(path, make([]byte, reserveBytes), 0o600)
 	}
 	if w.reserved = err == nil; !w.reserved {
-		_ = os.Remove(path) // it may be there in part
+		_ = os.Remove(path) // it may be partly written
 	}
 	return w.reserved
 }
