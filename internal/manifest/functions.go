@@ -9,25 +9,26 @@ import (
 // NothingToRun is the message about functions that have neither an image nor a module.
 const NothingToRun = "nothing to run, since container_image or wasm_module_url is missing"
 
-// Functions finds mistakes about functions in any number of documents. Those that have neither an
-// image nor a module the platform refuses to run; what a package leaves open a deployment may say.
-// Those that a deployment names and its package doesn't have are misspelt.
+// Functions finds mistakes in the use of functions, across any number of documents. The platform
+// refuses to run a function that has neither an image nor a module, but a deployment may supply
+// what its package leaves unset. A function that a deployment names and its package doesn't define
+// is misspelled.
 type Functions struct {
 	named namedFunctions
 	found []withoutCode
-	// given are those, as PACKAGE/FUNCTION, for which a deployment says what to run; PACKAGE/
-	// stands for all.
+	// given holds the functions for which a deployment supplies the code, as PACKAGE/FUNCTION.
+	// PACKAGE/ stands for all of a package's functions.
 	given map[string]bool
 }
 
-// withoutCode are such functions of one package or deployment.
+// withoutCode holds the functions of one package or deployment that have no code.
 type withoutCode struct {
 	kind, name string
 	functions  []string
 	line       int
 }
 
-// Add looks at a document.
+// Add checks a document.
 func (e *Functions) Add(m model.Manifest) {
 	e.named.add(m)
 	if m.Package != nil {
@@ -81,7 +82,7 @@ func (e *Functions) give(pkg, function string) {
 	e.given[pkg+"/"+function] = true
 }
 
-// check notes a function without code. The path leads to it in the document.
+// check records a function if it has no code. The path is its location in the document.
 func (w *withoutCode) check(m model.Manifest, function string, config *model.ProvisionConfig, path string, at ...any) {
 	if hasCode(config) {
 		return
@@ -95,8 +96,8 @@ func hasCode(config *model.ProvisionConfig) bool {
 	return config != nil && (config.ContainerImage != nil || config.WasmModuleURL != nil)
 }
 
-// Problems returns what the documents show. Of functions with nothing to run there is one problem
-// for each package and deployment, which names them in the path.
+// Problems returns the problems in the documents. Functions with nothing to run give one problem
+// per package or deployment, with their names in the path.
 func (e *Functions) Problems() []model.Problem {
 	problems := e.named.problems(e.named.defined)
 	for _, one := range e.found {

@@ -10,23 +10,23 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// notInPackage is what messages about functions that a package doesn't have share.
+// notInPackage is the text shared by all messages about undefined functions.
 const notInPackage = " is not defined in package "
 
-// namedFunctions are functions that deployments name, and those that packages have.
+// namedFunctions holds the functions that deployments name, and those that packages define.
 type namedFunctions struct {
-	// defined are the functions of each package of the documents.
+	// defined holds the functions of each package in the documents.
 	defined map[string]functionKeys
 	named   []namedFunction
 }
 
-// functionKeys are those of a package, of which there may be thousands.
+// functionKeys is the set of a package's functions. There may be thousands.
 type functionKeys map[string]bool
 
-// namedFunction is one that a deployment names.
+// namedFunction is a function that a deployment names.
 type namedFunction struct {
 	deployment, pkg, function string
-	// path leads to the name in the deployment.
+	// path is the location of the name in the deployment.
 	path string
 	line int
 }
@@ -58,8 +58,8 @@ func keysOf(p *model.Package) functionKeys {
 	return keys
 }
 
-// problems returns the functions that are not among those of their package. Packages that defined
-// doesn't have are not judged. The first problems list what there is.
+// problems reports the functions that their package does not define. It skips packages that are not
+// in defined. The first problems also list the known functions.
 func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Problem {
 	const enough = 10
 	var problems []model.Problem
@@ -77,8 +77,8 @@ func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Probl
 	return problems
 }
 
-// StoredProblems returns what packages show that are stored, and not in the documents. One that
-// the caller may not read says nothing.
+// StoredProblems returns the problems that involve stored packages that are not in the documents.
+// It skips packages that the caller may not read.
 func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Problem {
 	stored := map[string]functionKeys{}
 	asked := map[string]bool{}
@@ -94,7 +94,7 @@ func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Proble
 	return e.named.problems(stored)
 }
 
-// TellsOfFunctions tells whether a warning of a server is one that Functions finds, too.
+// TellsOfFunctions reports whether a server's warning is one that Functions also finds.
 func TellsOfFunctions(warning string) bool {
 	return strings.HasSuffix(warning, NothingToRun) || strings.Contains(warning, notInPackage)
 }

@@ -9,32 +9,33 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Set is what is applied, kind by kind in the order in which it is stored.
+// Set holds the objects to apply, by kind, in the order in which they are stored.
 type Set struct {
 	Clusters    []model.Cluster
 	Packages    []model.Package
 	Deployments []model.Deployment
 	States      []model.RuntimeState
-	// Doubts are about values that no cluster can run: what is stored decides, see Unrunnable.
+	// Doubts are values that no cluster can run. Whether they are accepted depends on the stored
+	// state, see Unrunnable.
 	Doubts []Doubt
 }
 
-// Doubt is what no cluster can run of a document.
+// Doubt holds the values in a document that no cluster can run.
 type Doubt struct {
-	// Packages and Deployments are those of the document.
+	// Packages and Deployments name the objects in the document.
 	Packages, Deployments []string
 	Problems              []model.Problem
 }
 
-// Stored tells what is stored: a server does, and so does the copy that a rehearsal begins
-// with. What is not there is an error with the code not_found.
+// Stored reads the stored state, from a server or from the copy that a rehearsal starts with. A
+// missing object is an error with the code not_found.
 type Stored interface {
 	GetCluster(ctx context.Context, name string) (model.Cluster, error)
 	GetPackage(ctx context.Context, name string) (model.Package, error)
 	GetDeployment(ctx context.Context, key string) (model.Deployment, error)
 }
 
-// Add adds what a document describes.
+// Add adds the objects in a document.
 func (s *Set) Add(m model.Manifest) {
 	if m.Package != nil {
 		s.Packages = append(s.Packages, *m.Package)
@@ -47,7 +48,7 @@ func (s *Set) Add(m model.Manifest) {
 	}
 }
 
-// DoubtOf is what no cluster can run of a document.
+// DoubtOf returns the values in a document that no cluster can run.
 func DoubtOf(m model.Manifest) Doubt {
 	d := Doubt{Problems: m.Unrunnable}
 	if m.Package != nil {
@@ -59,7 +60,7 @@ func DoubtOf(m model.Manifest) Doubt {
 	return d
 }
 
-// Empty tells whether there is nothing in the set.
+// Empty reports whether the set is empty.
 func (s *Set) Empty() bool {
 	return len(s.Clusters)+len(s.Packages)+len(s.Deployments)+len(s.States) == 0
 }
@@ -80,7 +81,7 @@ func (s *Set) Each(fn func(kind, name string)) {
 	}
 }
 
-// Twice reports what is described more than once: which one should hold?
+// Twice reports objects that are described more than once, which is ambiguous.
 func (s *Set) Twice() []model.Problem {
 	var problems []model.Problem
 	seen := map[string]bool{}
@@ -94,8 +95,8 @@ func (s *Set) Twice() []model.Problem {
 	return problems
 }
 
-// Order puts each package after those of the set that it depends on, and leaves the order
-// alone otherwise. Packages that need each other are an error.
+// Order puts each package after its dependencies in the set, and otherwise keeps the order. A
+// dependency cycle is an error.
 func (s *Set) Order() error {
 	ordered, err := Ordered(s.Packages)
 	if err == nil {
@@ -114,21 +115,21 @@ func Ordered(packages []model.Package) ([]model.Package, error) {
 	return ordered, err
 }
 
-// Describes tells whether a package is in the set.
+// Describes reports whether a package is in the set.
 func (s *Set) Describes(pkg string) bool {
 	return slices.ContainsFunc(s.Packages, func(p model.Package) bool { return p.Name == pkg })
 }
 
-// Supplies tells whether what a plan lacks may come with the clusters of the set, which it was
-// made without. unknown are environments that it did not find.
+// Supplies reports whether the set's clusters may provide what a plan lacks, since the plan was
+// made without them. unknown lists the environments that the plan did not find.
 func (s *Set) Supplies(unknown []string) bool {
 	return len(s.Clusters) > 0 && (len(unknown) == 0 || slices.ContainsFunc(unknown, func(env string) bool {
 		return slices.ContainsFunc(s.Clusters, func(c model.Cluster) bool { return c.Name == env || slices.Contains(c.Environments, env) })
 	}))
 }
 
-// Unrunnable returns what no cluster can run and is not stored already, by a release that took
-// it.
+// Unrunnable returns the values that no cluster can run, except those that an earlier release
+// already accepted and stored.
 func (s *Set) Unrunnable(ctx context.Context, c Stored) ([]model.Problem, error) {
 	var added []model.Problem
 	for _, doubt := range s.Doubts {

@@ -7,23 +7,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Kept is a switch that stays as somebody has set it.
+// Kept is a switch that keeps the value that a user has set.
 type Kept struct {
 	Kind, Name string
-	// Word says how the thing stays, and End is what ends that: arguments of oprc-pm.
+	// Word is the state that is kept, and End holds the oprc-pm arguments that undo it.
 	Word, End string
 }
 
 func (k Kept) String() string {
-	return fmt.Sprintf("stays %s, which the file does not say; oprc-pm %s ends that", k.Word, k.End)
+	return fmt.Sprintf("stays %s, although the file does not say so; to undo that, run oprc-pm %s", k.Word, k.End)
 }
 
-// KeepSwitches carries over to the set what people have switched in the store: a pause, a
-// cordon, a drain. Files seldom hold these, and whoever applies a file again does not mean to
-// end what somebody else holds on to at that moment. resume and uncordon do that. What was found
-// out about a cluster stays as well.
+// KeepSwitches copies the switches that users have set in the store into the set: a pause, a
+// cordon, a drain. Files seldom contain these, and a user who applies a file again does not mean to
+// undo another user's hold. Only resume and uncordon do that. The detected facts about a cluster
+// are kept too.
 //
-// judge is asked about each deployment, as it is and as it is wanted; its error ends the rest.
+// judge is called for each deployment with its current and desired state. If it returns an error,
+// KeepSwitches stops.
 func (s *Set) KeepSwitches(ctx context.Context, c Stored, judge func(present, wanted model.Deployment) error) ([]Kept, error) {
 	var kept []Kept
 	for i := range s.Clusters {
@@ -68,10 +69,11 @@ func (s *Set) KeepSwitches(ctx context.Context, c Stored, judge func(present, wa
 
 func paused(d model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paused }
 
-// StaysAt says that a deployment was rolled back, and so has functions of its own; "" if not.
+// StaysAt returns a notice that a deployment was rolled back and so has its own functions, or "" if
+// it was not.
 func StaysAt(d model.Deployment) string {
 	if d.Rollout == nil || d.Rollout.ReturnTo == 0 || d.DeletionRequestedAt != nil {
 		return ""
 	}
-	return fmt.Sprintf("was rolled back to revision %d, and keeps the functions of that time until its own file is applied again", d.Rollout.ReturnTo)
+	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's functions until its own file is applied again", d.Rollout.ReturnTo)
 }

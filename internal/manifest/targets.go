@@ -6,10 +6,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Targets are the names that target_envs may hold: those of clusters, and of their environments.
+// Targets are the valid names in target_envs: clusters and their environments.
 type Targets []string
 
-// Add adds those of a cluster.
+// Add adds a cluster's names.
 func (t *Targets) Add(cluster string, environments []string) {
 	for _, name := range append([]string{cluster}, environments...) {
 		if !slices.Contains(*t, name) {
@@ -18,8 +18,8 @@ func (t *Targets) Add(cluster string, environments []string) {
 	}
 }
 
-// Warning is about a deployment that names others; "" if it doesn't. It can be stored, since a
-// cluster may come later.
+// Warning returns a warning if a deployment names unknown targets, and otherwise "". The deployment
+// can still be stored, because the cluster may be added later.
 func (t *Targets) Warning(wanted []string) string {
 	var unknown []string
 	for _, name := range wanted {

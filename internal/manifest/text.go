@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Text renders what encode keeps of a document, as YAML.
+// Text renders the encoded form of a document as YAML.
 func Text[T any](v T, encode func(T) ([]byte, error)) (string, error) {
 	members, err := encode(v)
 	if err != nil {
@@ -16,7 +16,7 @@ func Text[T any](v T, encode func(T) ([]byte, error)) (string, error) {
 	return string(text), err
 }
 
-// EncodeCluster leaves out who manages the cluster, which the server decides.
+// EncodeCluster omits the cluster's manager, which the server decides.
 func EncodeCluster(c model.Cluster) ([]byte, error) {
 	c.ManagedBy = ""
 	return model.EncodeCluster(c)

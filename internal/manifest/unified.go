@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// mostEdits is how many lines may differ for a shortest list of edits to be looked for. What
-// that takes grows with the square of them.
+// mostEdits is the maximum number of differing lines for which a shortest edit list is computed.
+// The cost is quadratic in that number.
 const mostEdits = 1000
 
 // diffContext is the number of unchanged lines shown around a change.
@@ -78,7 +78,7 @@ func writeHunk(text *strings.Builder, edits []edit, from, end int) {
 	position := func(op byte) string {
 		start, length := count(edits[:from], op), count(edits[from:end], op)
 		if length > 0 {
-			start++ // of an empty range, the line before it is named
+			start++ // an empty range is named by the line before it
 		}
 		return fmt.Sprintf("%d,%d", start, length)
 	}
@@ -90,9 +90,9 @@ func writeHunk(text *strings.Builder, edits []edit, from, end int) {
 	}
 }
 
-// lineEdits finds a shortest list of edits that leads from a to b (E. Myers, An
-// O(ND) Difference Algorithm and Its Variations, 1986, section 3). Where that is longer than
-// mostEdits, all between the first and the last difference is replaced.
+// lineEdits finds a shortest list of edits from a to b (E. Myers, An O(ND) Difference Algorithm and
+// Its Variations, 1986, section 3). If that list is longer than mostEdits, it replaces everything
+// between the first and the last difference.
 func lineEdits(a, b []string) []edit {
 	furthest := make([]int, 2*(len(a)+len(b))+3)
 	middle := len(a) + len(b) + 1
@@ -119,7 +119,7 @@ func lineEdits(a, b []string) []edit {
 	return replaced(a, b)
 }
 
-// replaced leads from a to b by replacing all that is not the same at both ends.
+// replaced turns a into b by replacing everything between their common prefix and suffix.
 func replaced(a, b []string) []edit {
 	first := 0
 	for first < min(len(a), len(b)) && a[first] == b[first] {
