@@ -13,42 +13,42 @@ import (
 )
 
 const (
-	// MaxModule bounds a module, in bytes.
+	// MaxModule limits a module's size, in bytes.
 	MaxModule = 64 << 20
-	// maxAnswer bounds what else the compiler says.
+	// maxAnswer limits the compiler's other responses.
 	maxAnswer = 4 << 20
-	// repeatAfter is the pause before the first repetition; each later one is longer by it.
+	// repeatAfter is the delay before the first retry. Each later delay grows by the same amount.
 	repeatAfter = 500 * time.Millisecond
 )
 
-// SourceError says what is wrong with a source.
+// SourceError describes what is wrong with a source.
 type SourceError struct{ Errors []string }
 
 // Error implements error.
 func (e *SourceError) Error() string { return strings.Join(e.Errors, "; ") }
 
-// ErrUnavailable says that the compiler cannot be reached, or has failed.
+// ErrUnavailable means that the compiler is unreachable, or has failed.
 var ErrUnavailable = errors.New("the compiler does not answer")
 
-// Compiler is the platform's.
+// Compiler is a client of the platform's compiler.
 type Compiler struct {
 	url     string
 	retries int
 	http    *http.Client
 }
 
-// NewCompiler returns the one at a URL. Each call may take timeout, and a build is tried again
-// as often as retries says.
+// NewCompiler returns a client for the compiler at a URL. timeout applies to each call, and a build
+// is retried up to retries times.
 func NewCompiler(url string, timeout time.Duration, retries int) *Compiler {
 	return &Compiler{url: strings.TrimRight(url, "/"), retries: retries, http: &http.Client{
 		Timeout: timeout, Transport: &http.Transport{MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute},
 	}}
 }
 
-// Close ends the connections that nobody uses.
+// Close closes idle connections.
 func (c *Compiler) Close() { c.http.CloseIdleConnections() }
 
-// Compile makes a module. It fails with a *SourceError or an ErrUnavailable.
+// Compile builds a module. It fails with a *SourceError or an ErrUnavailable.
 func (c *Compiler) Compile(ctx context.Context, source, language string) ([]byte, error) {
 	request, err := json.Marshal(map[string]string{"source": source, "language": language})
 	if err != nil {
@@ -83,14 +83,14 @@ func (c *Compiler) compile(ctx context.Context, request []byte) ([]byte, error) 
 		}
 		return nil, &SourceError{refused.Errors}
 	}
-	return nil, fmt.Errorf("%w: it answers %d, and no module", ErrUnavailable, status)
+	return nil, fmt.Errorf("%w: it returned status %d and no module", ErrUnavailable, status)
 }
 
-// Test runs a method of a source: request and answer are JSON, as the compiler has them.
+// Test runs a method of a source. The request and the response are JSON, in the compiler's format.
 func (c *Compiler) Test(ctx context.Context, request []byte) ([]byte, error) {
 	status, _, body, err := c.post(ctx, "/test", request, maxAnswer)
 	if err == nil && status != http.StatusOK && status != http.StatusBadRequest {
-		err = fmt.Errorf("%w: it answers %d", ErrUnavailable, status)
+		err = fmt.Errorf("%w: it returned status %d", ErrUnavailable, status)
 	}
 	return body, err
 }
@@ -111,7 +111,7 @@ func (c *Compiler) post(ctx context.Context, path string, body []byte, limit int
 	case err != nil:
 		return 0, "", nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case int64(len(answer)) > limit:
-		return 0, "", nil, &SourceError{[]string{fmt.Sprintf("what the compiler makes of it is larger than %d bytes", limit)}}
+		return 0, "", nil, &SourceError{[]string{fmt.Sprintf("the compiler's output is larger than %d bytes", limit)}}
 	}
 	return response.StatusCode, response.Header.Get("Content-Type"), answer, nil
 }

@@ -1,6 +1,6 @@
-// Package scripts turns the source of a class into a module that units run, and keeps modules.
+// Package scripts compiles the source of a class into a module that units run, and stores modules.
 //
-// The compiler is a program of the platform, spoken to over HTTP. Modules are files that are
-// named by the SHA-256 of what they hold, in the layout of the field's package manager; what is
-// read has that hash. Who may do what, and what was built of which source, is not here.
+// The compiler is a platform service, reached over HTTP. Modules are files named by the SHA-256 of
+// their content, in the layout of the platform's legacy package manager. Every read verifies the
+// hash. Access rights, and the record of which source built which module, are handled elsewhere.
 package scripts

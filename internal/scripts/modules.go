@@ -12,32 +12,32 @@ import (
 )
 
 const (
-	// folder and extension are those of the field's package manager.
+	// folder and extension match the platform's legacy package manager.
 	folder    = "wasm-modules"
 	extension = ".wasm"
 )
 
-// Modules is a directory of modules. Its methods may be called from many goroutines, and by
-// several processes on one directory.
+// Modules is a directory of modules. It is safe for concurrent use, even by several processes.
 type Modules struct{ dir string }
 
-// NewModules returns those below a directory, which is made when the first one comes.
+// NewModules returns the modules below a directory, which is created when the first module is
+// stored.
 func NewModules(dir string) Modules { return Modules{filepath.Join(dir, folder)} }
 
-// IDOf is the id of a module.
+// IDOf returns the id of a module.
 func IDOf(module []byte) string {
 	sum := sha256.Sum256(module)
 	return hex.EncodeToString(sum[:])
 }
 
-// IsID tells whether a text can be an id.
+// IsID reports whether a text is a well-formed id.
 func IsID(text string) bool {
 	return len(text) == 2*sha256.Size && strings.Trim(text, "0123456789abcdef") == ""
 }
 
 func (m Modules) path(id string) string { return filepath.Join(m.dir, id+extension) }
 
-// Read returns a module; nil: it is not here, or not what its name says any more.
+// Read returns a module, or nil if it is missing or no longer matches its hash.
 func (m Modules) Read(id string) ([]byte, error) {
 	if !IsID(id) {
 		return nil, nil
@@ -54,18 +54,18 @@ func (m Modules) Read(id string) ([]byte, error) {
 	return module, nil
 }
 
-// Keep stores a module and returns its id. It is whole or not there, also after a crash.
+// Keep stores a module and returns its id. The write is atomic, even across a crash.
 func (m Modules) Keep(module []byte) (id string, err error) {
 	id = IDOf(module)
 	if present, err := m.Read(id); err == nil && present != nil {
 		return id, nil
 	}
 	if err := os.MkdirAll(m.dir, 0o750); err != nil {
-		return "", fmt.Errorf("keep a module: %w", err)
+		return "", fmt.Errorf("store a module: %w", err)
 	}
 	file, err := os.CreateTemp(m.dir, ".new-*")
 	if err != nil {
-		return "", fmt.Errorf("keep a module: %w", err)
+		return "", fmt.Errorf("store a module: %w", err)
 	}
 	_, err = file.Write(module)
 	if err == nil {
@@ -76,12 +76,12 @@ func (m Modules) Keep(module []byte) (id string, err error) {
 		err = os.Rename(file.Name(), m.path(id))
 	}
 	if err != nil {
-		return "", errors.Join(fmt.Errorf("keep a module: %w", err), os.Remove(file.Name()))
+		return "", errors.Join(fmt.Errorf("store a module: %w", err), os.Remove(file.Name()))
 	}
 	return id, nil
 }
 
-// Sizes are those of all modules here, by their ids.
+// Sizes returns the sizes of all stored modules, by id.
 func (m Modules) Sizes() (map[string]int64, error) {
 	entries, err := os.ReadDir(m.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
