@@ -10,26 +10,26 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// EachAsked reads a backup, which it checks, and calls fn for all in it that people asked
-// for: not for clusters of the nodes' configuration, nor for deployments that are being
-// deleted. Nothing is proven before EachAsked has returned.
+// EachAsked reads and verifies a backup, and calls fn for each document that users created. It
+// skips clusters from the nodes' configuration, and deployments that are being deleted. Nothing is
+// verified until EachAsked has returned.
 func EachAsked(source io.Reader, fn func(Asked) error) (backup.Header, error) {
 	return eachAsked(source, fn, func(string, []byte) error { return nil })
 }
 
-// Asked is a document that somebody asked for.
+// Asked is a document that a user created.
 type Asked struct {
 	Kind storage.Kind
 	Name string
-	// Project that it is in; "" is the default one, and that of clusters.
+	// Project is the document's project. It is "" for the default project and for clusters.
 	Project string
-	// Needs are the packages that it needs.
+	// Needs lists the packages that the document needs.
 	Needs []string
-	// Text is what a person wrote, as JSON. It is valid until the next one.
+	// Text holds the user-written fields, as JSON. It is valid until the next document.
 	Text []byte
 }
 
-// eachAsked is EachAsked that also shows each pair.
+// eachAsked is like EachAsked, but also passes each key and value to see.
 func eachAsked(source io.Reader, fn func(Asked) error, see func(key string, value []byte) error) (backup.Header, error) {
 	var text []byte
 	return backup.Read(source, func(key, value []byte) error {
@@ -66,8 +66,8 @@ var kindOfPrefix = map[string]storage.Kind{
 	storage.DeploymentPrefix: storage.KindDeployment, storage.RuntimeStatePrefix: storage.KindRuntimeState,
 }
 
-// asked returns the packages that a document needs, and whether it is there because
-// people want it.
+// asked returns the packages that a document needs, and whether it is part of the users' desired
+// state.
 func asked(kind storage.Kind, document []byte) (needs []string, keep bool, err error) {
 	switch kind {
 	case storage.KindCluster:
@@ -86,8 +86,8 @@ func asked(kind storage.Kind, document []byte) (needs []string, keep bool, err e
 	return nil, true, nil
 }
 
-// ReadBackup reads a backup, which it checks, into documents in the order in which they
-// can be stored. With inProjects they say in which project they are, and projects are among them.
+// ReadBackup reads and verifies a backup, and returns its documents in an order in which they can
+// be stored. With inProjects, each document names its project, and the projects are included.
 func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, error) {
 	documents, found := &Documents{}, projects{}
 	see := func(string, []byte) error { return nil }
@@ -107,7 +107,7 @@ func ReadBackup(source io.Reader, inProjects bool) (*Documents, backup.Header, e
 		err = documents.Order()
 	}
 	if err != nil {
-		_ = documents.Close() // the first error is the one to tell
+		_ = documents.Close() // report only the first error
 		return nil, h, err
 	}
 	return documents, h, nil

@@ -1,5 +1,5 @@
-// Package export is the file that an export is: what people asked for, as a YAML stream
-// that import takes back, and apply too.
+// Package export implements the export file: the users' desired state, as a YAML stream that both
+// import and apply accept.
 //
 //	# cluster ID at index INDEX
 //	# Each document ends with "...", and the export with their number.
@@ -8,11 +8,11 @@
 //	...
 //	# end of export: 1 document
 //
-// The marks are comments and markers of YAML, which every reader of it skips. They show
-// whether a file is whole: a copy that was cut off lacks the last line, and one that was
-// cut within a document lacks its "...".
+// The marks are YAML comments and markers, which every YAML reader skips. They show whether a file
+// is intact: a truncated copy lacks the last line, and a copy truncated within a document also
+// lacks that document's "...".
 //
-// The documents are as many as a control plane holds, so they are not kept in memory:
-// Documents holds their names, and their text in a file of its own once it is long. The
-// package decides nothing about documents and starts no goroutine.
+// An export has as many documents as the control plane, so they are not kept in memory. Documents
+// holds their names, and moves their text to a temporary file once it is large. The package makes
+// no decisions about documents and starts no goroutines.
 package export

@@ -7,31 +7,30 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Kinds are the kinds of documents that people make, in the order in which they are
-// stored: each needs only what comes before it.
+// Kinds lists the kinds of documents that users create, in the order in which they are stored. Each
+// kind depends only on earlier ones.
 var Kinds = []storage.Kind{storage.KindCluster, storage.KindPackage, storage.KindDeployment, storage.KindRuntimeState}
 
-// Documents holds documents in any number. Close it when it is not needed any more. It is
-// for one goroutine.
+// Documents holds any number of documents. Close it after use. It is not safe for concurrent use.
 type Documents struct {
-	// Projects are those that were described, if any was.
+	// Projects lists the described projects, if any.
 	Projects []model.DescribedProject
 
 	lists map[storage.Kind][]entry
 	text  spool
 }
 
-// entry is what is kept in memory of a document.
+// entry is the part of a document that is kept in memory.
 type entry struct {
 	name string
-	// needs are the packages that the document needs: those that a package depends on,
-	// or the one of a deployment.
+	// needs lists the packages that the document needs: a package's dependencies, or a deployment's
+	// package.
 	needs []string
 	at    int64
 	size  int
 }
 
-// Add keeps a document: its name, the packages that it needs, and its JSON.
+// Add stores a document: its name, the packages that it needs, and its JSON.
 func (d *Documents) Add(kind storage.Kind, name string, needs []string, text []byte) error {
 	at, err := d.text.append(text)
 	if err != nil {
@@ -44,7 +43,7 @@ func (d *Documents) Add(kind storage.Kind, name string, needs []string, text []b
 	return nil
 }
 
-// Close removes what was kept in a file.
+// Close removes the temporary file, if any.
 func (d *Documents) Close() error { return d.text.close() }
 
 // Len is the number of documents.
@@ -73,8 +72,8 @@ func (d *Documents) Each(kind storage.Kind, fn func(name string, text []byte) er
 	return d.Select(kind, func(string, []string) bool { return true }, fn)
 }
 
-// Select is Each for the documents that are wanted by their name and the packages that they
-// need.
+// Select is like Each, for the documents that wanted selects by their name and the packages that
+// they need.
 func (d *Documents) Select(kind storage.Kind, wanted func(name string, needs []string) bool, fn func(name string, text []byte) error) error {
 	var text []byte
 	for _, e := range d.lists[kind] {
@@ -92,7 +91,7 @@ func (d *Documents) Select(kind storage.Kind, wanted func(name string, needs []s
 	return nil
 }
 
-// Twice returns KIND/NAME of the documents that are there more than once.
+// Twice returns KIND/NAME for each document that appears more than once.
 func (d *Documents) Twice() []string {
 	var twice []string
 	seen := map[string]int{}
@@ -113,7 +112,7 @@ func (d *Documents) Twice() []string {
 	return twice
 }
 
-// Label is how a document is called in messages.
+// Label returns a document's name for messages.
 func Label(kind storage.Kind, name string) string {
 	if kind == storage.KindRuntimeState {
 		return "runtime-state/" + name
@@ -121,8 +120,7 @@ func Label(kind storage.Kind, name string) string {
 	return string(kind) + "/" + name
 }
 
-// Order puts each package after those that it depends on. Packages that depend on each
-// other in a circle are an error.
+// Order puts each package after its dependencies. A dependency cycle is an error.
 func (d *Documents) Order() error {
 	list := d.lists[storage.KindPackage]
 	order, err := DependencyOrder(len(list), func(i int) (string, []string) { return list[i].name, list[i].needs })
@@ -139,8 +137,8 @@ func (d *Documents) Order() error {
 	return nil
 }
 
-// DependencyOrder returns the positions 0 to n-1 of packages so that each comes after
-// those among them that it depends on, and leaves the order alone otherwise.
+// DependencyOrder sorts the positions 0 to n-1 so that each package comes after its dependencies
+// among them, and otherwise keeps the order.
 func DependencyOrder(n int, of func(i int) (name string, dependencies []string)) ([]int, error) {
 	const (
 		untouched = iota
@@ -186,7 +184,7 @@ func DependencyOrder(n int, of func(i int) (name string, dependencies []string))
 	return ordered, nil
 }
 
-// circle says which packages need each other.
+// circle returns the error for a dependency cycle.
 func circle(names []string) error {
 	text := names[0]
 	for _, name := range names[1:] {

@@ -9,10 +9,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// projects collects what a backup says of projects, key by key.
+// projects collects a backup's project data, key by key.
 type projects map[string]*model.DescribedProject
 
-// of is what is known of a project; "" is the default one.
+// of returns the data collected for a project; "" means the default project.
 func (p projects) of(name string) *model.DescribedProject {
 	if name == "" {
 		name = model.DefaultProject
@@ -23,8 +23,8 @@ func (p projects) of(name string) *model.DescribedProject {
 	return p[name]
 }
 
-// see notes what a pair of the state says. Grants of the nodes' configuration are not asked for
-// by anybody, and those for all projects are no project's.
+// see records one key and value of the state. It skips grants from the nodes' configuration, which
+// no user created, and grants for all projects, which belong to no project.
 func (p projects) see(key string, value []byte) error {
 	record, ok := strings.CutPrefix(key, storage.AccessPrefix)
 	if !ok {
@@ -46,7 +46,7 @@ func (p projects) see(key string, value []byte) error {
 	return err
 }
 
-// sorted are all projects that were seen.
+// sorted returns all projects that were seen.
 func (p projects) sorted() []model.DescribedProject {
 	list := make([]model.DescribedProject, 0, len(p))
 	for _, name := range slices.Sorted(maps.Keys(p)) {
@@ -58,7 +58,7 @@ func (p projects) sorted() []model.DescribedProject {
 	return list
 }
 
-// InProject puts the project before the members of a document.
+// InProject inserts the project as the first member of a document.
 func InProject(project string, text []byte) []byte {
 	if project == "" {
 		project = model.DefaultProject

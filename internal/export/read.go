@@ -11,25 +11,25 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// MaxDocumentBytes bounds one document of a stream.
+// MaxDocumentBytes limits the size of one document in a stream.
 const MaxDocumentBytes = 64 << 20
 
-// Reader cuts a stream of YAML documents at their marks, without understanding what is
-// between them, and sees whether an export is whole.
+// Reader splits a stream of YAML documents at their marks, without parsing the content, and checks
+// whether an export is intact.
 type Reader struct {
 	in *bufio.Reader
-	// line and index are those of the newest line and document, from 1.
+	// line and index are the numbers of the latest line and document, starting at 1.
 	line, index int
-	// next is the line that begins the next document and was read with the last.
+	// next is the first line of the next document, which was read along with the previous one.
 	next []byte
 
-	// exported and promised: the stream begins as an export, and as one whose
-	// documents end with marks.
+	// exported is true if the stream begins as an export. promised is true if its header also says
+	// that documents end with marks.
 	exported, promised bool
-	// found counts the documents since the last closing line. Exports may be joined.
+	// found counts the documents since the last closing line. Exports may be concatenated.
 	found int
-	// closed: nothing but comments follows a closing line; wrong: what one said that
-	// does not hold.
+	// closed is true if only comments follow a closing line. wrong describes a closing line whose
+	// count was incorrect.
 	closed bool
 	wrong  string
 	cut    bool
@@ -38,17 +38,17 @@ type Reader struct {
 // Document is one document of a stream.
 type Document struct {
 	Text []byte
-	// Index counts documents, and Line is where the text begins, both from 1.
+	// Index is the document's number, and Line is where its text begins. Both start at 1.
 	Index, Line int
-	// Old: it is of an export that an earlier release made.
+	// Old is true if the document comes from an earlier release's export.
 	Old bool
 }
 
-// End says how a stream ended.
+// End describes how a stream ended.
 type End struct {
-	// Cut is set when the last document is seen to be not whole.
+	// Cut is true if the last document is visibly truncated.
 	Cut bool
-	// Doubt is why documents may be missing; "" when the stream is a whole export.
+	// Doubt explains why documents may be missing. It is empty if the stream is an intact export.
 	Doubt string
 }
 
@@ -57,7 +57,7 @@ func NewReader(source io.Reader) *Reader {
 	return &Reader{in: bufio.NewReaderSize(lineBreaks{bufio.NewReaderSize(source, 1<<16)}, 1<<16)}
 }
 
-// lineBreaks makes a lone carriage return a line feed: to YAML both end a line.
+// lineBreaks converts a lone carriage return to a line feed, because both end a line in YAML.
 type lineBreaks struct{ in *bufio.Reader }
 
 // Read implements io.Reader.
@@ -70,7 +70,7 @@ func (l lineBreaks) Read(p []byte) (int, error) {
 		}
 		next := rest[at+1:]
 		if len(next) == 0 {
-			next, _ = l.in.Peek(1) // a fault comes with the next Read
+			next, _ = l.in.Peek(1) // the next Read returns any error
 		}
 		if len(next) == 0 || next[0] != '\n' {
 			rest[at] = '\n'
@@ -79,8 +79,8 @@ func (l lineBreaks) Read(p []byte) (int, error) {
 	}
 }
 
-// Next returns the next document, valid until the following call, or io.EOF. A document
-// without content counts.
+// Next returns the next document, which is valid until the following call, or io.EOF. Empty
+// documents count too.
 func (r *Reader) Next() (Document, error) {
 	d := document{text: r.next[:len(r.next):len(r.next)], begun: len(r.next) > 0, filled: hasInline(r.next)}
 	first := r.line + 1
@@ -132,7 +132,7 @@ func (r *Reader) Next() (Document, error) {
 	}
 }
 
-// End says how the stream ended, once Next has returned io.EOF.
+// End reports how the stream ended, once Next has returned io.EOF.
 func (r *Reader) End() End {
 	switch {
 	case r.wrong != "":
@@ -143,11 +143,11 @@ func (r *Reader) End() End {
 	return End{Cut: r.cut}
 }
 
-// document is what is known of the one that is being read.
+// document is the state of the document being read.
 type document struct {
 	text []byte
-	// begun: there is something that makes it a document, filled: there is content,
-	// closed: its end mark was seen, counted: a closing line has counted it.
+	// begun means that the document has started, filled that it has content, closed that its end
+	// mark was seen, and counted that a closing line has counted it.
 	begun, filled, closed, counted bool
 }
 
@@ -171,7 +171,7 @@ func (r *Reader) readLine(d *document) ([]byte, error) {
 	}
 }
 
-// comment looks for the lines that an export has, and reports whether this was its last.
+// comment checks for an export's comment lines, and reports whether this was the closing line.
 func (r *Reader) comment(text string, d *document) bool {
 	if text == promise {
 		r.promised = true
@@ -186,26 +186,26 @@ func (r *Reader) comment(text string, d *document) bool {
 		d.counted = true
 	}
 	if promised, err := strconv.Atoi(closing[1]); err != nil || promised != r.found {
-		r.wrong = fmt.Sprintf("line %d counts %s documents, and before it are %d", r.line, closing[1], r.found)
+		r.wrong = fmt.Sprintf("line %d counts %s documents, but %d come before it", r.line, closing[1], r.found)
 	}
 	r.found, r.closed = 0, true
 	return true
 }
 
-// finish decides at the end of the stream whether its last document is whole. Exports end
-// with a line break.
+// finish decides, at the end of the stream, whether the last document is complete. Exports end with
+// a line break.
 func (r *Reader) finish(d *document, line []byte) {
 	withinLine := len(line) > 0 && line[len(line)-1] != '\n'
 	r.cut = r.cut || d.filled && !d.closed && !d.counted && (r.promised || r.exported && withinLine)
 }
 
-// isMarker tells whether a line is a marker of YAML, which content may follow.
+// isMarker reports whether a line is a YAML marker, possibly followed by content.
 func isMarker(line []byte, marker string) bool {
 	rest, ok := bytes.CutPrefix(line, []byte(marker))
 	return ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0)
 }
 
-// hasInline tells whether content follows a marker on its line.
+// hasInline reports whether content follows a marker on its line.
 func hasInline(line []byte) bool {
 	rest := bytes.TrimSpace(bytes.TrimPrefix(line, []byte(beginMark)))
 	return len(rest) > 0 && rest[0] != '#'

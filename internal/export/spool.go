@@ -6,20 +6,20 @@ import (
 	"os"
 )
 
-// maxInMemory is how much text is kept in memory. Below it nothing is written, so that
-// small states need no folder for temporary files, which some containers do not have.
+// maxInMemory is how much text is kept in memory. Below that nothing is written, so a small state
+// needs no temporary directory, which some containers lack.
 const maxInMemory = 4 << 20
 
-// spool keeps text that is written once and then read in any order: in memory, and in a
-// temporary file when it is long.
+// spool holds text that is written once and then read in any order. It uses memory, and a temporary
+// file once the text is large.
 type spool struct {
-	// memory holds what comes after the first flushed bytes, which are in file.
+	// memory holds the text after the first flushed bytes, which are in file.
 	memory  []byte
 	file    *os.File
 	flushed int64
 }
 
-// append adds text and returns where it is.
+// append adds text and returns its offset.
 func (s *spool) append(text []byte) (at int64, err error) {
 	if len(s.memory) > 0 && len(s.memory)+len(text) > maxInMemory {
 		if err := s.flush(); err != nil {
@@ -35,19 +35,19 @@ func (s *spool) flush() error {
 	if s.file == nil {
 		file, err := os.CreateTemp("", "oprc-documents-*")
 		if err != nil {
-			return fmt.Errorf("keep documents that are too many for memory (TMPDIR says where): %w", err)
+			return fmt.Errorf("write documents that do not fit in memory to a temporary file (see TMPDIR): %w", err)
 		}
 		s.file = file
 	}
 	if _, err := s.file.Write(s.memory); err != nil {
-		return fmt.Errorf("keep documents that are too many for memory (TMPDIR says where): %w", err)
+		return fmt.Errorf("write documents that do not fit in memory to a temporary file (see TMPDIR): %w", err)
 	}
 	s.flushed += int64(len(s.memory))
 	s.memory = s.memory[:0]
 	return nil
 }
 
-// read fills text with what is at an offset.
+// read fills text with the bytes at an offset.
 func (s *spool) read(text []byte, at int64) error {
 	if at >= s.flushed {
 		copy(text, s.memory[at-s.flushed:])

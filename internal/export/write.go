@@ -16,9 +16,9 @@ import (
 const (
 	beginMark = "---"
 	endMark   = "..."
-	// promise says that documents end with endMark; exports of earlier releases lack it.
+	// promise states that documents end with endMark. Exports of earlier releases lack it.
 	promise = `# Each document ends with "...", and the export with their number.`
-	// closingFormat takes the number of documents, in words.
+	// closingFormat takes the number of documents with its noun, such as "1 document".
 	closingFormat = "# end of export: %s"
 )
 
@@ -30,9 +30,9 @@ var (
 // ClosingLine is the last line of an export of n documents.
 func ClosingLine(n int) string { return fmt.Sprintf(closingFormat, model.Counted(n, "document")) }
 
-// Write writes documents as an export; h is of the backup they were read from.
+// Write writes documents as an export. h is the header of the backup that they came from.
 func Write(w io.Writer, h backup.Header, documents *Documents) error {
-	out := bufio.NewWriterSize(w, 1<<16) // which keeps the first error
+	out := bufio.NewWriterSize(w, 1<<16) // keeps the first error
 	_, _ = fmt.Fprintf(out, "# cluster %s at index %d\n%s\n", h.ClusterID, h.Index, promise)
 	write := func(label string, document any) error {
 		yaml, err := model.MarshalYAML(document)
