@@ -11,10 +11,11 @@ import (
 	"unicode/utf8"
 )
 
-// Role names what a grant lets somebody do. internal/access has the rights of each.
+// Role names the set of rights that a grant gives. Package internal/access defines the rights of
+// each role.
 type Role string
 
-// The roles, each with all rights of those before it.
+// The roles. Each includes all rights of the roles before it.
 const (
 	RoleViewer    Role = "viewer"
 	RoleDeveloper Role = "developer"
@@ -22,10 +23,10 @@ const (
 	RoleAdmin     Role = "admin"
 )
 
-// Roles are all that there are, the least first.
+// Roles lists all roles, from the least to the most privileged.
 var Roles = []Role{RoleViewer, RoleDeveloper, RoleOperator, RoleAdmin}
 
-// AllProjects is the project of a grant that holds everywhere.
+// AllProjects is the project of a grant that applies to all projects.
 const AllProjects = "*"
 
 // maxPrincipal bounds the name of a principal or a group, in bytes.
@@ -33,30 +34,29 @@ const maxPrincipal = 512
 
 // Grant gives a role to a principal or to a group, in a project or everywhere. Grants add up.
 type Grant struct {
-	// Principal is who, as token:ID or ISSUER:SUBJECT; Group is ISSUER:GROUP. One of them is
-	// given.
+	// Principal is token:ID or ISSUER:SUBJECT; Group is ISSUER:GROUP. Exactly one of them is set.
 	Principal string `json:"principal,omitempty"`
 	Group     string `json:"group,omitempty"`
 	Role      Role   `json:"role"`
 	// Project is a project's name or AllProjects.
 	Project string `json:"project"`
-	// ManagedBy is config for a grant of the nodes' auth.grants_file.
+	// ManagedBy is config if the grant comes from the nodes' auth.grants_file.
 	ManagedBy ClusterManager `json:"managed_by,omitempty"`
 	CreatedAt time.Time      `json:"created_at"`
 	CreatedBy string         `json:"created_by,omitempty"`
 }
 
-// ID names the grant: another one says something else.
+// ID identifies the grant by its content: different grants have different IDs.
 func (g Grant) ID() string {
 	said, err := json.Marshal([]string{g.Principal, g.Group, string(g.Role), g.Project})
 	if err != nil {
-		panic(err) // texts always have a JSON form
+		panic(err) // strings can always be encoded as JSON
 	}
 	sum := sha256.Sum256(said)
 	return strings.ToLower(base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:16]))
 }
 
-// Subject is the principal or the group, in words.
+// Subject returns the principal or the group in readable form.
 func (g Grant) Subject() string {
 	if g.Group != "" {
 		return "group " + g.Group
@@ -64,7 +64,7 @@ func (g Grant) Subject() string {
 	return g.Principal
 }
 
-// Validate returns all that is wrong with what a person says of a grant.
+// Validate returns all problems in the fields that a user sets.
 func (g Grant) Validate() []Problem {
 	var problems []Problem
 	add := func(path, format string, args ...any) {
@@ -91,7 +91,7 @@ func (g Grant) Validate() []Problem {
 	return problems
 }
 
-// Valid reports whether there is such a role.
+// Valid reports whether the role exists.
 func (r Role) Valid() bool {
 	for _, known := range Roles {
 		if r == known {
@@ -110,7 +110,7 @@ func RoleNames() string {
 	return strings.Join(names, ", ")
 }
 
-// validPrincipal reports whether a name says who it is from, and is fit to be shown.
+// validPrincipal reports whether a name includes its issuer and is safe to display.
 func validPrincipal(name string) bool {
 	issuer, subject, both := strings.Cut(name, ":")
 	hidden := func(r rune) bool { return !unicode.IsGraphic(r) }
@@ -118,40 +118,40 @@ func validPrincipal(name string) bool {
 		!strings.ContainsFunc(name, hidden) && strings.TrimSpace(name) == name
 }
 
-// AccessToken is what is kept of a token: whose it is and how to know it, never the token.
+// AccessToken is the stored record of a token: its owner and its hashes, never the token itself.
 type AccessToken struct {
 	ID string `json:"id"`
-	// Name is for people.
+	// Name is a display name.
 	Name string `json:"name,omitempty"`
-	// Person is who signed in and got it, with the groups that he was in then; "": it is a
-	// program's own.
+	// Person is the user who got the token by signing in, and Groups are the user's groups at that
+	// time. Person is empty for a program's token.
 	Person string   `json:"person,omitempty"`
 	Groups []string `json:"groups,omitempty"`
-	// Project is the one that it was made for: its admins may change it, and it gets no role
-	// elsewhere. "": it is of none.
+	// Project is the project that the token was created for. Its admins may change the token, and
+	// the token gets no role elsewhere. Empty means no project.
 	Project string `json:"project,omitempty"`
-	// Secrets are what it may say, the newest last. While it is rotated there are two.
+	// Secrets are the accepted secrets, newest last. There are two during a rotation.
 	Secrets   []TokenSecret  `json:"secrets"`
 	ExpiresAt time.Time      `json:"expires_at"`
 	ManagedBy ClusterManager `json:"managed_by,omitempty"`
 	CreatedAt time.Time      `json:"created_at"`
 	CreatedBy string         `json:"created_by,omitempty"`
-	// RotatedAt is when it got its newest secret, if that is not the first.
+	// RotatedAt is the time of the last rotation, if any.
 	RotatedAt *time.Time `json:"rotated_at,omitempty"`
 }
 
-// TokenSecret knows a token by its hash.
+// TokenSecret identifies a token by its hash.
 type TokenSecret struct {
 	// SHA256 of the whole token, in hexadecimal.
 	SHA256 string `json:"sha256"`
-	// ExpiresAt is when it ends before the token does, after a rotation.
+	// ExpiresAt is set after a rotation, when the secret expires before the token does.
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
 }
 
-// TokenPrincipal is how the bearer of a token is called.
+// TokenPrincipal returns the principal name for a token ID.
 func TokenPrincipal(id string) string { return "token:" + id }
 
-// Principal is how the token's bearer is called.
+// Principal returns the principal name of the token's bearer.
 func (t AccessToken) Principal() string {
 	if t.Person != "" {
 		return t.Person
@@ -159,7 +159,7 @@ func (t AccessToken) Principal() string {
 	return TokenPrincipal(t.ID)
 }
 
-// EncodeAccess gives a Grant, a Project or an AccessToken the form in which it is stored.
+// EncodeAccess encodes a Grant, a Project or an AccessToken for storage.
 func EncodeAccess(record any) ([]byte, error) {
 	document, err := json.Marshal(record)
 	if err != nil {
@@ -184,7 +184,7 @@ func ParseProject(document []byte) (p Project, err error) {
 	return p, nil
 }
 
-// ParseAccessToken reads what is stored of a token.
+// ParseAccessToken reads a stored token record.
 func ParseAccessToken(document []byte) (t AccessToken, err error) {
 	if err := json.Unmarshal(document, &t); err != nil {
 		return t, fmt.Errorf("read token: %w", err)

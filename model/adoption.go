@@ -1,18 +1,18 @@
 package model
 
-// Adoption is how far a unit is taken over that an earlier package manager made. Such a
-// unit has an id that says nothing about what it runs.
+// Adoption is the takeover state of a unit that the legacy package manager created. The id of such
+// a unit is not derived from what it runs.
 type Adoption string
 
 const (
-	// AdoptionOpen: the unit stands for the one that its deployment wants in its cluster,
-	// as soon as there is a plan that wants one there. Until then it stays as it is.
+	// AdoptionOpen: as soon as the deployment's plan has a unit in this cluster, the adopted unit
+	// counts as that unit. Until then it is left unchanged.
 	AdoptionOpen Adoption = "open"
-	// AdoptionHeld: the earlier package manager has put another unit in its place. It
-	// stays as it is until its deployment is deleted.
+	// AdoptionHeld: the legacy package manager replaced the unit with another. It is left unchanged
+	// until its deployment is deleted.
 	AdoptionHeld Adoption = "held"
 )
 
-// AdoptedMessage is the message of a unit that was taken over. Records of releases that
-// know no Adoption are found by it.
+// AdoptedMessage is the message of an adopted unit. It also identifies such units in records from
+// releases that predate Adoption.
 const AdoptedMessage = "taken over from an earlier package manager"

@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// binding carries one run of the binder: it copies a tree of nodes into Go
-// values and collects everything that does not fit.
+// binding holds the state of one run of the binder, which copies a tree of nodes into Go values and
+// collects all mismatches.
 type binding struct {
 	problems
-	// unknown are the paths of members that no field takes.
+	// unknown holds the paths of members that match no field.
 	unknown []string
-	// document is what the tree is bound to.
+	// document is the type that the tree is bound to.
 	document reflect.Type
 }
 
 // bindFunc copies a node into a settable value, or reports why it cannot.
 type bindFunc func(b *binding, n *node, v reflect.Value)
 
-// enum is a text type that allows only certain values.
+// enum is a string type that allows only certain values.
 type enum interface{ allowed() []string }
 
 // caselessEnum is an enum whose values may be written in any case in input.
@@ -39,19 +39,19 @@ var (
 		reflect.TypeFor[DeploymentObserved](): true,
 		reflect.TypeFor[RuntimeObserved]():    true,
 	}
-	// platformFields are members that the platform's tools write and that ask for nothing here.
+	// platformFields are members that the platform's tools write and that have no meaning here.
 	platformFields = map[reflect.Type][]string{
 		// The function doesn't change its object. It still needs one, unlike a stateless function.
 		reflect.TypeFor[FunctionBinding](): {"immutable"},
 	}
 )
 
-// bindFuncs caches a bindFunc per reflect.Type: working one out costs far more
-// than running it.
+// bindFuncs caches a bindFunc per reflect.Type, because building one costs far more than running
+// it.
 var bindFuncs sync.Map
 
-// binderOf returns the bindFunc of a type. It panics for a type that documents
-// cannot hold, which a test of every document type shows.
+// binderOf returns the bindFunc of a type. It panics if documents cannot hold the type; a test
+// covers every document type.
 func binderOf(t reflect.Type) bindFunc {
 	if cached, ok := bindFuncs.Load(t); ok {
 		return cached.(bindFunc)
@@ -105,8 +105,8 @@ func makeOptionalBinder(t reflect.Type) bindFunc {
 		before := b.count()
 		target := reflect.New(element)
 		bind(b, n, target.Elem())
-		// A scalar that did not fit stays absent, or rules that compare it with
-		// others would speak of a zero nobody wrote.
+		// Leave an invalid scalar unset. Otherwise rules that compare it with other fields would
+		// report a zero that the user never wrote.
 		if b.count() == before || element.Kind() == reflect.Struct {
 			v.Set(target)
 		}
@@ -163,7 +163,7 @@ func makeMapBinder(t reflect.Type) bindFunc {
 	}
 }
 
-// bindTextMap is the binder of the map type that packages are full of.
+// bindTextMap binds a map of strings, the most common map type in packages.
 func bindTextMap(b *binding, n *node, v reflect.Value) {
 	if !b.wantObject(n) {
 		return
@@ -203,21 +203,21 @@ func (b *binding) wantObject(n *node) bool {
 	return true
 }
 
-// field is how one member of an object is bound.
+// field describes how one member of an object is bound.
 type field struct {
 	name string
-	// alias is another name that input may use; empty: none.
+	// alias is an alternative name that input may use, or empty.
 	alias string
 	index int
 	bind  bindFunc
-	// required: the member must be present. It is set only where the zero value
-	// is a legal value; other absences are found by validation.
+	// required means that the member must be present. It is set only if the zero value is legal;
+	// validation finds other missing members.
 	required bool
-	// ignored: the member is known and skipped, as it is written by the store.
+	// ignored means that the member is known but skipped, because the store writes it.
 	ignored bool
 }
 
-// indexFields finds fields by their names and aliases.
+// indexFields indexes fields by name and alias.
 func indexFields(fields []field) map[string]int {
 	byName := make(map[string]int, len(fields))
 	for i, f := range fields {
@@ -273,7 +273,7 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v r
 	}
 }
 
-// noteUnknown remembers the path of a member that no field takes.
+// noteUnknown records the path of a member that matches no field.
 func (b *binding) noteUnknown() {
 	if len(b.unknown) < maxProblems {
 		b.unknown = append(b.unknown, b.path())

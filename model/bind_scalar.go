@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// textOf returns the text of a scalar that may stand where text is wanted: a
-// text, or any YAML scalar without quotes, as it was written.
+// textOf returns the text of a scalar that is acceptable as a string: a string, or any unquoted
+// YAML scalar exactly as written.
 func textOf(n *node) (string, bool) {
 	if n.kind == nodeText || (n.plain && n.kind < nodeText) {
 		return n.text, true
@@ -21,7 +21,7 @@ func textOf(n *node) (string, bool) {
 	return "", false
 }
 
-// notText says why a value cannot be a text.
+// notText explains why a value is not acceptable as a string.
 func notText(n *node) string {
 	if n.kind == nodeNumber || n.kind == nodeBool {
 		return fmt.Sprintf("must be text, got %s: put it in quotes", n.describe())
@@ -29,8 +29,8 @@ func notText(n *node) string {
 	return "must be text, got " + n.describe()
 }
 
-// ambiguousText says what is wrong with a scalar without quotes that may or may not be
-// the text that stands there, or "". prose: it may be in typographic quotes.
+// ambiguousText describes the problem with an unquoted scalar that may or may not be meant
+// literally, or returns "". If prose is set, typographic quotes are allowed.
 func ambiguousText(n *node, prose bool) string {
 	switch {
 	case !n.plain:
@@ -47,7 +47,7 @@ func ambiguousText(n *node, prose bool) string {
 
 const typographicQuotes = "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb"
 
-// inTypographicQuotes tells whether a text is in quotes as word processors write them.
+// inTypographicQuotes reports whether text is enclosed in the quotes that word processors write.
 func inTypographicQuotes(text string) bool {
 	first, size := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
@@ -98,7 +98,7 @@ func bindNumberText(b *binding, n *node, v reflect.Value) {
 }
 
 func bindBool(b *binding, n *node, v reflect.Value) {
-	scalar := n.kind == nodeBool || n.kind == nodeText && !n.plain // "true" in quotes is what templates write
+	scalar := n.kind == nodeBool || n.kind == nodeText && !n.plain // templates write "true" in quotes
 	switch {
 	case scalar && strings.EqualFold(n.text, "true"):
 		v.SetBool(true)
@@ -107,8 +107,8 @@ func bindBool(b *binding, n *node, v reflect.Value) {
 	}
 }
 
-// number returns the text of a number. Templates and spreadsheets put numbers in quotes,
-// and nothing else can be meant by those.
+// number returns the text of a number. It accepts quoted numbers: templates and spreadsheets write
+// them, and they are unambiguous.
 func (b *binding) number(n *node, wanted string) (text string, ok bool) {
 	if n.kind != nodeNumber && (n.kind != nodeText || n.plain || !isNumber(n.text)) {
 		b.report("must be %s, got %s", wanted, n.describe())
@@ -117,7 +117,8 @@ func (b *binding) number(n *node, wanted string) (text string, ok bool) {
 	return n.text, !b.leadingZero(n)
 }
 
-// leadingZero refuses numbers with one: readers of YAML disagree on whether it means octal.
+// leadingZero rejects numbers with a leading zero, because YAML parsers disagree on whether it
+// means octal.
 func (b *binding) leadingZero(n *node) bool {
 	digits := strings.TrimLeft(n.text, "+-")
 	if len(digits) < 2 || digits[0] != '0' || digits[1]-'0' > 9 {
@@ -151,8 +152,8 @@ var yamlRadixes = []struct {
 	base   int
 }{{"0x", 16}, {"0o", 8}, {"0b", 2}}
 
-// parseUint reads a whole number, also one that is written as 80.0 or 8e1. YAML has 0x, 0o
-// and 0b as well.
+// parseUint parses an integer, even if it is written as 80.0 or 8e1. In YAML it also accepts 0x, 0o
+// and 0b.
 func parseUint(text string, isYAML bool) (uint64, error) {
 	if isYAML {
 		text = strings.TrimPrefix(text, "+")
@@ -168,8 +169,8 @@ func parseUint(text string, isYAML bool) (uint64, error) {
 	return wholeNumber(text)
 }
 
-// wholeNumber reads a number with a fraction of zeros or an exponent. What a float holds
-// exactly is enough: nobody writes greater ones this way.
+// wholeNumber parses an integer written with a zero fraction or an exponent. The exact range of a
+// float is enough: nobody writes larger integers this way.
 func wholeNumber(text string) (uint64, error) {
 	const exact = 1 << 53
 	value, err := strconv.ParseFloat(text, 64)
@@ -184,7 +185,7 @@ func wholeNumber(text string) (uint64, error) {
 	return uint64(value), nil
 }
 
-// isNumber tells whether a text is a decimal number.
+// isNumber reports whether text is a decimal number.
 func isNumber(text string) bool {
 	if strings.Trim(text, "+-.0123456789eE") != "" || len(text) > maxQuantityLength {
 		return false
@@ -234,7 +235,7 @@ func parseTime(text string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	// The standard library lets these two through.
+	// The standard library accepts these two invalid forms.
 	if text[len("2006-01-02T15")] != ':' || strings.Contains(text, ",") {
 		return time.Time{}, errors.New("not RFC 3339")
 	}

@@ -10,21 +10,21 @@ import (
 	"unicode/utf8"
 )
 
-// byteOrderMark is what many editors write before a text.
+// byteOrderMark is the mark that many editors write at the start of a file.
 const byteOrderMark = "\uFEFF"
 
-// A charset is an encoding of Unicode in units of more than a byte.
+// A charset is a Unicode encoding whose code units are wider than a byte.
 type charset struct {
-	// width of a unit in bytes; 1: the text is UTF-8, or none at all.
+	// width is the size of a code unit in bytes. 1 means UTF-8, or not text at all.
 	width int
 	order binary.ByteOrder
 }
 
-// charsetOf tells the encoding of a text by its first bytes. The first character of a
-// document is of ASCII, or a byte order mark, so zero bytes beside it tell width and order.
+// charsetOf detects the encoding of a text from its first bytes. A document starts with an ASCII
+// character or a byte order mark, so the zero bytes around it reveal width and byte order.
 func charsetOf(first []byte) charset {
 	var head [4]byte
-	// A text of a single character of two bytes has nothing behind it.
+	// A text may consist of a single two-byte character.
 	short := copy(head[:], first) < len(head)
 	zero := func(i int) bool { return head[i] == 0 }
 	switch {
@@ -42,9 +42,8 @@ func charsetOf(first []byte) charset {
 	return charset{width: 1}
 }
 
-// Text returns a document, or any other text that people bring, as UTF-8 without byte
-// order marks. Windows and its programs write UTF-16 where others write UTF-8. The result
-// may share memory with data.
+// Text converts a document, or any other text from a user, to UTF-8 without byte order marks.
+// Windows programs often write UTF-16. The result may share memory with data.
 func Text(data []byte) ([]byte, error) {
 	if charsetOf(data).width > 1 {
 		text, err := io.ReadAll(NewTextReader(bytes.NewReader(data)))
@@ -53,7 +52,7 @@ func Text(data []byte) ([]byte, error) {
 		}
 		data = text
 	}
-	// Files that were joined, or saved by two programs, have further marks.
+	// A file that was concatenated, or saved by two programs, has more than one mark.
 	for bytes.HasPrefix(data, []byte(byteOrderMark)) {
 		data = data[len(byteOrderMark):]
 	}
@@ -80,18 +79,18 @@ func invalidUTF8(data []byte) int {
 	return len(data)
 }
 
-// positionOf tells line and column (in characters), both from 1, of an offset.
+// positionOf returns the 1-based line and column (in characters) of an offset.
 func positionOf(text []byte, offset int) (line, column int) {
 	before := text[:min(max(offset, 0), len(text))]
 	lineStart := bytes.LastIndexByte(before, '\n') + 1
 	return bytes.Count(before, []byte{'\n'}) + 1, utf8.RuneCount(before[lineStart:]) + 1
 }
 
-// NewTextReader is Text for what is too long to be held in memory. It does not check
-// that a text without zero bytes is UTF-8.
+// NewTextReader is like Text, for input that is too large to hold in memory. It does not check that
+// input without zero bytes is valid UTF-8.
 func NewTextReader(source io.Reader) io.Reader {
 	in := bufio.NewReader(source)
-	first, _ := in.Peek(4) // an error is met again by whoever reads
+	first, _ := in.Peek(4) // the next Read returns the error again
 	set := charsetOf(first)
 	if set.width == 1 {
 		for bytes.HasPrefix(first, []byte(byteOrderMark)) {
@@ -114,7 +113,7 @@ type wideReader struct {
 	in   *bufio.Reader
 	line int
 	err  error
-	// rest is what was decoded and not yet read, in room.
+	// rest holds the bytes that were decoded but not read yet. It points into room.
 	rest []byte
 	room [utf8.UTFMax]byte
 }

@@ -2,52 +2,50 @@ package model
 
 import "slices"
 
-// Cluster is a Kubernetes cluster as the control plane knows it: where its CRM
-// is, how to speak to it, and what planning may use. Clusters come from the
-// nodes' configuration or are added at run time.
+// Cluster describes a Kubernetes cluster to the control plane: the address of its CRM, how to
+// connect to it, and what the planner may use. Clusters come from the nodes' configuration or are
+// added at run time.
 //
-// A cluster holds no secret. What proves who calls is found on each node by the
-// cluster's name, see package crm.
+// A Cluster holds no secrets. Each node looks up the credentials by the cluster's name; see package
+// crm.
 type Cluster struct {
 	Meta
 	Name string `json:"name"`
-	// BaseURL is where the CRM answers, http:// or https://. Input may say url.
+	// BaseURL is the CRM's address, http:// or https://. Input may also call it url.
 	BaseURL  string          `json:"base_url" alias:"url"`
 	Protocol ClusterProtocol `json:"protocol"`
 	// Labels describe the cluster to selectors and spread constraints.
 	Labels map[string]string `json:"labels,omitempty"`
-	// Environments are the names, besides its own, under which deployments may
-	// target the cluster.
+	// Environments are additional names by which deployments may target the cluster.
 	Environments []string `json:"environments,omitempty"`
-	// Weight shifts the balance of load: a cluster of weight 200 takes twice as
-	// many units as one of 100. 0 takes none that did not ask for it by name.
-	// nil means 100.
+	// Weight shifts the balance of load: a cluster of weight 200 gets twice as many units as one of
+	// 100. With 0, it only gets deployments that target it by name. The default is 100.
 	Weight *uint32 `json:"weight,omitempty"`
-	// Capacity is the most units that are placed there; nil means what the CRM
-	// reports, or no limit.
+	// Capacity is the maximum number of units in the cluster. If unset, the limit that the CRM
+	// reports applies, if any.
 	Capacity *uint32 `json:"capacity,omitempty"`
-	// Cordoned: nothing new is placed here. Draining: what is here is moved away
-	// as well, where there is room elsewhere.
+	// Cordoned means that nothing new is placed here. Draining also moves existing units away, if
+	// there is room elsewhere.
 	Cordoned bool `json:"cordoned,omitempty"`
 	Draining bool `json:"draining,omitempty"`
 
-	// Timeout of one call, RetryAttempts of a read, MaxConcurrency of calls in
-	// flight; nil means the node's defaults.
+	// Timeout applies to one call, RetryAttempts to a read, and MaxConcurrency to the calls in
+	// flight. If unset, the node's defaults apply.
 	Timeout        *Duration    `json:"timeout,omitempty"`
 	RetryAttempts  *uint32      `json:"retry_attempts,omitempty"`
 	MaxConcurrency *uint32      `json:"max_concurrency,omitempty"`
 	Auth           *ClusterAuth `json:"auth,omitempty" alias:"authentication"`
 	TLS            *ClusterTLS  `json:"tls,omitempty"`
-	// Kubernetes is where the CRM makes its units; nil: this control plane has no
-	// access to it.
+	// Kubernetes is where the CRM creates its units. If unset, this control plane has no access to
+	// it.
 	Kubernetes *ClusterKubernetes `json:"kubernetes,omitempty"`
-	// Detected are those of protocol and kubernetes that nobody gave: the control plane
-	// finds them out and fills them in.
+	// Detected lists the fields (protocol, kubernetes) that the user left out. The control plane
+	// detects them and fills them in.
 	Detected []string `json:"detected,omitempty"`
-	// ManagedBy says who writes the cluster; it is ignored in input.
+	// ManagedBy is the source of the cluster's document. It is ignored in input.
 	ManagedBy ClusterManager `json:"managed_by,omitempty" bind:"ignored"`
-	// Health and Units are set in answers of the API only: they are never stored
-	// here, and ignored in input.
+	// Health and Units are set only in API responses. They are never stored here and are ignored in
+	// input.
 	Health *ClusterHealth `json:"health,omitempty" bind:"ignored"`
 	Units  *int           `json:"units,omitempty" bind:"ignored"`
 }
@@ -58,10 +56,10 @@ const (
 	DetectedKubernetes = "kubernetes"
 )
 
-// Detects tells whether a member was given by nobody, so that the control plane finds it out.
+// Detects reports whether the user left out a member, so that the control plane detects it.
 func (c *Cluster) Detects(member string) bool { return slices.Contains(c.Detected, member) }
 
-// DetectKubernetes fills in the access to Kubernetes that was found; nil: there is none.
+// DetectKubernetes records the detected access to Kubernetes; nil means no access.
 func (c *Cluster) DetectKubernetes(found *ClusterKubernetes) {
 	c.Kubernetes = found
 	c.Detected = slices.DeleteFunc(slices.Clone(c.Detected), func(member string) bool { return member == DetectedKubernetes })
@@ -70,8 +68,8 @@ func (c *Cluster) DetectKubernetes(found *ClusterKubernetes) {
 	}
 }
 
-// KeepDetected carries over what was found out about the stored cluster, where c, which is to
-// replace it, does not say. Behind another address there may be another Kubernetes.
+// KeepDetected copies the detected values of the stored cluster into its replacement c, where c
+// leaves them out. If the address changed, it may lead to a different Kubernetes.
 func (c *Cluster) KeepDetected(stored Cluster) {
 	if c.Detects(DetectedProtocol) {
 		c.Protocol = stored.Protocol
@@ -86,8 +84,8 @@ func (c *Cluster) KeepDetected(stored Cluster) {
 	}
 }
 
-// ClusterProtocol is how a CRM is spoken to. Where nobody says, it is ProtocolHTTP until the
-// CRM turns out to speak gRPC.
+// ClusterProtocol is the protocol used to call a CRM. If unset, it is ProtocolHTTP until the CRM is
+// found to speak gRPC.
 type ClusterProtocol string
 
 const (
@@ -95,17 +93,16 @@ const (
 	ProtocolGRPC ClusterProtocol = "grpc"
 )
 
-// ClusterKubernetes says where a CRM makes its units. Who asks there is not in the
-// document: each node has that from its own configuration or secrets, or from the pod
-// that it runs in.
+// ClusterKubernetes describes where a CRM creates its units. It holds no credentials: each node
+// gets them from its own configuration or secrets, or from the pod that it runs in.
 type ClusterKubernetes struct {
-	// Namespace of the CRM; empty: that of the credentials.
+	// Namespace is the CRM's namespace. If empty, the namespace of the credentials is used.
 	Namespace string `json:"namespace,omitempty"`
-	// Context of the kubeconfig; empty: its current one.
+	// Context is the kubeconfig context. If empty, the current context is used.
 	Context string `json:"context,omitempty"`
 }
 
-// ClusterManager says who writes a cluster's document.
+// ClusterManager is the source of a cluster's document.
 type ClusterManager string
 
 const (
@@ -115,7 +112,7 @@ const (
 	ManagedByAPI ClusterManager = "api"
 )
 
-// ClusterAuth says how the control plane proves to a CRM who it is.
+// ClusterAuth configures how the control plane authenticates to a CRM.
 type ClusterAuth struct {
 	Type ClusterAuthType `json:"type" alias:"auth_type"`
 	// Username for basic authentication.
@@ -132,7 +129,7 @@ const (
 	ClusterAuthCertificate ClusterAuthType = "certificate"
 )
 
-// ClusterTLS says which server certificates of a CRM are trusted.
+// ClusterTLS configures which server certificates of a CRM are trusted.
 type ClusterTLS struct {
 	// CAPEM are the trusted certificates; empty means the system's.
 	CAPEM string `json:"ca_pem,omitempty"`

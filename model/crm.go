@@ -2,59 +2,58 @@ package model
 
 import "time"
 
-// ClusterHealth is a cluster's state: what its CRM reports and what the leader's
-// probes made of it. The members up to Availability are those of existing
-// clients and CRMs.
+// ClusterHealth is a cluster's state: what its CRM reports and what the leader concluded from its
+// probes. The fields up to Availability are the ones that existing clients and CRMs use.
 type ClusterHealth struct {
 	ClusterName string `json:"cluster_name"`
 	// Status is Healthy, Degraded, Unhealthy or Unknown.
 	Status     string    `json:"status"`
 	CRMVersion *string   `json:"crm_version"`
 	LastSeen   time.Time `json:"last_seen"`
-	// Stale: all this is what was recorded before the present leader began, which
-	// has not asked the CRM yet. It is never stored.
+	// Stale means that this health was recorded before the current leader took over, and the leader
+	// has not probed the CRM yet. It is never stored.
 	Stale        bool     `json:"stale,omitempty"`
 	NodeCount    *uint32  `json:"node_count"`
 	ReadyNodes   *uint32  `json:"ready_nodes"`
 	Availability *float64 `json:"availability"`
-	// Reason is CamelCase, for programs; Message is for people. Both explain
-	// Status; for Healthy they are empty, or say what the cluster lacks all the same.
+	// Reason is CamelCase, for programs; Message is for people. Both explain Status. For a Healthy
+	// cluster they are empty, or name something that it still lacks.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Since is when Status became what it is; nil when it was never known.
+	// Since is when Status last changed. It is unset if the status was never known.
 	Since *time.Time `json:"since,omitempty"`
-	// Circuit is closed, open or half_open; empty when nobody probes.
+	// Circuit is closed, open or half_open. It is empty if the cluster is not being probed.
 	Circuit string `json:"circuit,omitempty"`
-	// Load is what the CRM says of its cluster's load, when it does.
+	// Load is the cluster's load, if the CRM reports it.
 	Load *ClusterLoad `json:"load,omitempty"`
-	// InPlace: units are changed under the ids that they have. Over HTTP the CRM says so; over
-	// gRPC there is access to its Kubernetes.
+	// InPlace means that units are updated in place and keep their ids. Over HTTP, the CRM must
+	// report support for this; over gRPC, it requires access to the CRM's Kubernetes.
 	InPlace bool `json:"in_place,omitempty"`
-	// Fence is what this control plane and the CRM have come to about terms; nil: nothing
-	// yet.
+	// Fence is the fencing state between this control plane and the CRM. It is unset until there is
+	// one.
 	Fence *ClusterFence `json:"fence,omitempty"`
 }
 
-// ClusterFence tells by which terms a CRM knows a control plane, so that it can refuse
-// whoever was replaced.
+// ClusterFence records the terms by which a CRM knows a control plane, so that the CRM can reject a
+// leader that was replaced.
 type ClusterFence struct {
-	// Holder is the control plane that the CRM obeyed last, as far as is known here.
+	// Holder is the last control plane that the CRM is known to have obeyed.
 	Holder string `json:"holder"`
-	// Address at which it did: at another one there may be another CRM.
+	// Address is the CRM's address at that time. A different address may lead to a different CRM.
 	Address string `json:"address,omitempty"`
-	// Base is added to the terms that the CRM is shown: it had seen higher ones than ours.
+	// Base is added to the terms sent to the CRM, because it has seen higher terms than ours.
 	Base uint64 `json:"base,omitempty"`
-	// Proven: it has made a change for the holder, or must have. That it answers questions
-	// says less, since not every CRM looks at their terms.
+	// Proven means that the CRM has made a change for the holder, or must have. A successful read
+	// proves less, since not every CRM checks the term of a read.
 	Proven bool `json:"proven,omitempty"`
 }
 
-// ClusterLoad is how full a cluster is, as its CRM reports it. All are optional.
+// ClusterLoad is how full a cluster is, as its CRM reports it. All fields are optional.
 type ClusterLoad struct {
-	// Units it holds, and the most it would hold.
+	// The current and the maximum number of units.
 	Units    *uint32 `json:"units,omitempty"`
 	Capacity *uint32 `json:"capacity,omitempty"`
-	// CPU and Memory are the shares in use, 0 to 1.
+	// CPU and Memory are the fractions in use, from 0 to 1.
 	CPU    *float64 `json:"cpu,omitempty"`
 	Memory *float64 `json:"memory,omitempty"`
 }
@@ -73,8 +72,8 @@ const (
 	ClusterUnknown   = "Unknown"
 )
 
-// ClusterInfo is a cluster with its health, as lists show it. Name and Health
-// are those of existing clients.
+// ClusterInfo is a cluster with its health, as shown in lists. Name and Health are the fields that
+// existing clients use.
 type ClusterInfo struct {
 	Name         string            `json:"name"`
 	Health       ClusterHealth     `json:"health"`
@@ -86,22 +85,23 @@ type ClusterInfo struct {
 	Cordoned     bool              `json:"cordoned,omitempty"`
 	Draining     bool              `json:"draining,omitempty"`
 	ManagedBy    ClusterManager    `json:"managed_by,omitempty"`
-	// Units recorded there, and the most that are placed there; nil: no limit.
+	// Units is the number of units recorded in the cluster, and Capacity the maximum; nil means no
+	// limit.
 	Units    int     `json:"units"`
 	Capacity *uint32 `json:"capacity,omitempty"`
 	// ResourceVersion of the cluster's document.
 	ResourceVersion uint64 `json:"resource_version,omitempty"`
 }
 
-// CRMResponse is a CRM's answer to a deploy call.
+// CRMResponse is a CRM's response to a deploy call.
 type CRMResponse struct {
 	ID      string  `json:"id"`
 	Status  string  `json:"status"`
 	Message *string `json:"message"`
 }
 
-// CRMStatus is a CRM's answer to a status call; Status is Running, Down or
-// Pending (or another of the record conditions).
+// CRMStatus is a CRM's response to a status call. Status is Running, Down, Pending or another
+// record condition.
 type CRMStatus struct {
 	ID          string  `json:"id"`
 	Status      string  `json:"status"`
@@ -110,8 +110,7 @@ type CRMStatus struct {
 	LastUpdated string  `json:"last_updated"`
 }
 
-// DeploymentRecord is a unit as the CRM that runs it describes it
-// (specification, section 6).
+// DeploymentRecord is a unit as described by the CRM that runs it (specification, section 6).
 type DeploymentRecord struct {
 	ID                string                 `json:"id"`
 	DeploymentUnitID  string                 `json:"deployment_unit_id"`
@@ -126,7 +125,7 @@ type DeploymentRecord struct {
 	UpdatedAt         string                 `json:"updated_at"`
 	// PartitionCount of the data grid; at least 1 when shown to clients.
 	PartitionCount uint32 `json:"partition_count,omitempty"`
-	// Metrics are the figures of the unit, when the CRM tells them.
+	// Metrics are the unit's metrics, if the CRM reports them.
 	Metrics *RuntimeMetrics `json:"metrics,omitempty"`
 }
 
@@ -138,7 +137,7 @@ type DeploymentRecordStatus struct {
 	Phase       string  `json:"phase"`
 	Message     *string `json:"message"`
 	LastUpdated string  `json:"last_updated"`
-	// Functions are the states of the unit's functions, when the CRM tells them.
+	// Functions are the states of the unit's functions, if the CRM reports them.
 	Functions []FunctionStatus `json:"functions,omitempty"`
 }
 
@@ -156,7 +155,7 @@ type FunctionStatus struct {
 	LastTransitionTime *string `json:"last_transition_time"`
 }
 
-// NFRCompliance says whether a unit meets its non-functional requirements.
+// NFRCompliance reports whether a unit meets its non-functional requirements.
 type NFRCompliance struct {
 	OverallStatus      string  `json:"overall_status"`
 	ThroughputStatus   *string `json:"throughput_status"`
@@ -165,7 +164,7 @@ type NFRCompliance struct {
 	LastChecked        string  `json:"last_checked"`
 }
 
-// ResourceReference points at an object of a cluster.
+// ResourceReference refers to an object in a cluster.
 type ResourceReference struct {
 	Kind      string  `json:"kind"`
 	Name      string  `json:"name"`

@@ -10,26 +10,24 @@ import (
 	"strings"
 )
 
-// Format is how a document is written.
+// Format is the syntax of a document.
 type Format uint8
 
 const (
-	// JSON is strict: a number is not text, null stands only where a field is
-	// optional.
+	// JSON is strict: a number is not a string, and null is allowed only for optional fields.
 	JSON Format = iota
-	// YAML is for people: a scalar without quotes is taken as text where text
-	// is wanted (version: 1.0), and a bare null is an absent value. Where the
-	// text itself must be present, in maps and lists, it is taken literally.
+	// YAML is lenient, because people write it: an unquoted scalar is accepted as a string
+	// (version: 1.0), and a bare null is an absent value. In maps and lists, where a string must be
+	// present, it is read literally.
 	YAML
-	// OldExport is YAML as exports of earlier releases are: without quotes a text may begin
-	// and end with spaces that are none to YAML.
+	// OldExport is YAML as earlier releases exported it: an unquoted string may begin and end with
+	// spaces that YAML does not treat as white space.
 	OldExport
 )
 
-// DecodePackage decodes one package, sets its defaults and validates it. It
-// also returns the paths of fields it does not know. The error is a CodeInvalid
-// *Error that carries all problems; when they are all Unrunnable, the package is returned
-// beside it. The result does not alias data.
+// DecodePackage decodes one package, sets its defaults and validates it. It also returns the paths
+// of unknown fields. The error is a CodeInvalid *Error that carries all problems; if they are all
+// Unrunnable, the package is returned too. The result does not alias data.
 func DecodePackage(data []byte, f Format) (Package, []string, error) {
 	return decodeOne(data, f, checkPackage)
 }
@@ -44,8 +42,8 @@ func DecodeRuntimeState(data []byte, f Format) (RuntimeState, []string, error) {
 	return decodeOne(data, f, checkRuntimeState)
 }
 
-// DecodeCluster is DecodePackage for one cluster. Clusters are few: they have no
-// fast path.
+// DecodeCluster is DecodePackage for one cluster. There are few clusters, so they have no fast
+// path.
 func DecodeCluster(data []byte, f Format) (Cluster, []string, error) {
 	return decodeCarefully(data, f, checkCluster)
 }
@@ -65,7 +63,7 @@ func checkRuntimeState(c *checker, s *RuntimeState) {
 	c.runtimeState(s)
 }
 
-// decodeOne decodes the only document of data, by the fast path if that can.
+// decodeOne decodes the only document in data, using the fast path if possible.
 func decodeOne[T any](data []byte, f Format, check func(*checker, *T)) (T, []string, error) {
 	if f == JSON {
 		var v T
@@ -76,8 +74,7 @@ func decodeOne[T any](data []byte, f Format, check func(*checker, *T)) (T, []str
 	return decodeCarefully(data, f, check)
 }
 
-// decodeCarefully decodes the only document of data with words for all that is
-// wrong with it.
+// decodeCarefully decodes the only document in data and describes every problem in it.
 func decodeCarefully[T any](data []byte, f Format, check func(*checker, *T)) (T, []string, error) {
 	var v, none T
 	unknown, err := decodeDocument(data, f, &v, func() problems {
@@ -91,8 +88,8 @@ func decodeCarefully[T any](data []byte, f Format, check func(*checker, *T)) (T,
 	return v, unknown, err
 }
 
-// decodeDocument binds the only document of data into target and then runs
-// check, whose problems come after those of the binding.
+// decodeDocument binds the only document in data into target and then runs check. Binding problems
+// are listed before the problems from check.
 func decodeDocument(data []byte, f Format, target any, check func() problems) ([]string, error) {
 	root, err := readOne(data, f)
 	if err != nil {
@@ -103,8 +100,8 @@ func decodeDocument(data []byte, f Format, target any, check func() problems) ([
 	return b.unknown, Invalid(b.result())
 }
 
-// bindDocument binds a whole document and checks what came out. Nothing is said
-// twice: rules are not applied to values that could not be bound.
+// bindDocument binds a whole document and validates the result. Values that could not be bound are
+// not validated, so no problem is reported twice.
 func (b *binding) bindDocument(root *node, target any, check func() problems) {
 	v := reflect.ValueOf(target).Elem()
 	b.document = v.Type()
@@ -135,8 +132,8 @@ type reader interface {
 	next() (*node, int, error)
 }
 
-// newReader reads data in whichever encoding it is. each: the elements of a list at the top
-// are documents, to which the limits of a document apply.
+// newReader reads data in any supported encoding. If each is set, every element of a top-level list
+// is a document with its own limits.
 func newReader(data []byte, f Format, each bool) (reader, error) {
 	text, err := Text(data)
 	if err != nil {
@@ -159,8 +156,8 @@ func newReader(data []byte, f Format, each bool) (reader, error) {
 	return r, nil
 }
 
-// judgeJSON tells whether a text of YAML is JSON: that is YAML as well, but parsers of YAML
-// do not take all of it. fault is what is wrong with one that looks so.
+// judgeJSON reports whether YAML input is JSON. JSON is valid YAML, but YAML parsers do not accept
+// all of it. If the input only looks like JSON, fault is its syntax error.
 func judgeJSON(text []byte) (isJSON bool, fault error) {
 	first := bytes.TrimLeft(text, " \t\r\n")
 	if len(first) == 0 || first[0] != '{' && first[0] != '[' {
@@ -192,7 +189,7 @@ func readOne(data []byte, f Format) (*node, error) {
 		case err != nil:
 			return nil, err
 		case f != JSON && n.kind == nodeNull && n.text == "" && count < maxDocuments:
-			// "---" before or after the document makes empty ones.
+			// "---" before or after the document creates empty documents.
 		case root != nil:
 			return nil, Errorf(CodeInvalid, "must hold one document, there is more after it")
 		case n.kind != nodeObject:
@@ -203,7 +200,7 @@ func readOne(data []byte, f Format) (*node, error) {
 	}
 }
 
-// problemOf turns an error of a reader into a problem of the whole document.
+// problemOf converts a reader's error into a problem of the whole document.
 func problemOf(err error) Problem {
 	message := err.Error()
 	var e *Error
@@ -211,9 +208,9 @@ func problemOf(err error) Problem {
 		message = e.Message
 	}
 	p := Problem{Message: message}
-	// Readers say first of all where they gave up.
+	// A reader's error starts with the position at which it failed.
 	if found := faultyLine.FindStringSubmatch(message); found != nil {
-		p.Line, _ = strconv.Atoi(found[1]) // 0 when it is no number that fits
+		p.Line, _ = strconv.Atoi(found[1]) // 0 if the number is out of range
 	}
 	return p
 }

@@ -16,13 +16,14 @@ import (
 type jsonReader struct {
 	data    []byte
 	decoder *jsontext.Decoder
-	// limits are for each document, budget is what is left of them.
+	// limits apply to each document; budget is what remains of them.
 	limits, budget budget
-	// each: every element of a list at the top is a document of its own to the limits.
+	// each applies the limits separately to every element of a top-level list.
 	each bool
-	// plain: the input is one of YAML, where a scalar may stand for text.
+	// plain means that the input was given as YAML, where any scalar is acceptable as a string.
 	plain bool
-	// seen is an offset at which line began at lineStart: positions are asked for in order.
+	// seen is the last offset located; it is on line, which starts at lineStart. Positions are
+	// requested in increasing order.
 	seen, line, lineStart int
 	// items and names of the lists and objects that are being read, innermost
 	// last. Each is copied out once its length is known.
@@ -31,13 +32,13 @@ type jsonReader struct {
 }
 
 func newJSONReader(data []byte, limits budget, each bool) *jsonReader {
-	// Duplicate names are let through here: the binder reports them with their
-	// path, together with all other problems.
+	// Duplicate names are allowed here: the binder reports them with their path, together with all
+	// other problems.
 	decoder := jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true))
 	return &jsonReader{data: data, decoder: decoder, limits: limits, each: each, line: 1}
 }
 
-// checkJSON tells what is wrong with a text as JSON, or nil.
+// checkJSON returns the JSON syntax error in text, or nil.
 func checkJSON(text []byte) error {
 	r := newJSONReader(text, budget{}, false)
 	for {
@@ -68,7 +69,7 @@ func (r *jsonReader) next() (*node, int, error) {
 	return &n, line, nil
 }
 
-// here tells where the next value begins.
+// here returns the position of the next value.
 func (r *jsonReader) here() (line, column int) {
 	at := int(r.decoder.InputOffset())
 	for at < len(r.data) && bytes.IndexByte([]byte(" \t\r\n,:"), r.data[at]) >= 0 {
@@ -161,7 +162,7 @@ func (r *jsonReader) object(depth int) (node, error) {
 	return n, err
 }
 
-// name reads the name of a member. Those that the model knows cost no memory.
+// name reads the name of a member. It does not allocate for names that the model knows.
 func (r *jsonReader) name() (string, error) {
 	quoted, err := r.decoder.ReadValue()
 	if err != nil {
@@ -174,8 +175,7 @@ func (r *jsonReader) name() (string, error) {
 	return string(name), err
 }
 
-// knownNames leads from the quoted name of every field of every document to the
-// name.
+// knownNames maps the quoted name of every field of every document to the unquoted name.
 var knownNames = sync.OnceValue(func() map[string]string {
 	names := make(map[string]string)
 	for _, t := range documentTypes {
@@ -206,7 +206,7 @@ func collectNames(t reflect.Type, names map[string]string) {
 	}
 }
 
-// explain turns an error of the tokenizer into one that says where.
+// explain adds the position to a tokenizer error.
 func (r *jsonReader) explain(err error) error {
 	var syntactic *jsontext.SyntacticError
 	switch {

@@ -14,15 +14,15 @@ import (
 type yamlReader struct {
 	yamlSource
 	decoder *yaml.Decoder
-	// budget is what is left of a document's limits; with each, every element of a list at
-	// the top is a document of its own.
+	// budget is what remains of a document's limits. If each is set, every element of a top-level
+	// list is a separate document.
 	budget budget
 	each   bool
-	// expanded is what aliases may still add to the whole input.
+	// expanded limits how much aliases may still add to the whole input.
 	expanded budget
-	// asJSON, when not nil, is what is wrong with the input as JSON, which it looks like.
+	// asJSON is the JSON syntax error if the input looks like JSON but is not; otherwise nil.
 	asJSON error
-	// anySpace lets text without quotes begin and end with any kind of space.
+	// anySpace allows unquoted strings to begin and end with any kind of space.
 	anySpace bool
 }
 
@@ -56,9 +56,9 @@ func (r *yamlReader) next() (*node, int, error) {
 	return &n, root.Line, nil
 }
 
-// convert turns a parsed value into a node and follows aliases. depth counts
-// the lists, objects and aliases around it, so an alias that contains itself
-// ends at the depth limit. again: the value is one that an alias repeats.
+// convert turns a parsed value into a node and follows aliases. depth counts the enclosing lists,
+// objects and aliases, so a recursive alias stops at the depth limit. again is set if an alias
+// repeats the value.
 func (r *yamlReader) convert(y *yaml.Node, depth int, again bool) (node, error) {
 	err := r.budget.spend(len(y.Value))
 	if err == nil && again {
@@ -105,7 +105,7 @@ func (r *yamlReader) scalar(y *yaml.Node, isName bool) (node, error) {
 	}
 	switch y.ShortTag() {
 	case "!!null":
-		if y.Anchor != "" && value == "" { // a name for nothing
+		if y.Anchor != "" && value == "" { // an anchor without a value
 			return node{}, malformed(y, quoteHint("&"))
 		}
 		n.kind = nodeNull
@@ -170,8 +170,8 @@ func (r *yamlReader) object(y *yaml.Node, depth int, again bool) (node, error) {
 	return n, nil
 }
 
-// swallowed is the comment in the place of a value, if it may be one that was meant: a colour
-// (#fff), a password. Comments mostly begin with a space.
+// swallowed returns the comment that stands in place of a value, if it may have been meant as the
+// value: a color (#fff) or a password. Real comments usually begin with a space.
 func swallowed(name *yaml.Node) string {
 	if comment := name.LineComment; len(comment) > 1 && !strings.ContainsAny(comment[1:2], " \t#") {
 		return comment
@@ -230,7 +230,7 @@ func malformed(y *yaml.Node, what string) error {
 	return Errorf(CodeInvalid, "malformed YAML: line %d, column %d: %s", y.Line, y.Column, what)
 }
 
-// atLine says where a limit was exceeded.
+// atLine adds the line number to an error about an exceeded limit.
 func atLine(y *yaml.Node, err error) error {
 	var e *Error
 	if errors.As(err, &e) {

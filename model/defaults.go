@@ -2,9 +2,8 @@ package model
 
 import "slices"
 
-// SetDefaults fills in what input may leave out, in place: enums, the package
-// of embedded deployments, and empty lists and maps where the encoded document
-// always has one.
+// SetDefaults fills in omitted fields, in place: enums, the package of embedded deployments, and
+// empty lists and maps where the encoded document always has one.
 func (p *Package) SetDefaults() {
 	setEmpty(&p.Metadata.Tags)
 	setEmpty(&p.Dependencies)
@@ -46,20 +45,19 @@ func (f *Function) setDefaults() {
 	}
 }
 
-// SetDefaults fills in what input may leave out, in place. What depends on the
-// package or on clusters (functions, collections, node ids) is left to whoever
-// plans the deployment: the document keeps the user's wish.
+// SetDefaults fills in omitted fields, in place. Fields that depend on the package or on clusters
+// (functions, collections, node ids) are left to the planner, so the document keeps the desired
+// state as the user wrote it.
 func (d *Deployment) SetDefaults() { setEmpty(&d.Functions) }
 
-// SetDefaults fills in what input may leave out. A runtime state has no
-// defaults today.
+// SetDefaults fills in omitted fields. A runtime state has no defaults today.
 func (s *RuntimeState) SetDefaults() {}
 
-// SetDefaults fills in what input may leave out, in place.
+// SetDefaults fills in omitted fields, in place.
 func (c *Cluster) SetDefaults() {
 	switch {
 	case c.Protocol != "":
-	case c.Kubernetes != nil: // only with gRPC is there access to it
+	case c.Kubernetes != nil: // access to Kubernetes requires gRPC
 		c.Protocol = ProtocolGRPC
 	default:
 		c.Protocol = ProtocolHTTP
@@ -72,14 +70,14 @@ func (c *Cluster) SetDefaults() {
 	}
 }
 
-// setPackage names the package of a deployment that names none.
+// setPackage sets the package of a deployment that has none.
 func (d *Deployment) setPackage(name string) {
 	if d.PackageName == "" {
 		d.PackageName = name
 	}
 }
 
-// setEmpty makes a nil list an empty one.
+// setEmpty replaces a nil list with an empty one.
 func setEmpty[T any](list *[]T) {
 	if *list == nil {
 		*list = []T{}

@@ -15,7 +15,7 @@ type Deployment struct {
 	AvailableEnvs   []string          `json:"available_envs,omitempty" alias:"available_clusters"`
 	NFRRequirements NFRRequirements   `json:"nfr_requirements"`
 	EnvTemplates    map[string]string `json:"env_templates,omitempty"`
-	// EnvOverrides are what differs by cluster, or by targeted environment.
+	// EnvOverrides are settings that differ by cluster or by targeted environment.
 	EnvOverrides map[string]EnvOverride   `json:"env_overrides,omitempty"`
 	Functions    []FunctionDeploymentSpec `json:"functions"`
 	Replicas     *Replicas                `json:"replicas,omitempty"`
@@ -24,52 +24,54 @@ type Deployment struct {
 	Placement    *Placement               `json:"placement,omitempty"`
 	Failover     *Failover                `json:"failover,omitempty"`
 	Rollout      *Rollout                 `json:"rollout,omitempty"`
-	// RollbackOnPartial: when a generation cannot be brought up in some of its
-	// clusters, it is given up in all. nil means the policy's.
+	// RollbackOnPartial rolls a generation back in all clusters if it fails to start in some of
+	// them. If unset, the policy decides.
 	RollbackOnPartial *bool `json:"rollback_on_partial,omitempty"`
 }
 
 // DeploymentObserved is what the control plane reports of a deployment.
 type DeploymentObserved struct {
-	// LastRequest is the newest that changed the deployment. It comes first: the store puts
-	// it there.
+	// LastRequest is the latest request that changed the deployment. It is the first field because
+	// the store puts it there.
 	LastRequest *RequestNote `json:"last_request,omitempty"`
 	// ObservedGeneration is the newest generation the dispatcher has acted on.
 	ObservedGeneration uint64 `json:"observed_generation,omitempty"`
-	// DeletionRequestedAt is set from the acceptance of a delete until the last
-	// unit is gone and the deployment is forgotten.
+	// DeletionRequestedAt is set from the moment a delete is accepted until the last unit is gone
+	// and the deployment is removed.
 	DeletionRequestedAt *time.Time               `json:"deletion_requested_at,omitempty"`
 	Condition           DeploymentCondition      `json:"condition,omitempty"`
 	Conditions          []Condition              `json:"conditions,omitempty"`
 	Status              *DeploymentStatusSummary `json:"status,omitempty"`
-	// Revision is the newest one, see Revision.
+	// Revision is the number of the latest revision.
 	Revision uint64 `json:"revision,omitempty"`
-	// RolloutStatus is how far the newest revision has come.
+	// RolloutStatus is the progress of the latest revision.
 	RolloutStatus *RolloutStatus `json:"rollout_status,omitempty"`
-	// PlacedOn are the clusters that the deployment is placed in, AvoidedClusters
-	// those that it was moved away from and must not be placed in meanwhile.
+	// PlacedOn lists the clusters that the deployment is placed in. AvoidedClusters lists the
+	// clusters that it was moved away from and must not use for now.
 	PlacedOn        []PlacedCluster  `json:"placed_on,omitempty"`
 	AvoidedClusters []AvoidedCluster `json:"avoided_clusters,omitempty"`
-	// ShardType is that of the deployment's data grids where ODGM names none. It is decided
-	// when the deployment is new, and stays; those of earlier releases have none.
+	// ShardType is the shard type of the deployment's data grids if ODGM sets none. It is chosen
+	// when the deployment is created and never changes. Deployments from earlier releases have
+	// none.
 	ShardType string `json:"shard_type,omitempty"`
-	// DefaultCluster is where the deployment belongs while it does not say where. It is decided
-	// when the deployment is new, and stays.
+	// DefaultCluster is the cluster to use as long as the deployment does not specify where to run.
+	// It is chosen when the deployment is created and never changes.
 	DefaultCluster string `json:"default_cluster,omitempty"`
-	// VolumeClaim is the PersistentVolumeClaim with the objects; empty: they are in memory.
+	// VolumeClaim is the PersistentVolumeClaim that holds the objects. If empty, they are in
+	// memory.
 	VolumeClaim string `json:"volume_claim,omitempty"`
 }
 
-// RequestNote tells which request led to a generation of a document.
+// RequestNote identifies the request that created a generation of a document.
 type RequestNote struct {
 	Generation uint64 `json:"generation"`
-	// ID is the request's X-Request-Id, TraceParent its W3C trace context; may be empty.
+	// ID is the request's X-Request-Id. TraceParent is its W3C trace context and may be empty.
 	ID          string `json:"id"`
 	TraceParent string `json:"trace_parent,omitempty"`
 }
 
-// MadeBy returns the request that the present generation came of; its id is empty when none
-// is known.
+// MadeBy returns the request that created the current generation. Its ID is empty if the request is
+// unknown.
 func (d *Deployment) MadeBy() RequestNote {
 	if d.LastRequest == nil || d.LastRequest.Generation != d.Generation {
 		return RequestNote{}
@@ -106,30 +108,31 @@ const (
 	ConditionPlanned    = "Planned"
 	ConditionDispatched = "Dispatched"
 	ConditionReady      = "Ready"
-	// ConditionProgressing tells how the rollout of the newest revision goes.
+	// ConditionProgressing reports the rollout state of the latest revision.
 	ConditionProgressing = "Progressing"
-	// ConditionReachable tells whether the clusters with units are reachable, that
-	// is, whether the others say how things are or how they last were.
+	// ConditionReachable reports whether the clusters with units are reachable. If they are not,
+	// the other conditions show the last known state.
 	ConditionReachable = "Reachable"
-	// ConditionPersistent tells whether the objects of a persistent class are on a volume. Other
+	// ConditionPersistent reports whether the objects of a persistent class are on a volume. Other
 	// classes don't have it.
 	ConditionPersistent = "Persistent"
 )
 
-// Reasons of conditions that decide how a deployment is.
+// Condition reasons that determine the state of a deployment.
 const (
-	// ReasonStranded is the reason of ConditionPlanned when the deployment should
-	// leave a cluster and has nowhere to go.
+	// ReasonStranded is the reason of ConditionPlanned when the deployment should leave a cluster
+	// but no other cluster is eligible.
 	ReasonStranded = "Stranded"
-	// ReasonAwaitingProbes is the reason of ConditionPlanned when no cluster fits, or
-	// too few do, and others were not looked at yet.
+	// ReasonAwaitingProbes is the reason of ConditionPlanned when too few clusters are eligible and
+	// some have not been probed yet.
 	ReasonAwaitingProbes = "AwaitingProbes"
-	// ReasonObjectsAtStake is the reason of ConditionProgressing when a change would end data
-	// grids together with the objects that they hold, and waits until that is allowed.
+	// ReasonObjectsAtStake is the reason of ConditionProgressing when a change waits for approval
+	// because it would stop data grids and lose their objects.
 	ReasonObjectsAtStake = "ObjectsAtStake"
 	// ReasonNotPlanned is the reason of all other conditions when there is no plan.
 	ReasonNotPlanned = "NotPlanned"
-	// ReasonNoVolume is the reason of ConditionPersistent when a deployment in one cluster got none.
+	// ReasonNoVolume is the reason of ConditionPersistent when a single-cluster deployment got no
+	// volume.
 	ReasonNoVolume = "NoVolume"
 )
 
@@ -142,14 +145,14 @@ const (
 	ConditionUnknown ConditionStatus = "Unknown"
 )
 
-// DeploymentStatusSummary is the status object of existing clients.
+// DeploymentStatusSummary is the status object that existing clients read.
 type DeploymentStatusSummary struct {
 	ReplicationFactor          uint32   `json:"replication_factor"`
 	SelectedEnvs               []string `json:"selected_envs,omitempty"`
 	AchievedQuorumAvailability *float64 `json:"achieved_quorum_availability,omitempty"`
 	LastError                  string   `json:"last_error,omitempty"`
-	// ObjectPlaces is in how many data grids each object is known to be, where these hold them in
-	// memory: with one, its pod takes them along when it ends. 0: there are none to lose.
+	// ObjectPlaces is the number of in-memory data grids known to hold each object. With 1, the
+	// objects are lost when that pod stops. 0 means that there are no objects to lose.
 	ObjectPlaces uint32 `json:"object_places,omitempty"`
 }
 
@@ -185,11 +188,11 @@ type ODGMDataSpec struct {
 	ShardType      *string             `json:"shard_type,omitempty"`
 	EnvNodeIDs     map[string][]uint64 `json:"env_node_ids,omitempty"`
 	Log            *string             `json:"log,omitempty"`
-	// Options are for the data grid, and win over those of the class.
+	// Options configure the data grid and override the options of the class.
 	Options map[string]string `json:"options,omitempty" since:"0.7"`
 	// ZenohMode is how the data grid joins the platform's network: peer or client.
 	ZenohMode *string `json:"zenoh_mode,omitempty" since:"0.7"`
-	// Volume is for Kubernetes; no CRM gets it.
+	// Volume is applied directly in Kubernetes and is never sent to a CRM.
 	Volume *VolumeSpec `json:"volume,omitempty" since:"0.7"`
 }
 

@@ -1,22 +1,19 @@
-// Package model is the vocabulary of the control plane: packages, classes,
-// functions, deployments, deployment units, clusters and runtime state, with
-// their defaults, their validation and their JSON and YAML forms.
+// Package model is the vocabulary of the control plane: packages, classes, functions, deployments,
+// deployment units, clusters and runtime state, with their defaults, their validation and their
+// JSON and YAML forms.
 //
-// It does no I/O, reads no clock and draws no random number, so that the same
-// input gives the same document on every node. It imports nothing of this
-// project. All types are plain values: safe to copy, not safe to share for
-// writing between goroutines. It starts no goroutines; all it shares is a cache
-// of how types are decoded, and working memory.
+// It does no I/O and uses no clock or random numbers, so the same input gives the same document on
+// every node. It imports no other package of this project. All types are plain values: safe to
+// copy, but not safe for concurrent writes. It starts no goroutines. Its only shared state is a
+// cache of decoders per type, and working memory.
 //
-// Input goes one way for both forms, the careful path: bytes are read into a tree of nodes
-// (decode_json.go, decode_yaml.go), the tree is bound to the Go types (bind.go),
-// defaults are set and the rules are checked (validate_*.go). Every step but the
-// first goes on after a problem, so that the answer names all of them. Stored
-// documents are trusted and parsed directly (encode.go).
+// JSON and YAML input share one pipeline, the careful path: bytes are read into a tree of nodes
+// (decode_json.go, decode_yaml.go), the tree is bound to the Go types (bind.go), defaults are set
+// and the rules are checked (validate_*.go). Every step but the first continues after a problem, so
+// that the error lists all problems. Stored documents are trusted and parsed directly (encode.go).
 //
-// Before that, JSON of packages, deployments and runtime states is tried by the fast
-// path (scan.go, fast*.go), in one pass. It knows no messages: whatever is wrong or
-// unusual is left to the careful path, and what it takes is what that would have made
-// of it. Both paths and the encoder read the structs and their tags: a field is
-// declared once.
+// JSON packages, deployments and runtime states first try the single-pass fast path (scan.go,
+// fast*.go). It produces no messages: it leaves any invalid or unusual input to the careful path,
+// and gives the same result as that path for the input it accepts. Both paths and the encoder are
+// driven by the structs and their tags, so a field is declared once.
 package model

@@ -11,8 +11,7 @@ import (
 // seconds.
 type Duration string
 
-// Value returns the length of d. It is 0 for nil and for text that does not
-// pass validation.
+// Value returns the length of d. It returns 0 if d is nil or invalid.
 func (d *Duration) Value() time.Duration {
 	if d == nil {
 		return 0
@@ -47,8 +46,8 @@ func (d Duration) parse() (time.Duration, error) {
 // such as 25%.
 type Share string
 
-// Of returns the part of total, rounded up, between low and total. A nil Share
-// is otherwise.
+// Of returns the share of total, rounded up and clamped between low and total. If s is nil, it
+// returns otherwise.
 func (s *Share) Of(total, low, otherwise int) int {
 	count := otherwise
 	if s != nil {

@@ -8,18 +8,17 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// documentOptions is how documents are written: fields in the order of their
-// struct, map keys sorted, no HTML escaping, nil lists and maps as empty ones,
-// and omitempty as encoding/json means it (an empty object stays).
+// documentOptions defines how documents are written: fields in struct order, map keys sorted, no
+// HTML escaping, nil lists and maps as empty ones, and omitempty as in encoding/json (an empty
+// object is kept).
 var documentOptions = json.JoinOptions(
 	json.Deterministic(true),
 	jsonv1.OmitEmptyWithLegacySemantics(true),
 )
 
-// EncodePackage returns the user line of the stored document: the members of
-// the JSON object without braces, without what the store writes (Meta), and
-// without embedded deployments, which are documents of their own. Equal packages
-// give equal bytes.
+// EncodePackage returns the user line of the stored document: the members of the JSON object
+// without the braces. It omits Meta, which the store writes, and embedded deployments, which are
+// separate documents. Equal packages give equal bytes.
 func EncodePackage(p Package) ([]byte, error) {
 	p.Meta = Meta{}
 	p.Deployments = nil
@@ -62,8 +61,7 @@ func EncodeCluster(c Cluster) ([]byte, error) {
 	return line, nil
 }
 
-// EncodeClusterHealth returns the JSON object as which a cluster's health is
-// recorded.
+// EncodeClusterHealth encodes a cluster's health as a JSON object for storage.
 func EncodeClusterHealth(h ClusterHealth) ([]byte, error) {
 	object, err := json.Marshal(&h, documentOptions)
 	if err != nil {
@@ -72,8 +70,8 @@ func EncodeClusterHealth(h ClusterHealth) ([]byte, error) {
 	return object, nil
 }
 
-// EncodeRevision returns the JSON object as which a revision is stored. Of its
-// deployment only what the user wrote is kept.
+// EncodeRevision encodes a revision as a JSON object for storage. It keeps only the user-written
+// part of the deployment.
 func EncodeRevision(r Revision) ([]byte, error) {
 	r.Deployment.Meta = Meta{}
 	r.Deployment.DeploymentObserved = DeploymentObserved{}
@@ -84,8 +82,8 @@ func EncodeRevision(r Revision) ([]byte, error) {
 	return object, nil
 }
 
-// EncodeEvent returns the JSON object as which an event is kept. Its sequence is
-// the first member. Its text may be that of others, in whatever encoding.
+// EncodeEvent encodes an event as a JSON object for storage, with the sequence as the first member.
+// The event's text may come from other systems, in any encoding.
 func EncodeEvent(e Event) ([]byte, error) {
 	for _, text := range []*string{&e.Kind, &e.Name, &e.Reason, &e.Message, &e.Cluster, &e.Unit} {
 		*text = strings.ToValidUTF8(*text, "\uFFFD")
@@ -97,8 +95,8 @@ func EncodeEvent(e Event) ([]byte, error) {
 	return object, nil
 }
 
-// encodeMembers encodes a struct and takes its braces off. The system fields
-// are all omitted when zero, so they leave no trace.
+// encodeMembers encodes a struct and strips the braces. All system fields are omitted when zero, so
+// they leave no trace.
 func encodeMembers(v any) ([]byte, error) {
 	object, err := json.Marshal(v, documentOptions)
 	if err != nil {
@@ -107,8 +105,8 @@ func encodeMembers(v any) ([]byte, error) {
 	return object[1 : len(object)-1], nil
 }
 
-// ParsePackage decodes a stored document, system fields included. Unknown
-// fields, as a newer release may have written, are ignored.
+// ParsePackage decodes a stored document, including system fields. It ignores unknown fields, which
+// a newer release may have written.
 func ParsePackage(doc []byte) (Package, error) {
 	var p Package
 	if err := json.Unmarshal(doc, &p); err != nil {

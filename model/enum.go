@@ -1,6 +1,6 @@
 package model
 
-// What the enums allow. Nobody may change these lists.
+// The allowed values of the enums. These lists must not be modified.
 var (
 	accessModifiers   = []string{string(AccessPublic), string(AccessInternal), string(AccessPrivate)}
 	functionTypes     = []string{string(FunctionBuiltin), string(FunctionCustom), string(FunctionMacro), string(FunctionLogical), string(FunctionWASM)}
@@ -21,7 +21,7 @@ func (RolloutFailureAction) allowed() []string { return failureActions }
 func (ClusterProtocol) allowed() []string      { return clusterProtocols }
 func (ClusterAuthType) allowed() []string      { return clusterAuthTypes }
 
-// Configurations in the field write Bearer, None, HTTP.
+// The platform's configurations write Bearer, None, HTTP.
 
 func (ClusterProtocol) anyCase() {}
 func (ClusterAuthType) anyCase() {}

@@ -12,7 +12,7 @@ import (
 type Code string
 
 const (
-	// CodeInvalid: the input breaks a rule; sending it again cannot help.
+	// CodeInvalid: the input breaks a rule; retrying cannot help.
 	CodeInvalid Code = "invalid"
 	// CodeUnauthenticated: no or wrong credentials.
 	CodeUnauthenticated Code = "unauthenticated"
@@ -20,27 +20,27 @@ const (
 	CodeForbidden Code = "forbidden"
 	// CodeNotFound: the resource does not exist.
 	CodeNotFound Code = "not_found"
-	// CodeConflict: the change collides with the present state (name taken,
-	// dependants exist). Read again, then decide.
+	// CodeConflict: the change conflicts with the current state (the name is taken, dependents
+	// exist). Read again, then decide.
 	CodeConflict Code = "conflict"
-	// CodeFailedPrecondition: If-Match names another resource version.
+	// CodeFailedPrecondition: If-Match does not match the resource version.
 	CodeFailedPrecondition Code = "failed_precondition"
 	// CodeTooLarge: the body or a part of it exceeds a configured limit.
 	CodeTooLarge Code = "too_large"
 	// CodeThrottled: the caller exceeded its share.
 	CodeThrottled Code = "throttled"
-	// CodeNotLeader: nothing was proposed; another node leads. Never reaches a
-	// client: it is forwarded, or becomes CodeUnavailable.
+	// CodeNotLeader: nothing was proposed, because another node is the leader. Clients never see
+	// it: the request is forwarded, or the code becomes CodeUnavailable.
 	CodeNotLeader Code = "not_leader"
 	// CodeUnavailable: nothing was changed; try again later.
 	CodeUnavailable Code = "unavailable"
-	// CodeGone: the watch position is older than the kept history.
+	// CodeGone: the watch position is older than the retained history.
 	CodeGone Code = "gone"
-	// CodeUnknownOutcome: the write was proposed and may or may not have been
-	// committed. Safe to send again with the same Idempotency-Key.
+	// CodeUnknownOutcome: the write was proposed and may or may not have been committed. It is safe
+	// to retry with the same Idempotency-Key.
 	CodeUnknownOutcome Code = "unknown_outcome"
-	// CodeDiskFull: nothing was changed; the disk of the leader, or of a majority,
-	// has no space for writes. Reads go on.
+	// CodeDiskFull: nothing was changed; the disk of the leader, or of a majority, has no space for
+	// writes. Reads still work.
 	CodeDiskFull Code = "disk_full"
 	// CodeInternal: a defect of this program or its host.
 	CodeInternal Code = "internal"
@@ -53,13 +53,14 @@ type Problem struct {
 	Path string `json:"path"`
 	// Message completes the sentence "<path>: ...".
 	Message string `json:"message"`
-	// Line of the text in which the document came, from 1; 0: not known. The message tells
-	// it, too, where it helps.
+	// Line is the 1-based line in the input, or 0 if unknown. The message also includes it where
+	// that helps.
 	Line int `json:"line,omitzero"`
-	// Unrunnable: the document can be kept, but no cluster can run what it says. Earlier
-	// releases took such values, so stored documents may have them.
+	// Unrunnable means that the document can be stored, but no cluster can run it. Earlier releases
+	// accepted such values, so stored documents may have them.
 	Unrunnable bool `json:"-"`
-	// Mistake: the document can be kept and run, but hardly does what its author wants.
+	// Mistake means that the document can be stored and run, but probably does not do what its
+	// author wants.
 	Mistake bool `json:"mistake,omitzero"`
 }
 
@@ -79,13 +80,12 @@ type Error struct {
 	Err      error
 }
 
-// Errorf makes an Error without a cause.
+// Errorf returns an Error without a cause.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Invalid makes a CodeInvalid error that carries all problems, or nil when
-// there are none.
+// Invalid returns a CodeInvalid error that carries all problems, or nil if there are none.
 func Invalid(problems []Problem) error {
 	if len(problems) == 0 {
 		return nil
@@ -97,8 +97,7 @@ func Invalid(problems []Problem) error {
 	return &Error{Code: CodeInvalid, Message: strings.Join(texts, "; "), Problems: problems}
 }
 
-// Unrunnable returns the problems of an error that says nothing but that no cluster can run
-// a document, and nil for any other.
+// Unrunnable returns the problems of err if they are all Unrunnable, and nil otherwise.
 func Unrunnable(err error) []Problem {
 	var e *Error
 	if !errors.As(err, &e) || slices.ContainsFunc(e.Problems, func(p Problem) bool { return !p.Unrunnable }) {
@@ -107,14 +106,14 @@ func Unrunnable(err error) []Problem {
 	return e.Problems
 }
 
-// AddedUnrunnable returns the problems among found that no cluster can run and that a
-// document has not had before. The place of a function in its list may have changed.
+// AddedUnrunnable returns the Unrunnable problems in found that the document did not have before.
+// It allows for functions that moved within their list.
 func AddedUnrunnable(found, before []Problem) []Problem {
 	last := func(path string) string { return path[strings.LastIndexAny(path, ".]")+1:] }
 	var added []Problem
 	for _, p := range found {
 		known := slices.ContainsFunc(before, func(b Problem) bool {
-			// A problem of a file says where it is, behind the same words.
+			// A problem from a file has the same message, followed by its position.
 			return b.Unrunnable && strings.HasPrefix(p.Message, b.Message) && last(b.Path) == last(p.Path)
 		})
 		if p.Unrunnable && !known {

@@ -2,15 +2,15 @@ package model
 
 import "time"
 
-// Event tells of a decision or a change that people want to know about. Events
-// are kept up to a number, the oldest go first.
+// Event records a decision or a change that users want to know about. A limited number of events is
+// kept; the oldest are dropped first.
 type Event struct {
 	// Sequence counts events, from 1; the store assigns it.
 	Sequence uint64    `json:"sequence"`
 	At       time.Time `json:"at"`
 	// Type is EventNormal, EventWarning or EventAlarm.
 	Type EventType `json:"type"`
-	// Kind and Name say what the event is about: deployment, cluster, package, node.
+	// Kind and Name identify the subject of the event: a deployment, cluster, package or node.
 	Kind string `json:"kind"`
 	Name string `json:"name"`
 	// Reason is CamelCase, for programs; Message is for people.
@@ -19,23 +19,23 @@ type Event struct {
 	// Cluster and Unit narrow an event about a deployment.
 	Cluster string `json:"cluster,omitempty"`
 	Unit    string `json:"unit,omitempty"`
-	// RequestID is the X-Request-Id of the request that led to it, where one is known.
+	// RequestID is the X-Request-Id of the request that caused the event, if known.
 	RequestID string `json:"request_id,omitempty"`
-	// TraceID is that of the request's trace, where it was traced.
+	// TraceID is the ID of the request's trace, if it was traced.
 	TraceID string `json:"trace_id,omitempty"`
-	// Project is that of what the event is about; empty: the default one, or none.
+	// Project is the project of the event's subject. Empty means the default project, or none.
 	Project string `json:"project,omitempty"`
-	// ChangedBy is who wanted what the event tells of; empty where nobody did.
+	// ChangedBy is the user who requested the change. It is empty if no user did.
 	ChangedBy
 }
 
-// EventType says how much an event matters.
+// EventType is the severity of an event.
 type EventType string
 
 const (
 	EventNormal  EventType = "Normal"
 	EventWarning EventType = "Warning"
-	// EventAlarm asks for a person.
+	// EventAlarm requires human attention.
 	EventAlarm EventType = "Alarm"
 )
 
@@ -53,12 +53,12 @@ const (
 	EventCordoned     = "ClusterCordoned"
 	EventUncordoned   = "ClusterUncordoned"
 	EventDrainStarted = "DrainStarted"
-	// EventDrainComplete: nothing is left, or only what fits nowhere else.
+	// EventDrainComplete: the cluster is empty, except for units that cannot be placed elsewhere.
 	EventDrainComplete = "DrainComplete"
 )
 
-// Reasons of the events about all clusters together, whose name is then AllClusters: while
-// most look lost nothing is evicted.
+// Reasons of the events about all clusters together, which have the name AllClusters. While most
+// clusters appear lost, nothing is evicted.
 const (
 	EventFailoverBraked  = "FailoverBraked"
 	EventFailoverResumed = "FailoverResumed"
@@ -67,7 +67,7 @@ const (
 // AllClusters is the name in events that are about all clusters together.
 const AllClusters = "*"
 
-// Reasons of the events about the node that makes the scheduled backups.
+// Reasons of the events about the node that runs the scheduled backups.
 const (
 	EventBackupFailed    = "BackupFailed"
 	EventBackupRecovered = "BackupRecovered"

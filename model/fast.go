@@ -6,49 +6,48 @@ import (
 	"unicode/utf8"
 )
 
-// Documents come in great numbers and nearly all of them are as they should be. The
-// fast path decodes those: one pass over the text, into Go values directly, with few
-// allocations. Its readers are made from the types, as binders are.
-// Whatever is wrong or unusual makes it give
-// up, and the careful path (readOne, bindDocument) decodes the document anew and
-// says what is to be said. A document that the fast path takes gives the same value
-// by the careful one, with no unknown fields: tests and a fuzz test compare them.
+// Documents arrive in large numbers, and nearly all are valid. The fast path decodes those in one
+// pass over the text, directly into Go values, with few allocations. Like binders, its readers are
+// built from the types. It gives up on any invalid or unusual input; the careful path (readOne,
+// bindDocument) then decodes the document again and reports the problems. If the fast path accepts
+// a document, the careful path gives the same value, with no unknown fields. Tests and a fuzz test
+// compare the two.
 
-// maxFastBytes bounds what the fast path takes. A value takes two bytes at least, its
-// comma included, so no such document exceeds maxValues.
+// maxFastBytes limits the input of the fast path. A value needs at least two bytes, including its
+// comma, so such a document cannot exceed maxValues.
 const maxFastBytes = 2*maxValues - 1
 
-// maxKeptBytes bounds the documents whose working memory is kept for the next.
+// maxKeptBytes is the size of the largest document whose working memory is reused.
 const maxKeptBytes = 64 << 10
 
 // fastDecoder is the fast path's working memory.
 type fastDecoder struct {
 	scanner
 	check checker
-	// texts is a block of memory that optional texts are taken from.
+	// texts is a block of memory from which optional strings are allocated.
 	texts []string
 	// pairs holds the entries of a map until their number is known.
 	pairs []pair
 }
 
-// pair is an entry of a map of texts.
+// pair is an entry of a map of strings.
 type pair struct{ key, value string }
 
 var fastDecoders = sync.Pool{New: func() any { return new(fastDecoder) }}
 
-// decodeFast decodes data into v by the fast path and checks it. It tells whether it
-// could; if not, v is to be thrown away.
+// decodeFast decodes data into v by the fast path and validates it. It reports whether it
+// succeeded; if not, the caller must discard v.
 func decodeFast[T any](data []byte, v *T, check func(*checker, *T)) bool {
 	if len(data) > maxFastBytes || !utf8.Valid(data) {
 		return false
 	}
 	d := fastDecoders.Get().(*fastDecoder)
-	// The only copy: the texts of v are parts of it.
+	// This is the only copy: the strings in v are substrings of it.
 	d.scanner = scanner{text: string(data)}
 	readers()[reflect.TypeFor[T]()](d, reflect.ValueOf(v).Elem())
 	d.end()
 	if d.gone {
-		return false // with d, which is full of remains
+		return false // d is not reused, because it holds leftovers
 	}
 	check(&d.check, v)
 	good := d.check.count() == 0
@@ -62,7 +61,7 @@ func decodeFast[T any](data []byte, v *T, check func(*checker, *T)) bool {
 // readFunc reads the next value into v, which is zero.
 type readFunc func(d *fastDecoder, v reflect.Value)
 
-// readers are those of the documents that have a fast path.
+// readers holds the readers of the document types that have a fast path.
 var readers = sync.OnceValue(func() map[reflect.Type]readFunc {
 	all := map[reflect.Type]readFunc{}
 	for _, t := range []reflect.Type{reflect.TypeFor[Package](), reflect.TypeFor[Deployment](), reflect.TypeFor[RuntimeState]()} {
@@ -106,8 +105,8 @@ func makeReader(t reflect.Type) readFunc {
 	}
 }
 
-// makeStructReader reads objects. Members mostly stand in the order of the fields, in which
-// they are encoded: the next one is tried first.
+// makeStructReader returns a reader for objects. Members are usually in field order, which is how
+// they are encoded, so it tries the next field first.
 func makeStructReader(t reflect.Type) readFunc {
 	fields := fieldsOf(t)
 	byName, read := indexFields(fields), make([]readFunc, len(fields))

@@ -12,7 +12,7 @@ func readOptionalText(d *fastDecoder, v reflect.Value) {
 	}
 }
 
-// hold returns a pointer to text. A block of memory serves several.
+// hold returns a pointer to text. Several strings share one allocation.
 func (d *fastDecoder) hold(text string) *string {
 	const block = 8
 	if len(d.texts) == cap(d.texts) {
@@ -31,7 +31,7 @@ func readNumberText(d *fastDecoder, v reflect.Value) {
 	}
 }
 
-// makeEnumReader reads one of the allowed texts, as it is written there.
+// makeEnumReader returns a reader that accepts the allowed values in their exact spelling.
 func makeEnumReader(allowed []string) readFunc {
 	return func(d *fastDecoder, v reflect.Value) {
 		text := d.string()

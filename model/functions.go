@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Spec is how the function is run where a deployment does not say otherwise.
+// Spec returns how the function runs unless a deployment overrides it.
 func (f *Function) Spec() FunctionDeploymentSpec {
 	return FunctionDeploymentSpec{FunctionKey: f.Key, Description: f.Description, ProvisionConfig: f.ProvisionConfig, Config: f.Config}
 }
 
-// CopiesFunctions tells whether the functions that a deployment names are just those that
-// its class binds in p, run as p says: then to name none would mean the same. One that is
-// bound twice may be named twice.
+// CopiesFunctions reports whether the deployment lists exactly the functions that its class binds
+// in p, with the settings from p. In that case an empty list would mean the same. A function that
+// is bound twice may be listed twice.
 func (d *Deployment) CopiesFunctions(p *Package) bool {
 	bound, ok := p.boundBy(d.ClassKey)
 	if !ok || len(d.Functions) == 0 {
@@ -21,14 +21,15 @@ func (d *Deployment) CopiesFunctions(p *Package) bool {
 	return slices.EqualFunc(eachFunctionOnce(d.Functions), eachFunctionOnce(bound), sameFunctionSpec)
 }
 
-// FunctionsOf are those that a class of the package binds, each once, run as the package says.
+// FunctionsOf returns the functions that a class binds, each once, with the settings from the
+// package.
 func (p *Package) FunctionsOf(class string) []FunctionDeploymentSpec {
 	bound, _ := p.boundBy(class)
 	return eachFunctionOnce(bound)
 }
 
-// boundBy are the functions that a class binds; ok is false where the class or one of them is
-// not there.
+// boundBy returns the functions that a class binds. ok is false if the class or one of the
+// functions does not exist.
 func (p *Package) boundBy(class string) (bound []FunctionDeploymentSpec, ok bool) {
 	at := slices.IndexFunc(p.Classes, func(c Class) bool { return c.Key == class })
 	if at < 0 {
@@ -44,7 +45,7 @@ func (p *Package) boundBy(class string) (bound []FunctionDeploymentSpec, ok bool
 	return bound, true
 }
 
-// eachFunctionOnce leaves out those that were named before.
+// eachFunctionOnce removes repeated functions and keeps the first of each.
 func eachFunctionOnce(specs []FunctionDeploymentSpec) []FunctionDeploymentSpec {
 	var once []FunctionDeploymentSpec
 	for _, spec := range specs {

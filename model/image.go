@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Image references are as container runtimes read them: [HOST[:PORT]/]PATH[:TAG][@DIGEST].
+// Image references have the syntax that container runtimes use: [HOST[:PORT]/]PATH[:TAG][@DIGEST].
 
 const (
 	maxImagePath = 255
 	maxImageTag  = 128
 )
 
-// ImageProblem says what is wrong with a reference to a container image, as the end of a sentence,
-// or "".
+// ImageProblem describes the problem with a container image reference, as the end of a sentence, or
+// returns "".
 func ImageProblem(reference string) string {
 	problem := imageFault(reference)
 	if problem == "" {
@@ -33,7 +33,7 @@ func ImageProblem(reference string) string {
 	return problem
 }
 
-// imageFault is ImageProblem for what has only characters of a reference.
+// imageFault is ImageProblem for a reference that contains only legal characters.
 func imageFault(reference string) string {
 	name, digest, digested := strings.Cut(reference, "@")
 	if digested && !isDigest(digest) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Some fields of the platform's documents are stored and given back, and nothing heeds them:
-// neither placement nor what a CRM is sent. Whoever writes one is told.
+// Some fields of the platform's documents are stored and returned but have no effect, either on
+// placement or on what a CRM receives. A user who sets one gets a warning.
 
 const noEffect = " is stored and has no effect"
 
@@ -19,8 +19,8 @@ func (l *ineffective) add(given bool, text string) {
 	}
 }
 
-// Ineffective says, in words, what of a package and its embedded deployments has no effect, or
-// one that nobody wants.
+// Ineffective returns warnings about fields of a package and its embedded deployments that have no
+// effect, or an unwanted one.
 func (p *Package) Ineffective() []string {
 	var found ineffective
 	for i := range p.Classes {
@@ -34,7 +34,7 @@ func (p *Package) Ineffective() []string {
 		}
 	}
 	for i := range p.Functions {
-		// The others say what provision_config says as well.
+		// The other types only repeat what provision_config implies.
 		if kind := p.Functions[i].FunctionType; kind == FunctionBuiltin || kind == FunctionMacro || kind == FunctionLogical {
 			found.add(true, "function_type "+string(kind)+noEffect)
 		}
@@ -45,7 +45,8 @@ func (p *Package) Ineffective() []string {
 	return found
 }
 
-// Ineffective says, in words, what of a deployment has no effect, or one that nobody wants.
+// Ineffective returns warnings about fields of a deployment that have no effect, or an unwanted
+// one.
 func (d *Deployment) Ineffective() []string {
 	var found ineffective
 	found.addDeployment(d)
@@ -60,8 +61,8 @@ func (l *ineffective) addDeployment(d *Deployment) {
 	}
 }
 
-// logsRequests tells whether a data grid that logs by a filter, such as warn or warn,odgm=info,
-// traces what it does. Its tracing can fail in the middle of a write.
+// logsRequests reports whether a log filter, such as warn or warn,odgm=info, makes a data grid
+// trace its requests. That tracing can fail in the middle of a write.
 func logsRequests(filter string) bool {
 	for directive := range strings.SplitSeq(filter, ",") {
 		level := strings.TrimSpace(directive[strings.LastIndexByte(directive, '=')+1:])

@@ -2,9 +2,9 @@ package model
 
 import "time"
 
-// A document has an upper bound in every direction, so that what one client
-// sends cannot exhaust a node. The limits are far above what real packages use;
-// the size in bytes is bounded by who reads the document.
+// Every dimension of a document is limited, so that one client cannot exhaust a node. The limits
+// are far above what real packages use. The caller that reads the document limits its size in
+// bytes.
 const (
 	// MaxNameLength bounds names and keys, in bytes.
 	MaxNameLength = 253
@@ -39,8 +39,8 @@ const (
 	// MaxDuration bounds every duration in a document.
 	MaxDuration = 366 * 24 * time.Hour
 
-	// maxItems is the largest list that is decoded at all. It equals the largest
-	// limit above: a longer list is refused before memory is spent on it.
+	// maxItems is the length of the longest list that is decoded at all. It equals the largest
+	// limit above, so a longer list is rejected before memory is allocated for it.
 	maxItems = 10_000
 	// maxDepth bounds how deep lists and objects nest.
 	maxDepth = 64

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// locate adds to a problem of a document where the value stands that it is about, or what
-// is around a value that is missing.
+// locate adds the position of the offending value to a problem. For a missing value, it adds the
+// position of the enclosing one.
 func (n *node) locate(p Problem) Problem {
 	found := n.find(p.Path)
 	p.Line = int(found.line)
@@ -23,7 +23,7 @@ func (n *node) locate(p Problem) Problem {
 	return p
 }
 
-// find follows a path, as problems.path spells it, as far as it leads.
+// find follows a path, in the syntax of problems.path, as far as it exists.
 func (n *node) find(path string) *node {
 	for path != "" {
 		var next *node
@@ -35,7 +35,7 @@ func (n *node) find(path string) *node {
 	return n
 }
 
-// step follows the first part of a path; nil: it leads nowhere.
+// step follows the first part of a path. It returns nil if that part does not exist.
 func (n *node) step(path string) (next *node, rest string) {
 	first, rest := cutStep(path)
 	if first.isIndex {
@@ -50,8 +50,8 @@ func (n *node) step(path string) (next *node, rest string) {
 	return next, rest
 }
 
-// cutStep takes the first part off a path, as problems.path spells it. An index that is no
-// number is negative.
+// cutStep splits the first part off a path in the syntax of problems.path. A non-numeric index is
+// returned as negative.
 func cutStep(path string) (first step, rest string) {
 	path = strings.TrimPrefix(path, ".")
 	if inner, isIndex := strings.CutPrefix(path, "["); isIndex {
@@ -86,7 +86,7 @@ func (n *node) member(name string) *node {
 	return nil
 }
 
-// otherNames leads from the name of a field to another one that input may use.
+// otherNames maps the name of a field to an alternative name that input may use.
 var otherNames = sync.OnceValue(func() map[string]string {
 	names := make(map[string]string)
 	var collect func(t reflect.Type)

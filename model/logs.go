@@ -2,7 +2,7 @@ package model
 
 import "time"
 
-// Limits of one answer with logs.
+// Limits of one log response.
 const (
 	MaxLogPods      = 20
 	MaxLogLines     = 2000
@@ -18,7 +18,7 @@ type LogQuery struct {
 	DataGrid, Previous bool
 	// Tail is how many of the newest lines of each pod are read; 0: DefaultLogLines.
 	Tail int
-	// After is Logs.Next of an earlier answer, to get only the lines that came since.
+	// After is Logs.Next of an earlier response, to get only newer lines.
 	After string
 }
 
@@ -26,12 +26,12 @@ type LogQuery struct {
 type Logs struct {
 	// Lines are sorted by time.
 	Lines []LogLine `json:"lines"`
-	// Notes say why the lines of a pod or a cluster are missing.
+	// Notes explain why the lines of a pod or a cluster are missing.
 	Notes []string `json:"notes"`
 	Next  string   `json:"next"`
 }
 
-// LogLine is one line of a pod. Time is by the clock of the pod's machine.
+// LogLine is one line of a pod's log. Time comes from the clock of the pod's machine.
 type LogLine struct {
 	Time    time.Time `json:"time"`
 	Cluster string    `json:"cluster"`

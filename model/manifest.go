@@ -9,27 +9,25 @@ import (
 	"sync"
 )
 
-// Manifest is one document of a file that a person applies: a package with the
-// deployments that were embedded in it, deployments only, clusters, or runtime states.
+// Manifest is one document of a file that a user applies: a package with its embedded deployments,
+// deployments only, clusters, or runtime states.
 type Manifest struct {
 	// Package is nil when the document holds deployments only. Its own
 	// Deployments are empty: they are in the field below.
 	Package *Package
-	// Deployments of the document. Those that named no package got the name of
-	// the document.
+	// Deployments of the document. If a deployment names no package, the document's name is used.
 	Deployments []Deployment
-	// Clusters of the document. They have to be applied before what is deployed
-	// to them.
+	// Clusters of the document. They must be applied before the deployments that target them.
 	Clusters []Cluster
 	// RuntimeStates of the document.
 	RuntimeStates []RuntimeState
-	// Projects of the document, which only exports have. Packages and runtime states then
-	// have their Meta.Project, too.
+	// Projects of the document. Only exports have them; there, packages and runtime states also
+	// have Meta.Project set.
 	Projects []DescribedProject
-	// Unknown are the paths of fields that are not known.
+	// Unknown holds the paths of unknown fields.
 	Unknown []string
-	// Unrunnable are values that no cluster can run. They are no error, since documents of
-	// earlier releases may have them; a server refuses those that are new.
+	// Unrunnable lists values that no cluster can run. They are not an error, since documents from
+	// earlier releases may have them; a server rejects only new ones.
 	Unrunnable []Problem
 	// Line is where the document begins, from 1.
 	Line int
@@ -37,22 +35,21 @@ type Manifest struct {
 	// count.
 	Index int
 
-	// root is what the document was read from, prefix the path to it in a list, and bound what
-	// it was taken for.
+	// root is the node that the document was read from, prefix is its path in a list, and bound is
+	// the type that it was decoded as.
 	root   *node
 	prefix string
 	bound  reflect.Type
 }
 
-// FieldHint ends the sentence that a field is not known: with the field that was probably meant,
-// or with nothing. path is one of Unknown.
+// FieldHint returns a suffix for the message about an unknown field: the field that was probably
+// meant, or "". path is one of Unknown.
 func (m Manifest) FieldHint(path string) string {
 	return fieldHint(m.bound, strings.TrimPrefix(path, m.prefix))
 }
 
-// LineOf tells where the value at a path of the document begins, or what is around it: the
-// path is one of Unknown, or leads to a part, as deployments[1]. Lines count from 1; 0: not
-// known.
+// LineOf returns the 1-based line of the value at path, or of the enclosing value, or 0 if unknown.
+// path is one of Unknown, or the path of a part such as deployments[1].
 func (m Manifest) LineOf(path string) int {
 	if m.root == nil {
 		return m.Line
@@ -66,8 +63,8 @@ func (m Manifest) LineOf(path string) int {
 	return int(m.root.find(path).line)
 }
 
-// deploymentSet is a document that only deploys: a name, perhaps metadata, and
-// deployments of a package that is applied elsewhere.
+// deploymentSet is a document with only a name, optional metadata, and deployments of a package
+// that is applied elsewhere.
 type deploymentSet struct {
 	Name        string          `json:"name"`
 	Metadata    PackageMetadata `json:"metadata"`
@@ -89,9 +86,9 @@ type projectSet struct {
 	Projects []DescribedProject `json:"projects"`
 }
 
-// DecodeManifests decodes a file of one or many documents. The error is a
-// CodeInvalid *Error with all problems of all documents; their paths begin with
-// the document's number (document 2: classes[0].key). A list stands for its elements.
+// DecodeManifests decodes a file of one or many documents. The error is a CodeInvalid *Error with
+// all problems of all documents; their paths begin with the document's number (document 2:
+// classes[0].key). Each element of a list counts as a document.
 func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 	documents, err := newReader(data, f, true)
 	if err != nil {
@@ -138,14 +135,14 @@ func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 	return manifests, nil
 }
 
-// element is a document that stands in another one, and the path to it there.
+// element is a document nested in another one, with its path there.
 type element struct {
 	root   *node
 	prefix string
 }
 
-// documents returns what a document holds: itself, or the elements of a list, which is what
-// reading several resources gives.
+// documents returns the document itself or, if it is a list, its elements. Reading several
+// resources produces such a list.
 func (n *node) documents() []element {
 	list, prefix := n, ""
 	if items := n.member("items"); items != nil && items.kind == nodeList && !n.has("name") && !n.has("key") {
@@ -178,8 +175,8 @@ func inDocument(index int, p Problem) Problem {
 	return p
 }
 
-// decodeManifest finds out what a document is and decodes it as that. A field
-// that both a package and a deployment have (functions) decides last.
+// decodeManifest detects the kind of a document and decodes it. The field that packages and
+// deployments share (functions) is considered last.
 func decodeManifest(root *node) (Manifest, []Problem) {
 	hasAny := func(names ...string) bool {
 		for _, name := range names {
@@ -201,7 +198,7 @@ func decodeManifest(root *node) (Manifest, []Problem) {
 	case hasAny("runtime_states"):
 		return runtimeStateManifest(root)
 	case hasAny("base_url", "url") && hasAny("health") && !hasAny("generation"):
-		// Applied, it would take away what it lacks.
+		// Applying it would remove the fields that it lacks.
 		return Manifest{}, []Problem{{Message: "comes from a list of clusters, which leaves out how they are reached (auth, tls, timeout): " +
 			"take what oprc-pm export writes, or oprc-pm get cluster NAME -o yaml"}}
 	case hasAny("base_url", "url"):
@@ -219,12 +216,12 @@ func decodeManifest(root *node) (Manifest, []Problem) {
 	}
 }
 
-// foreignScalars is how many unknown values show that a document is something else: fewer
-// may be misspelt, or of a later release.
+// foreignScalars is the number of unknown values that marks a document as foreign. Fewer may be
+// typos, or fields of a later release.
 const foreignScalars = 3
 
-// foreign names the members of a document that has a name and is something else: the settings
-// of another program beside the packages in a folder, or an event. "" for all others.
+// foreign lists the members of a document that has a name but is not a package, such as an event,
+// or another program's settings in a folder of packages. It returns "" for all other documents.
 func (n *node) foreign() string {
 	var unknown []string
 	content := false
@@ -254,7 +251,7 @@ var namesOfPackage = sync.OnceValue(func() map[string]bool {
 	return members
 })
 
-// manifest adds to what a document describes what binding it has found.
+// manifest adds the results of binding to m.
 func (b *binding) manifest(m Manifest) (Manifest, []Problem) {
 	m.Unknown, m.bound = b.unknown, b.document
 	return m, b.result()
@@ -262,7 +259,7 @@ func (b *binding) manifest(m Manifest) (Manifest, []Problem) {
 
 func packageManifest(root *node) (Manifest, []Problem) {
 	if foreign := root.foreign(); foreign != "" {
-		// Applied, it would make an empty package, or take away what one has.
+		// Applying it would create an empty package, or empty an existing one.
 		return Manifest{}, []Problem{{Message: "is no package, though it has a name: packages have classes and functions, and this has " + foreign}}
 	}
 	var p Package
@@ -363,7 +360,7 @@ func projectManifest(root *node) (Manifest, []Problem) {
 	return b.manifest(Manifest{Projects: set.Projects})
 }
 
-// projectSaid is the project that a document says it is in; "": none. Only import heeds it.
+// projectSaid returns the project that a document declares, or "". Only import uses it.
 func (n *node) projectSaid() string {
 	if said := n.member("project"); said != nil && said.kind < nodeList && said.kind != nodeNull {
 		return said.text

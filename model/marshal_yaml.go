@@ -10,9 +10,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// MarshalYAML writes v as YAML for people: the fields, names and order of its
-// JSON form. Text that a reader of YAML could take for something else is
-// quoted. JSON that is at hand as bytes is passed as a json.RawMessage.
+// MarshalYAML encodes v as readable YAML, with the fields, names and order of its JSON form. It
+// quotes strings that a YAML parser could mistake for another type. Pass encoded JSON as a
+// json.RawMessage.
 func MarshalYAML(v any) ([]byte, error) {
 	data, err := json.Marshal(v, documentOptions)
 	if err != nil {
@@ -88,7 +88,7 @@ func yamlText(text string) *yaml.Node {
 	return y
 }
 
-// isPrintable tells whether text can be written without escapes.
+// isPrintable reports whether text can be written without escapes.
 func isPrintable(text string) bool {
 	for _, r := range text {
 		if (r < ' ' && r != '\n') || (r >= 0x7f && r <= 0x9f) || r == 0x2028 || r == 0x2029 || r == 0xfeff || r >= 0xfffe && r <= 0xffff {
@@ -98,10 +98,10 @@ func isPrintable(text string) bool {
 	return true
 }
 
-// isAmbiguous tells whether some reader of YAML, of any version, would take
-// plain text for a number, a time, a boolean or null.
+// isAmbiguous reports whether a parser for any YAML version would read unquoted text as a number, a
+// time, a boolean or null.
 func isAmbiguous(text string) bool {
-	// Spaces of other kinds are text in quotes only.
+	// Unusual spaces count as text only inside quotes.
 	if text == "" || oddSpaceIn(text) != "" {
 		return true
 	}

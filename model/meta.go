@@ -2,8 +2,8 @@ package model
 
 import "time"
 
-// Meta is what the store, never the user, writes on a document. It is ignored
-// in input, but for the project in an export.
+// Meta holds the fields of a document that the store writes, never the user. It is ignored in
+// input, except for the project in an export.
 type Meta struct {
 	// ResourceVersion is the log index of the last change of the document. It
 	// is the value of the ETag, and may be given to ?min_index and ?since.
@@ -12,16 +12,16 @@ type Meta struct {
 	Generation uint64     `json:"generation,omitempty"`
 	CreatedAt  *time.Time `json:"created_at,omitempty"`
 	UpdatedAt  *time.Time `json:"updated_at,omitempty"`
-	// Project that the document is in; empty: the default one.
+	// Project is the document's project. Empty means the default project.
 	Project string `json:"project,omitempty"`
-	// ChangedBy is who made the present generation.
+	// ChangedBy is the author of the current generation.
 	ChangedBy
 }
 
-// ChangedBy tells whose request led to something, where that is known.
+// ChangedBy identifies the user whose request caused a change, if known.
 type ChangedBy struct {
-	// By is the principal, as token:ID or local:UID: the audit record and grants call him so.
+	// By is the principal, as token:ID or local:UID. The audit record and grants use the same name.
 	By string `json:"by,omitempty"`
-	// ByName is what people called him then, if he had a name. Others may have the same.
+	// ByName is the principal's display name at the time, if any. It need not be unique.
 	ByName string `json:"by_name,omitempty"`
 }

@@ -9,11 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// dashes are what people, and programs that improve their text, write for the "-" of a list.
+// dashes are the characters that users and autocorrection write for the "-" of a list.
 const dashes = "-\u2010\u2011\u2012\u2013\u2014\u2015\u2212\u2022*"
 
-// misspelling tells by what a name that is no field reads like one, or "". To ignore it
-// would lose what it says, and often the list that it was to begin.
+// misspelling explains how an unknown name differs from a field that it looks like, or returns "".
+// Ignoring such a name would lose its value, and often the list that it was meant to start.
 func misspelling(name string, byName map[string]int) string {
 	item := strings.TrimLeft(name, dashes)
 	if item != name {
@@ -45,8 +45,8 @@ func misspelling(name string, byName map[string]int) string {
 	return "it has typographic quotes"
 }
 
-// misspeltHint ends the sentence that a field is required: with an unknown one of the same object that
-// was probably to be it, or with nothing.
+// misspeltHint returns a suffix for the message about a required field: an unknown field of the
+// same object that is probably a typo for it, or "".
 func (b *binding) misspeltHint(required string) string {
 	at := strings.LastIndexByte(required, '.') + 1
 	for _, path := range b.unknown {
@@ -58,8 +58,8 @@ func (b *binding) misspeltHint(required string) string {
 	return ""
 }
 
-// FieldHint ends the sentence that a field of a T is not known: with the field that was probably
-// meant, or with nothing. path is as the decoder of T returns it.
+// FieldHint returns a suffix for the message about an unknown field of a T: the field that was
+// probably meant, or "". path is as the decoder of T returns it.
 func FieldHint[T any](path string) string { return fieldHint(reflect.TypeFor[T](), path) }
 
 func fieldHint(t reflect.Type, path string) string {

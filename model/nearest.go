@@ -3,13 +3,14 @@ package model
 import "strings"
 
 const (
-	// mostSlips is by how many letters a misspelt name may differ.
+	// mostSlips is the maximum number of letters by which a misspelled name may differ.
 	mostSlips = 2
-	// longestWord bounds what is compared: names come from anybody, and there may be thousands.
+	// longestWord limits the length of compared names: they are untrusted input, and there may be
+	// thousands.
 	longestWord = 64
 )
 
-// Nearest returns the candidate that was probably meant by a word that is none of them, or "".
+// Nearest returns the candidate that an unknown word probably means, or "".
 func Nearest(word string, candidates []string) string {
 	if near, distance := nearestFirst(word, candidates); len(near) > 0 && distance <= mostSlips {
 		return near[0]
@@ -17,8 +18,8 @@ func Nearest(word string, candidates []string) string {
 	return ""
 }
 
-// Suggestion ends the sentence that a word is not known: with the candidate that was probably
-// meant, or with nothing.
+// Suggestion returns a suffix for the message about an unknown word: the candidate that was
+// probably meant, or "".
 func Suggestion(word string, candidates []string) string {
 	if near := Nearest(word, candidates); near != "" {
 		return ", did you mean " + near + "?"
@@ -26,15 +27,15 @@ func Suggestion(word string, candidates []string) string {
 	return ""
 }
 
-// KnownNames lists the names that there are, for a message about a name that is not among them:
-// those that are spelt like it come first.
+// KnownNames lists the existing names for a message about an unknown word. Names with a similar
+// spelling come first.
 func KnownNames(word string, names []string) string {
 	near, _ := nearestFirst(word, names)
 	return NameList(near)
 }
 
-// nearestFirst orders names by how much they differ from a word, and otherwise leaves their
-// order. distance is that of the first.
+// nearestFirst sorts names stably by their distance from word. It also returns the distance of the
+// first name.
 func nearestFirst(word string, names []string) (ordered []string, distance int) {
 	var at [mostSlips + 2][]string
 	word = plainName(word)
@@ -52,13 +53,13 @@ func nearestFirst(word string, names []string) (ordered []string, distance int) 
 	return ordered, distance
 }
 
-// plainName is a name without what people vary: targetEnvs is target_envs.
+// plainName normalizes the style of a name, so that targetEnvs equals target_envs.
 func plainName(name string) string {
 	return strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(name))
 }
 
-// slips is the number of bytes to insert, drop or replace that lead from a to b, or
-// mostSlips+1 if there are more.
+// slips returns the edit distance between a and b in bytes (insertions, deletions and
+// replacements), capped at mostSlips+1.
 func slips(a, b string) int {
 	const far = mostSlips + 1
 	if max(len(a), len(b)) > longestWord || len(a)-len(b) > mostSlips || len(b)-len(a) > mostSlips {

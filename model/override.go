@@ -5,14 +5,13 @@ import (
 	"reflect"
 )
 
-// EnvOverride is what a deployment says of its functions for one cluster, or one environment,
-// only.
+// EnvOverride holds a deployment's function settings for a single cluster or environment.
 type EnvOverride struct {
-	// ProvisionConfig and Config are for every function: what they give takes the place of
-	// what the function says, and the rest stays.
+	// ProvisionConfig and Config apply to every function. Values set here replace the function's
+	// values; the rest are kept.
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
-	// Functions are for single ones, and count more.
+	// Functions override single functions and take precedence.
 	Functions []FunctionOverride `json:"functions,omitempty"`
 }
 
@@ -23,7 +22,7 @@ type FunctionOverride struct {
 	Config          map[string]string `json:"config,omitempty"`
 }
 
-// Apply returns functions as they are there. What it is given stays as it is.
+// Apply returns functions with the override applied. It does not modify its argument.
 func (o *EnvOverride) Apply(functions []FunctionDeploymentSpec) []FunctionDeploymentSpec {
 	changed := make([]FunctionDeploymentSpec, len(functions))
 	for i, f := range functions {
@@ -48,8 +47,8 @@ func withVariables(variables, more map[string]string) map[string]string {
 	return all
 }
 
-// with returns p with what over gives. A request is never above its limit: of the two, the one
-// that over doesn't give follows the other.
+// with returns p with the values from over applied. A request must not exceed its limit, so if over
+// sets only one of the two, the other is adjusted to match.
 func (p *ProvisionConfig) with(over *ProvisionConfig) *ProvisionConfig {
 	if over == nil || *over == (ProvisionConfig{}) {
 		return p
@@ -79,7 +78,7 @@ func give[T any](to **T, value *T) {
 	}
 }
 
-// amounts joins request and limit of a resource with those that are given for one place.
+// amounts merges the request and limit of a resource with their overrides.
 func amounts(request, limit, ownRequest, ownLimit *Quantity) (_, _ *Quantity) {
 	give(&request, ownRequest)
 	give(&limit, ownLimit)

@@ -2,13 +2,12 @@ package model
 
 // Package (OPackage) is a named set of classes and functions.
 //
-// The json tags name and order the fields. Members that are optional in input
-// and may be null are pointers; bind:"required" marks a member that must be
-// present although its zero value is legal. since names the first release that
-// plans with a member.
+// The json tags name and order the fields. Members that are optional in input and may be null are
+// pointers. bind:"required" marks a member that must be present although its zero value is legal.
+// since names the first release whose planner uses a member.
 //
-// The order of the fields is the order of the encoded document: what the store
-// must find quickly (metadata, dependencies) comes before what is long.
+// Fields are encoded in the order of declaration. Those that the store must find quickly (metadata,
+// dependencies) come before the long ones.
 type Package struct {
 	Meta
 	Name         string          `json:"name"`
@@ -18,8 +17,8 @@ type Package struct {
 	Disabled     bool            `json:"disabled,omitempty"`
 	Classes      []Class         `json:"classes"`
 	Functions    []Function      `json:"functions"`
-	// Deployments may be embedded in input. A stored package holds none: they
-	// are resources of their own.
+	// Deployments may be embedded in input. A stored package has none, because they are separate
+	// resources.
 	Deployments []Deployment `json:"deployments"`
 }
 
@@ -38,7 +37,7 @@ type Class struct {
 	Description      *string             `json:"description"`
 	StateSpec        *StateSpecification `json:"state_spec"`
 	FunctionBindings []FunctionBinding   `json:"function_bindings"`
-	// Options are for the data grid of every deployment of the class.
+	// Options configure the data grid of every deployment of the class.
 	Options map[string]string `json:"options,omitempty" since:"0.7"`
 }
 
@@ -51,7 +50,7 @@ type FunctionBinding struct {
 	Parameters     []string       `json:"parameters"`
 }
 
-// StateSpecification tells how the objects of a class keep their state.
+// StateSpecification describes how the objects of a class keep their state.
 type StateSpecification struct {
 	KeySpecs            []KeySpecification `json:"key_specs,omitempty"`
 	DefaultProvider     string             `json:"default_provider,omitempty"`
@@ -75,7 +74,7 @@ type Function struct {
 	Config          map[string]string `json:"config"`
 }
 
-// ProvisionConfig tells how a function is run.
+// ProvisionConfig describes how a function is run.
 type ProvisionConfig struct {
 	ContainerImage *string   `json:"container_image,omitempty"`
 	WasmModuleURL  *string   `json:"wasm_module_url,omitempty"`
@@ -95,7 +94,7 @@ type ProvisionConfig struct {
 // Quantity is a Kubernetes resource quantity such as 500m or 1Gi, as text.
 type Quantity string
 
-// AccessModifier says who may call a bound function. The default is AccessPublic.
+// AccessModifier controls who may call a bound function. The default is AccessPublic.
 type AccessModifier string
 
 const (
@@ -104,7 +103,7 @@ const (
 	AccessPrivate  AccessModifier = "PRIVATE"
 )
 
-// FunctionType says what a function is made of. The default is FunctionCustom.
+// FunctionType is how a function is implemented. The default is FunctionCustom.
 type FunctionType string
 
 const (

@@ -2,11 +2,9 @@ package model
 
 import "strings"
 
-// PackageOrder returns packages in an order in which they can be applied: each
-// after those of them that it depends on, and otherwise as they were given.
-// Dependencies on packages that are not among them are not its business. It
-// fails with CodeInvalid when two have one name, or when they depend on each
-// other in a circle, which the message spells out.
+// PackageOrder sorts packages so that each comes after its dependencies, and otherwise keeps their
+// order. It ignores dependencies on packages that are not in the list. It fails with CodeInvalid if
+// two packages have the same name or if there is a dependency cycle, which the message shows.
 func PackageOrder(packages []Package) ([]Package, error) {
 	o := packageOrder{
 		packages: packages,
@@ -48,9 +46,9 @@ type packageOrder struct {
 // dependencyStep is a step of the walk: a package, and which of its dependencies comes next.
 type dependencyStep struct{ at, next int }
 
-// visit appends the package at start after all it depends on. It returns the
-// names of a circle that it runs into. The way is kept in a list, since nothing
-// bounds how deep packages depend on each other.
+// visit appends the package at start after all its dependencies. If it finds a cycle, it returns
+// the names in it. It keeps the path in a list instead of recursing, since the depth of
+// dependencies is unlimited.
 func (o *packageOrder) visit(start int) (cycle []string) {
 	if o.states[start] != unvisited {
 		return nil
@@ -80,7 +78,8 @@ func (o *packageOrder) visit(start int) (cycle []string) {
 	return nil
 }
 
-// cycle names the end of the trail from the package at on, and that one again.
+// cycle returns the names on the trail from the package at to the end, followed by that package
+// again.
 func (o *packageOrder) cycle(trail []dependencyStep, at int) []string {
 	var names []string
 	for _, step := range trail {
@@ -91,10 +90,10 @@ func (o *packageOrder) cycle(trail []dependencyStep, at int) []string {
 	return append(names, o.packages[at].Name)
 }
 
-// maxShownCycle bounds how many packages of a circle a message names.
+// maxShownCycle limits how many packages of a cycle a message names.
 const maxShownCycle = 8
 
-// describeCycle writes a circle as a -> b -> a; a long one loses its middle.
+// describeCycle formats a cycle as a -> b -> a. It omits the middle of a long cycle.
 func describeCycle(names []string) string {
 	if len(names) > maxShownCycle {
 		names = append(append(names[:maxShownCycle-2:maxShownCycle-2], "..."), names[len(names)-2:]...)

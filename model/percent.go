@@ -2,10 +2,10 @@ package model
 
 import "strconv"
 
-// Requirements are given as fractions or in percent: 0.999 and 99.9 mean the same, and 1 is
-// all. They are stored as written.
+// Requirements are given as fractions or in percent: 0.999 and 99.9 mean the same, and 1 means
+// 100%. They are stored as written.
 
-// Fractions returns the requirements with all of them as fractions.
+// Fractions returns the requirements with all percentages converted to fractions.
 func (r NFRRequirements) Fractions() NFRRequirements {
 	r.Availability, r.CPUUtilizationTarget = fractionOf(r.Availability), fractionOf(r.CPUUtilizationTarget)
 	return r
@@ -15,7 +15,8 @@ func fractionOf(written *float64) *float64 {
 	if written == nil || !(*written > 1) {
 		return written
 	}
-	// By way of the text: 99.9/100 is not quite 0.999, and units are named after their content.
+	// Convert through text: 99.9/100 is not exactly 0.999, and unit ids are derived from their
+	// content.
 	fraction, err := strconv.ParseFloat(strconv.FormatFloat(*written, 'f', -1, 64)+"e-2", 64)
 	if err != nil {
 		return written // infinite, which no valid document holds

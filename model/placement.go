@@ -1,19 +1,18 @@
 package model
 
-// Placement says in which clusters a deployment may run, and which of them suit
-// it best. It narrows and orders whatever target_envs, or their absence, leaves
-// as candidates.
+// Placement controls which clusters a deployment may run in and which it prefers. It filters and
+// ranks the candidates that follow from target_envs, or from its absence.
 type Placement struct {
-	// Clusters is in how many the deployment runs when it does not name them;
-	// nil means as many as its availability needs.
+	// Clusters is the number of clusters to run in if the deployment does not name them. The
+	// default is as many as its availability requires.
 	Clusters *uint32 `json:"clusters,omitempty"`
-	// Selector are labels that a cluster must carry; Requirements say more.
+	// Selector lists labels that a cluster must have. Requirements allow more complex conditions.
 	Selector     map[string]string  `json:"selector,omitempty"`
 	Requirements []LabelRequirement `json:"requirements,omitempty"`
-	// Spread keeps clusters apart, the most important first.
+	// Spread lists constraints that keep the chosen clusters apart, the most important first.
 	Spread []SpreadConstraint `json:"spread,omitempty"`
-	// Affinity draws the deployment to clusters in which others run,
-	// AntiAffinity keeps it away from them.
+	// Affinity attracts the deployment to clusters that run certain other deployments. AntiAffinity
+	// keeps it away from such clusters.
 	Affinity     []AffinityTerm `json:"affinity,omitempty"`
 	AntiAffinity []AffinityTerm `json:"anti_affinity,omitempty"`
 	// Weights replace the weight of clusters for this deployment.
@@ -24,7 +23,7 @@ type Placement struct {
 type LabelRequirement struct {
 	Key      string        `json:"key"`
 	Operator LabelOperator `json:"operator"`
-	// Values for In and NotIn; empty for the others.
+	// Values is used by In and NotIn, and is empty for the other operators.
 	Values []string `json:"values,omitempty"`
 }
 
@@ -43,38 +42,38 @@ const (
 // zone or region for instance.
 type SpreadConstraint struct {
 	Label string `json:"label"`
-	// MaxSkew is by how many the value with most clusters may exceed the one
-	// with fewest; nil means 1.
+	// MaxSkew is the largest allowed difference in the number of clusters between any two values of
+	// the label. The default is 1.
 	MaxSkew *uint32 `json:"max_skew,omitempty"`
-	// Required: rather fewer clusters than a greater skew. Otherwise the skew is
-	// kept as small as it can be.
+	// Required means that the deployment uses fewer clusters rather than exceed the maximum skew.
+	// Otherwise the skew is kept as small as possible.
 	Required bool `json:"required,omitempty"`
 }
 
-// AffinityTerm points at other deployments: all of a class, or one. Exactly one
+// AffinityTerm selects other deployments: all deployments of a class, or a single one. Exactly one
 // of Class and Deployment is set.
 type AffinityTerm struct {
 	// Class is PACKAGE.CLASS, or a class of the deployment's own package.
 	Class string `json:"class,omitempty"`
 	// Deployment is a deployment's key.
 	Deployment string `json:"deployment,omitempty"`
-	// Required: only clusters that satisfy the term are candidates. Otherwise it
-	// counts with Weight, 1 to 100; nil means 50.
+	// Required means that only clusters that satisfy the term are candidates. Otherwise the term is
+	// a preference with Weight, from 1 to 100 (default 50).
 	Required bool    `json:"required,omitempty"`
 	Weight   *uint32 `json:"weight,omitempty"`
 }
 
-// Failover says what happens when a cluster in which a deployment runs is lost.
+// Failover configures what happens when one of a deployment's clusters is lost.
 type Failover struct {
-	// Enabled: units of a lost cluster are moved to another one.
+	// Enabled moves the units of a lost cluster to another cluster.
 	Enabled bool `json:"enabled"`
-	// Toleration is how long a cluster must have been unhealthy; nil means the
-	// policy's, 5 minutes.
+	// Toleration is how long a cluster must be unhealthy before units move. If unset, the policy's
+	// value applies (5 minutes by default).
 	Toleration *Duration `json:"toleration,omitempty"`
-	// Backups are clusters that are used, in order, in place of targets that are
-	// lost, also when the deployment is first placed. Empty: any candidate.
+	// Backups lists clusters that replace lost targets, in order, even when the deployment is first
+	// placed. If empty, any candidate is used.
 	Backups []string `json:"backups,omitempty"`
-	// Failback: go back to a target that was named when it has recovered. nil
-	// means yes. What was not asked for by name stays where it is.
+	// Failback moves units back to a named target once it has recovered. The default is true. Units
+	// never move back to a cluster that was not targeted by name.
 	Failback *bool `json:"failback,omitempty"`
 }

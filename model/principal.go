@@ -1,5 +1,5 @@
 package model
 
-// ValidPrincipal reports whether a name can be that of a principal or a group: it says who it is
-// from, and is fit to be shown.
+// ValidPrincipal reports whether name is valid for a principal or a group: it includes its issuer
+// and is safe to display.
 func ValidPrincipal(name string) bool { return validPrincipal(name) }

@@ -15,9 +15,9 @@ type step struct {
 	isIndex bool
 }
 
-// problems collects violated rules while a document is walked. It knows where
-// the walk is, so that a path is spelled out only when there is something to
-// say about it. The list is bounded; what does not fit is counted.
+// problems collects violated rules while a document is walked. It tracks the current position, so
+// that a path is formatted only when there is a problem. The list is limited; further problems are
+// only counted.
 type problems struct {
 	trail   []step
 	list    []Problem
@@ -30,7 +30,7 @@ func (ps *problems) enterIndex(index int) {
 }
 func (ps *problems) leave() { ps.trail = ps.trail[:len(ps.trail)-1] }
 
-// report adds a problem of the value the walk is at.
+// report adds a problem for the current value.
 func (ps *problems) report(format string, args ...any) {
 	if len(ps.list) >= maxProblems {
 		ps.omitted++
@@ -39,14 +39,14 @@ func (ps *problems) report(format string, args ...any) {
 	ps.list = append(ps.list, Problem{Path: ps.path(), Message: fmt.Sprintf(format, args...)})
 }
 
-// reportAt adds a problem of a member of the value the walk is at.
+// reportAt adds a problem for a member of the current value.
 func (ps *problems) reportAt(member, format string, args ...any) {
 	ps.enter(member)
 	ps.report(format, args...)
 	ps.leave()
 }
 
-// unrunnable is reportAt for a value that can be kept, but that no cluster can run.
+// unrunnable is reportAt for a value that can be stored but that no cluster can run.
 func (ps *problems) unrunnable(member, format string, args ...any) {
 	before := len(ps.list)
 	ps.reportAt(member, format, args...)
@@ -55,7 +55,7 @@ func (ps *problems) unrunnable(member, format string, args ...any) {
 	}
 }
 
-// add takes over a problem that was found elsewhere.
+// add appends a problem that was found elsewhere.
 func (ps *problems) add(p Problem) {
 	if len(ps.list) >= maxProblems {
 		ps.omitted++
@@ -67,7 +67,7 @@ func (ps *problems) add(p Problem) {
 // count is the number of problems so far, listed or not.
 func (ps *problems) count() int { return len(ps.list) + ps.omitted }
 
-// result is the list, closed with a note of what it leaves out.
+// result returns the list, followed by a note if problems were omitted.
 func (ps *problems) result() []Problem {
 	if ps.omitted == 0 {
 		return ps.list
@@ -76,7 +76,7 @@ func (ps *problems) result() []Problem {
 	return append(ps.list[:len(ps.list):len(ps.list)], note)
 }
 
-// path spells the trail: classes[0].config["odd name"].
+// path formats the trail: classes[0].config["odd name"].
 func (ps *problems) path() string {
 	var b strings.Builder
 	for _, s := range ps.trail {
@@ -91,7 +91,7 @@ func (ps *problems) path() string {
 			}
 			b.WriteString(s.name)
 		default:
-			// ASCII, as paths of unknown fields go into a header.
+			// Use ASCII, because paths of unknown fields go into a header.
 			b.WriteByte('[')
 			b.WriteString(strconv.QuoteToASCII(cut(s.name)))
 			b.WriteByte(']')
@@ -100,7 +100,7 @@ func (ps *problems) path() string {
 	return b.String()
 }
 
-// isPlainMember tells whether a member name can stand in a path as it is.
+// isPlainMember reports whether a member name can appear in a path without quotes.
 func isPlainMember(name string) bool {
 	if name == "" || len(name) > maxEcho {
 		return false
@@ -113,8 +113,7 @@ func isPlainMember(name string) bool {
 	return true
 }
 
-// echo quotes a piece of input for a message, cut to a length that cannot
-// drown it.
+// echo quotes a piece of input for a message, truncated so that it cannot dominate the message.
 func echo(text string) string { return strconv.Quote(cut(text)) }
 
 func cut(text string) string {
@@ -128,7 +127,7 @@ func cut(text string) string {
 	return text[:end] + "..."
 }
 
-// within tells whether path is ancestor itself or lies below it.
+// within reports whether path is ancestor itself or lies below it.
 func within(path, ancestor string) bool {
 	rest, found := strings.CutPrefix(path, ancestor)
 	return found && (rest == "" || ancestor == "" || rest[0] == '.' || rest[0] == '[')

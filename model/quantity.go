@@ -23,9 +23,8 @@ var quantityUnits = map[string]quantityUnit{
 
 var errQuantitySyntax = errors.New("is not a quantity such as 500m, 2 or 1Gi")
 
-// ParseQuantity reads a Kubernetes quantity (500m, 1.5, 1Gi, 1e3) and returns it
-// in thousandths, rounded away from zero. It fails for text that is no quantity
-// and for amounts whose thousandths exceed an int64.
+// ParseQuantity parses a Kubernetes quantity (500m, 1.5, 1Gi, 1e3) and returns it in thousandths,
+// rounded away from zero. It fails if the text is not a quantity or the result overflows an int64.
 func ParseQuantity(q Quantity) (milli int64, err error) {
 	if len(q) > maxQuantityLength {
 		return 0, fmt.Errorf("must be at most %d characters, got %d", maxQuantityLength, len(q))
@@ -55,8 +54,8 @@ func ParseQuantity(q Quantity) (milli int64, err error) {
 	return value.Int64(), nil
 }
 
-// smallQuantity reads the quantities that are in use, which are whole numbers with
-// a common unit, without arithmetic of arbitrary precision.
+// smallQuantity parses the usual quantities, integers with a common unit, without
+// arbitrary-precision arithmetic.
 func smallQuantity(text string) (milli int64, ok bool) {
 	const mostDigits = 9
 	end := 0
@@ -95,8 +94,8 @@ func smallQuantity(text string) (milli int64, ok bool) {
 	return milli * unit, true
 }
 
-// splitQuantity takes a quantity apart: its digits with sign and without point,
-// how many of them stand after the point, and its unit.
+// splitQuantity splits a quantity into its digits (with the sign, without the point), the number of
+// digits after the point, and its unit.
 func splitQuantity(text string) (digits string, scale int, unit quantityUnit, err error) {
 	end := strings.IndexFunc(text, func(r rune) bool { return !strings.ContainsRune("+-.0123456789", r) })
 	if end < 0 {
@@ -126,7 +125,7 @@ func quantityExponent(suffix string) (int, error) {
 	if err != nil {
 		return 0, errQuantitySyntax
 	}
-	// More would be out of range, or vanish, whatever stands before it.
+	// A larger exponent would overflow or underflow for any mantissa.
 	const most = 100
 	return int(min(max(exponent, -most), most)), nil
 }

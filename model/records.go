@@ -2,39 +2,39 @@ package model
 
 // RecordQuery selects deployment records of CRMs; empty fields select all.
 type RecordQuery struct {
-	// Cluster asks one cluster only.
+	// Cluster restricts the query to one cluster.
 	Cluster string
 	Package string
 	// Class is a class key, or PACKAGE.CLASS as CRMs write it.
 	Class string
-	// Environment is what a CRM calls its environment, or a cluster's name.
+	// Environment is a CRM's own name for its environment, or a cluster's name.
 	Environment string
-	// Status is a record's condition or phase, in any case.
+	// Status is a record's condition or phase, case-insensitive.
 	Status string
 }
 
-// RecordList is what the CRMs that answered hold, sorted by cluster and id, and
-// which clusters did not answer.
+// RecordList holds the records of the CRMs that responded, sorted by cluster and id, and lists the
+// clusters that did not respond.
 type RecordList struct {
 	Records []DeploymentRecord
 	Failed  []ClusterFailure
 }
 
-// Codes of failures of a cluster's CRM, where its answer is what was asked for.
+// Error codes for requests that need a response from a cluster's CRM and don't get a usable one.
 const (
-	// CodeClusterFailed: the CRM answered, and not with what was asked for.
+	// CodeClusterFailed: the CRM responded, but not with what was requested.
 	CodeClusterFailed Code = "cluster_failed"
 	// CodeClusterUnavailable: the CRM cannot be reached.
 	CodeClusterUnavailable Code = "cluster_unavailable"
-	// CodeClusterTimeout: the CRM did not answer in time.
+	// CodeClusterTimeout: the CRM did not respond in time.
 	CodeClusterTimeout Code = "cluster_timeout"
 )
 
-// ClusterFailure tells that a cluster's CRM did not answer a question.
+// ClusterFailure reports that a query to a cluster's CRM failed.
 type ClusterFailure struct {
 	Cluster string
-	// Code is one of the three above; Class is how the call failed, for programs:
-	// retryable, terminal and so on.
+	// Code is one of the three codes above. Class is the kind of failure, for programs: retryable,
+	// terminal and so on.
 	Code  Code
 	Class string
 	// Message is for people.
@@ -51,7 +51,7 @@ func (e *ClusterFailure) Error() string {
 	return text
 }
 
-// Unwrap gives what a client may see, see CodeOf.
+// Unwrap returns the error that a client may see; see CodeOf.
 func (e *ClusterFailure) Unwrap() error {
 	return &Error{Code: e.Code, Message: "cluster " + e.Cluster + ": " + e.Message, Err: e.Err}
 }

@@ -1,14 +1,14 @@
 package model
 
-// Replicas is how many replicas of each function a deployment wants in each cluster, where
-// the function does not say so itself: Target, or else Min, and at most Max.
+// Replicas is the desired number of replicas of each function in each cluster, unless the function
+// sets its own. The number is Target if set, otherwise Min, and at most Max.
 type Replicas struct {
 	Min    *uint32 `json:"min,omitempty"`
 	Max    *uint32 `json:"max,omitempty"`
 	Target *uint32 `json:"target,omitempty"`
 }
 
-// Least is how many there are to be at least; nil: that was not said.
+// Least returns the minimum number of replicas, or nil if none is set.
 func (r *Replicas) Least() *uint32 {
 	if r.Target != nil {
 		return r.Target

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Rollback asks for an earlier revision of a deployment.
+// Rollback is a request to roll a deployment back to an earlier revision.
 type Rollback struct {
-	// Revision to return to; 0 is the newest one that ran everywhere and differs
-	// from the present one.
+	// Revision is the target revision. 0 selects the latest one that ran in all clusters and
+	// differs from the current one.
 	Revision uint64 `json:"revision"`
 }
 
@@ -22,8 +22,8 @@ func DecodeRollback(data []byte, f Format) (Rollback, []string, error) {
 	return r, unknown, nil
 }
 
-// MarkReturn notes in a document which revision's content a rollback has put
-// there; 0 takes the note away. It leaves no empty rollout behind.
+// MarkReturn records in the document which revision a rollback restored; 0 clears the record. It
+// removes the rollout if that leaves it empty.
 func (d *Deployment) MarkReturn(revision uint64) {
 	var rollout Rollout
 	if d.Rollout != nil {
@@ -39,8 +39,8 @@ func (d *Deployment) MarkReturn(revision uint64) {
 	}
 }
 
-// AllowLoss notes in a document the plan that may lose objects; "" takes the note away.
-// It leaves no empty rollout behind.
+// AllowLoss records in the document the plan that is allowed to lose objects; "" clears the record.
+// It removes the rollout if that leaves it empty.
 func (d *Deployment) AllowLoss(plan string) {
 	var rollout Rollout
 	if d.Rollout != nil {
@@ -58,8 +58,8 @@ func (d *Deployment) AllowLoss(plan string) {
 
 const returnCause = "return to revision "
 
-// ReturnCause is the Cause of a revision that a rollback made.
+// ReturnCause returns the Cause of a revision that a rollback created.
 func ReturnCause(revision uint64) string { return fmt.Sprintf("%s%d", returnCause, revision) }
 
-// IsReturn reports whether a rollback made the revision, whoever asked for it.
+// IsReturn reports whether a rollback, manual or automatic, created the revision.
 func (r Revision) IsReturn() bool { return strings.HasPrefix(r.Cause, returnCause) }

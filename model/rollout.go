@@ -2,36 +2,35 @@ package model
 
 import "time"
 
-// Rollout says how a changed deployment reaches its clusters. Without one, all
-// clusters change at once.
+// Rollout configures how a change to a deployment reaches its clusters. If unset, all clusters
+// change at once.
 type Rollout struct {
-	// Strategy is RolloutParallel or RolloutWaves; the default is waves when any
-	// of the settings of waves is given, else parallel.
+	// Strategy is parallel or waves. The default is waves if any wave setting is present, otherwise
+	// parallel.
 	Strategy RolloutStrategy `json:"strategy,omitempty"`
-	// Wave is how many clusters change together; nil means 1.
+	// Wave is how many clusters change together. The default is 1.
 	Wave *Share `json:"wave,omitempty"`
-	// MaxUnavailable is how many clusters may be without a running unit before
-	// no further one is touched; nil means 1.
+	// MaxUnavailable is how many clusters may lack a running unit before the rollout stops changing
+	// further clusters. The default is 1.
 	MaxUnavailable *Share `json:"max_unavailable,omitempty"`
-	// Soak is how long a wave must have run before the next begins; nil means 0.
+	// Soak is how long a wave must run before the next begins. The default is 0.
 	Soak *Duration `json:"soak,omitempty"`
-	// ProgressDeadline is how long a wave may take to run before the rollout has
-	// failed; nil means 10 minutes.
+	// ProgressDeadline is how long a wave may take to start running before the rollout fails. The
+	// default is 10 minutes.
 	ProgressDeadline *Duration `json:"progress_deadline,omitempty"`
-	// OnFailure is what a failed rollout leads to; the default is pause.
+	// OnFailure is the action to take if the rollout fails. The default is pause.
 	OnFailure RolloutFailureAction `json:"on_failure,omitempty"`
-	// Paused holds the rollout where it is: units that are being changed settle,
-	// no further one is touched.
+	// Paused suspends the rollout: changes in progress finish, and no further unit is changed.
 	Paused bool `json:"paused,omitempty"`
-	// ReturnTo is the revision whose content a rollback has put here. It changes
-	// nothing but what the revision that comes of it says of itself.
+	// ReturnTo is the revision that a rollback restored. It only affects the recorded cause of the
+	// resulting revision.
 	ReturnTo uint64 `json:"return_to,omitempty"`
-	// LoseObjects names the plan that may end data grids together with the objects they
-	// hold, and the generation up to which units were there when somebody allowed that.
+	// LoseObjects names the plan that is allowed to stop data grids and lose their objects, and the
+	// latest generation that had units when a user allowed it.
 	LoseObjects string `json:"lose_objects,omitempty"`
 }
 
-// RolloutStrategy names a way through the clusters.
+// RolloutStrategy is how a rollout proceeds through the clusters.
 type RolloutStrategy string
 
 const (
@@ -39,67 +38,65 @@ const (
 	RolloutWaves    RolloutStrategy = "waves"
 )
 
-// RolloutFailureAction is what a failed rollout leads to.
+// RolloutFailureAction is the action to take if a rollout fails.
 type RolloutFailureAction string
 
 const (
-	// OnFailurePause stops and waits for a person.
+	// OnFailurePause stops and waits for a user.
 	OnFailurePause RolloutFailureAction = "pause"
-	// OnFailureRollback returns to the last good revision.
+	// OnFailureRollback rolls back to the last good revision.
 	OnFailureRollback RolloutFailureAction = "rollback"
-	// OnFailureContinue goes on with the other clusters.
+	// OnFailureContinue continues with the other clusters.
 	OnFailureContinue RolloutFailureAction = "continue"
 )
 
-// RolloutStatus is how far a rollout has come.
+// RolloutStatus is the progress of a rollout.
 type RolloutStatus struct {
 	Phase RolloutPhase `json:"phase"`
 	// Generation and Revision that are being rolled out.
 	Generation uint64 `json:"generation"`
 	Revision   uint64 `json:"revision"`
-	// Updated of Total clusters run the revision.
+	// Updated is the number of clusters that run the revision, out of Total.
 	Updated uint32 `json:"updated"`
 	Total   uint32 `json:"total"`
 	// Message is for people: what the rollout waits for or why it failed.
 	Message string `json:"message,omitempty"`
-	// Since is when the phase began, or was last seen to get on: the progress
-	// deadline counts from there.
+	// Since is when the phase began or last made progress. The progress deadline counts from this
+	// time.
 	Since time.Time `json:"since"`
 }
 
-// RolloutPhase is where a rollout is.
+// RolloutPhase is the stage of a rollout.
 type RolloutPhase string
 
 const (
 	RolloutProgressing RolloutPhase = "Progressing"
 	RolloutPaused      RolloutPhase = "Paused"
 	RolloutFailed      RolloutPhase = "Failed"
-	// RolloutRolledBack: the revision was given up. Its units are removed, or
-	// a new generation with the content of the last good revision was made.
+	// RolloutRolledBack: the revision was abandoned. Either its units are removed, or a new
+	// generation was created with the content of the last good revision.
 	RolloutRolledBack RolloutPhase = "RolledBack"
 	RolloutComplete   RolloutPhase = "Complete"
 )
 
-// PlacedCluster is a cluster in which a deployment is placed. A placement is
-// kept until something speaks against it, so it is recorded, not worked out
-// anew.
+// PlacedCluster is a cluster in which a deployment is placed. A placement is kept until there is a
+// reason to change it, so it is recorded rather than recomputed.
 type PlacedCluster struct {
 	Cluster string `json:"cluster"`
-	// NodeIDs of the data grid in this place. They move with the place: a
-	// cluster that replaces another takes over its ids, so that the others'
-	// units stay as they are.
+	// NodeIDs are the ids of the data grid's nodes in this cluster. A replacement cluster inherits
+	// them, so that the units in the other clusters need not change.
 	NodeIDs []uint64 `json:"node_ids,omitempty"`
-	// For is the target that the cluster stands in for, when it is not one.
+	// For is the target that this cluster substitutes for, if it is not a target itself.
 	For string `json:"for,omitempty"`
-	// Replaces is the cluster whose unit goes when this one's runs. Planning sets
-	// it when a place moves and otherwise keeps it; the dispatcher may clear it.
+	// Replaces is the cluster whose unit is removed once this cluster's unit is running. The
+	// planner sets it when a placement moves and otherwise keeps it; the dispatcher may clear it.
 	Replaces string `json:"replaces,omitempty"`
-	// Unfit: the place does not meet what the deployment requires. It is kept
-	// because no other cluster fits.
+	// Unfit means that the cluster does not meet the deployment's requirements. It is kept because
+	// no other cluster is eligible.
 	Unfit bool `json:"unfit,omitempty"`
-	// Wish is a digest of what the place was chosen by, Needed how many such
-	// places that needed. Both are decided anew when the wish changes, not when
-	// the health of clusters does.
+	// Wish is a digest of the criteria by which the cluster was chosen, and Needed is the number of
+	// clusters that they required. Both are recomputed when the criteria change, but not when the
+	// health of clusters changes.
 	Wish   string `json:"wish,omitempty"`
 	Needed uint32 `json:"needed,omitempty"`
 }
@@ -119,30 +116,30 @@ const (
 	AvoidDrain    = "Drain"
 )
 
-// Revision is what a deployment once asked for, with all that the answer
-// depended on: enough to ask for it again.
+// Revision is a past desired state of a deployment, with everything that its plan depended on. That
+// is enough to restore it.
 type Revision struct {
-	// Revision counts the deployment's distinct wishes, from 1.
+	// Revision counts the deployment's distinct desired states, from 1.
 	Revision      uint64 `json:"revision"`
 	DeploymentKey string `json:"deployment_key"`
 	Generation    uint64 `json:"generation"`
 	// PackageResourceVersion of the package it was planned with.
 	PackageResourceVersion uint64 `json:"package_resource_version"`
-	// Template is a digest of what its units have in common: two revisions with
-	// the same template are the same wish.
+	// Template is a digest of what the revision's units have in common. Two revisions with the same
+	// template describe the same desired state.
 	Template  string    `json:"template"`
 	CreatedAt time.Time `json:"created_at"`
-	// GoodSince is when it first ran everywhere; nil when it never did.
+	// GoodSince is when the revision first ran in all its clusters, or nil if it never did.
 	GoodSince *time.Time `json:"good_since,omitempty"`
-	// Cause says why it exists, when a rollback made it (see IsReturn), or which
-	// earlier one it is the same as.
+	// Cause notes that a rollback created the revision (see IsReturn), or names the earlier
+	// revision that it equals.
 	Cause string `json:"cause,omitempty"`
-	// Changed says what became another one with it: RevisionDeployment and so on;
-	// empty of a deployment's first, and where only planning changed.
+	// Changed is what changed in this revision: RevisionDeployment and so on. It is empty for a
+	// deployment's first revision, and if only the planning changed.
 	Changed string `json:"changed,omitempty"`
-	// RequestID is the X-Request-Id of the request that made it, where one is known.
+	// RequestID is the X-Request-Id of the request that created the revision, if known.
 	RequestID string `json:"request_id,omitempty"`
-	// ChangedBy is who changed what led to it: the deployment or its package.
+	// ChangedBy is the user whose change to the deployment or its package created the revision.
 	ChangedBy
 	// Deployment is the user's document, with the functions as they were
 	// resolved from the package.
@@ -151,15 +148,15 @@ type Revision struct {
 	Bindings []string `json:"bindings,omitempty"`
 }
 
-// What changed with a Revision.
+// Values of Revision.Changed.
 const (
 	RevisionDeployment = "deployment"
 	RevisionPackage    = "package"
 	RevisionBoth       = "deployment and package"
 )
 
-// Way returns the strategy of a rollout, that of a nil one too: what it says,
-// else waves when it has a setting of waves.
+// Way returns the rollout's strategy: the explicit one if set, otherwise waves if any wave setting
+// is present. r may be nil.
 func (r *Rollout) Way() RolloutStrategy {
 	switch {
 	case r == nil:
@@ -173,8 +170,8 @@ func (r *Rollout) Way() RolloutStrategy {
 	}
 }
 
-// FailureAction returns what a failed rollout leads to, the default for a nil
-// one.
+// FailureAction returns the action to take if the rollout fails. It returns the default if r is
+// nil.
 func (r *Rollout) FailureAction() RolloutFailureAction {
 	if r == nil || r.OnFailure == "" {
 		return OnFailurePause

@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// checker walks a document and reports every rule it breaks. The methods below
-// check one member each, of the value the walk is at.
+// checker walks a document and reports every rule it breaks. Each method below checks one member of
+// the current value.
 type checker struct{ problems }
 
 func isAlphanumeric(c byte) bool {
 	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }
 
-// name checks a name that must be addressable: one segment of a URL path
-// without escaping, and part of a storage key.
+// name checks a name that must be usable as a URL path segment without escaping, and as part of a
+// storage key.
 func (c *checker) name(member, value string) {
 	if message := nameProblem(value); message != "" {
 		c.reportAt(member, "%s", message)
 	}
 }
 
-// nameProblem says what is wrong with a name, or "".
+// nameProblem describes what is wrong with a name, or returns "".
 func nameProblem(value string) string {
 	switch {
 	case value == "":
@@ -41,8 +41,8 @@ func nameProblem(value string) string {
 	return ""
 }
 
-// environmentProblem says what is wrong with the name of an environment, which
-// becomes part of ids and DNS labels, or "".
+// environmentProblem describes what is wrong with an environment name, or returns "". The name
+// becomes part of ids and DNS labels.
 func environmentProblem(value string) string {
 	switch {
 	case value == "":
@@ -58,7 +58,7 @@ func environmentProblem(value string) string {
 	return ""
 }
 
-// line checks text of one line; empty is allowed.
+// line checks a single-line text, which may be empty.
 func (c *checker) line(member, value string) {
 	if message := lineProblem(value, MaxLineLength); message != "" {
 		c.reportAt(member, "%s", message)
@@ -71,7 +71,7 @@ func (c *checker) optionalLine(member string, value *string) {
 	}
 }
 
-// lineProblem says what is wrong with a text of one line, or "".
+// lineProblem describes what is wrong with a single-line text, or returns "".
 func lineProblem(value string, limit int) string {
 	if len(value) > limit {
 		return "must be at most " + strconv.Itoa(limit) + " bytes, got " + strconv.Itoa(len(value))
@@ -94,7 +94,7 @@ func (c *checker) text(member string, value *string) {
 	}
 }
 
-// textProblem says what is wrong with free text, or "".
+// textProblem describes what is wrong with free text, or returns "".
 func textProblem(value string) string {
 	switch {
 	case len(value) > MaxTextLength:
@@ -146,7 +146,7 @@ func (c *checker) timestamp(member string, value *string) {
 	}
 }
 
-// size checks the length of a list or map and tells whether it may be walked.
+// size checks the length of a list or map and reports whether it may be walked.
 func (c *checker) size(member string, length, limit int) bool {
 	if length > limit {
 		c.reportAt(member, "must not have more than %d items, got %d", limit, length)
@@ -155,7 +155,7 @@ func (c *checker) size(member string, length, limit int) bool {
 	return true
 }
 
-// each checks every element of a list of texts.
+// each checks every element of a list of strings.
 func (c *checker) each(member string, values []string, limit int, problem func(string) string) {
 	if len(values) == 0 || !c.size(member, len(values), limit) {
 		return
@@ -171,7 +171,7 @@ func (c *checker) each(member string, values []string, limit int, problem func(s
 	}
 }
 
-// eachOnce is each for a list in which no text may stand twice.
+// eachOnce is like each, but also rejects duplicates.
 func (c *checker) eachOnce(member string, values []string, limit int, problem func(string) string) {
 	var met seen
 	c.each(member, values, limit, func(value string) string {
@@ -185,7 +185,7 @@ func (c *checker) eachOnce(member string, values []string, limit int, problem fu
 	})
 }
 
-// textMap checks a map of texts whose keys are non-empty lines.
+// textMap checks a map of strings whose keys are non-empty lines.
 func (c *checker) textMap(member string, values map[string]string) {
 	if !c.size(member, len(values), MaxEntries) || !hasEntryProblem(values) {
 		return
@@ -199,7 +199,7 @@ func (c *checker) textMap(member string, values map[string]string) {
 	}
 }
 
-// hasEntryProblem tells whether it is worth sorting the entries.
+// hasEntryProblem reports whether any entry is invalid. Only then are the entries worth sorting.
 func hasEntryProblem(values map[string]string) bool {
 	for key, value := range values {
 		if entryProblem(key, value) != "" {
@@ -209,7 +209,7 @@ func hasEntryProblem(values map[string]string) bool {
 	return false
 }
 
-// entryProblem says what is wrong with an entry of a map of texts, or "".
+// entryProblem describes what is wrong with an entry of a map of strings, or returns "".
 func entryProblem(key, value string) string {
 	if key == "" {
 		return "the name must not be empty"
@@ -220,14 +220,13 @@ func entryProblem(key, value string) string {
 	return textProblem(value)
 }
 
-// seen finds what was met before. Mostly that is little, and looked through faster
-// than a map is made.
+// seen is a set of strings. It is usually small, so a linear search is faster than creating a map.
 type seen struct {
-	// unknown: there is more than could be looked at, so nothing is missing.
+	// unknown means that there were too many values to check, so none counts as missing.
 	unknown bool
 	count   int
 	few     [8]string
-	// many holds all once there are more than few.
+	// many holds all values once they no longer fit in few.
 	many map[string]struct{}
 }
 
@@ -239,10 +238,10 @@ func (s *seen) has(value string) bool {
 	return slices.Contains(s.few[:s.count], value)
 }
 
-// lacks tells whether value is known not to be there.
+// lacks reports whether value is known to be absent.
 func (s *seen) lacks(value string) bool { return !s.unknown && !s.has(value) }
 
-// names returns all in order.
+// names returns all values, sorted.
 func (s *seen) names() []string {
 	if s.many != nil {
 		return sortedKeys(s.many)
@@ -252,7 +251,7 @@ func (s *seen) names() []string {
 	return names
 }
 
-// add tells whether value is new.
+// add inserts value and reports whether it is new.
 func (s *seen) add(value string) bool {
 	switch {
 	case s.has(value):

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Labels are as in Kubernetes, so that those of a cluster's nodes can be taken
-// over: a key is NAME or PREFIX/NAME, a value is empty or like a NAME.
+// Labels follow the Kubernetes rules, so that the labels of a cluster's nodes can be copied: a key
+// is NAME or PREFIX/NAME, and a value is empty or has the form of a NAME.
 const (
 	maxLabelLength       = 63
 	maxLabelPrefixLength = 253
 )
 
-// labelNameProblem says what is wrong with the name part of a label's key or
-// with a value that is not empty, or "".
+// labelNameProblem describes what is wrong with the name part of a label key or with a non-empty
+// value, or returns "".
 func labelNameProblem(value string) string {
 	if len(value) > maxLabelLength {
 		return "must be at most " + strconv.Itoa(maxLabelLength) + " characters, got " + strconv.Itoa(len(value))
@@ -31,7 +31,7 @@ func labelNameProblem(value string) string {
 
 func labelValueProblem(value string) string { return labelNameProblem(value) }
 
-// labelKeyProblem says what is wrong with the key of a label, or "".
+// labelKeyProblem describes what is wrong with a label key, or returns "".
 func labelKeyProblem(key string) string {
 	prefix, name, prefixed := strings.Cut(key, "/")
 	if !prefixed {
@@ -63,8 +63,7 @@ func isDNSSubdomain(text string) bool {
 	return true
 }
 
-// labelKey checks a member that is the key of a label and tells whether it is
-// one.
+// labelKey checks a member that holds a label key and reports whether it is valid.
 func (c *checker) labelKey(member, key string) bool {
 	message := labelKeyProblem(key)
 	if key == "" {
@@ -99,8 +98,8 @@ func (c *checker) between(member string, value *uint32, lowest, highest uint32) 
 	}
 }
 
-// duration checks a duration when it is given and returns its length; ok says
-// that there is one.
+// duration checks an optional duration and returns its length. ok reports whether it is set and
+// valid.
 func (c *checker) duration(member string, d *Duration) (length time.Duration, ok bool) {
 	if d == nil {
 		return 0, false
@@ -117,7 +116,7 @@ func (c *checker) duration(member string, d *Duration) (length time.Duration, ok
 	return 0, false
 }
 
-// positiveDuration is duration for what must not be 0.
+// positiveDuration is like duration, but rejects 0.
 func (c *checker) positiveDuration(member string, d *Duration) {
 	if length, ok := c.duration(member, d); ok && length == 0 {
 		c.reportAt(member, "must be more than 0, got %s", *d)

@@ -9,11 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// What the CRM of a platform makes objects of Kubernetes from has to follow the rules that
-// hold there, or nothing ever runs and nobody says why. These are the rules; what breaks
-// them is Unrunnable.
+// The platform's CRM turns some values into Kubernetes objects. If they break the rules of
+// Kubernetes, nothing runs and no error explains why. This file checks those rules; a value that
+// breaks one is Unrunnable.
 
-// replicas checks a number that becomes one of 32 bits with a sign.
+// replicas checks a count that must fit in an int32.
 func (c *checker) replicas(member string, count *uint32) {
 	if count != nil && *count > math.MaxInt32 {
 		c.unrunnable(member, "must be at most %d, got %d", math.MaxInt32, *count)
@@ -21,13 +21,13 @@ func (c *checker) replicas(member string, count *uint32) {
 }
 
 const (
-	// mostCores is beyond any machine.
+	// mostCores is more than any machine has.
 	mostCores = 10_000
-	// leastMemory is what no process can live in, in bytes.
+	// leastMemory is in bytes. No process can run with less.
 	leastMemory = 1 << 20
 )
 
-// cpuProblem says why no cluster can give an amount of CPU, in thousandths of a core.
+// cpuProblem explains why no cluster can provide an amount of CPU, given in thousandths of a core.
 func cpuProblem(q Quantity, milli int64, _ bool) string {
 	switch digits := amountOf(q); {
 	case strings.HasSuffix(string(q), "i"):
@@ -38,7 +38,8 @@ func cpuProblem(q Quantity, milli int64, _ bool) string {
 	return ""
 }
 
-// memoryProblem says why nothing can run with an amount of memory, in thousandths of a byte.
+// memoryProblem explains why nothing can run with an amount of memory, given in thousandths of a
+// byte.
 func memoryProblem(q Quantity, milli int64, isLimit bool) string {
 	switch digits := amountOf(q); {
 	case milli == 0:
@@ -54,18 +55,18 @@ func memoryProblem(q Quantity, milli int64, isLimit bool) string {
 // amountOf is a quantity without its unit.
 func amountOf(q Quantity) string { return strings.TrimRight(string(q), "numkKMGTPEi") }
 
-// variables checks the names of environment variables. A cluster takes all printable
-// characters of ASCII but "=".
+// variables checks the names of environment variables. Clusters accept all printable ASCII
+// characters except "=".
 func (c *checker) variables(member string, variables map[string]string) {
 	for name := range variables {
-		if !isVariableName(name) && lineProblem(name, MaxNameLength) == "" { // of others textMap speaks
+		if !isVariableName(name) && lineProblem(name, MaxNameLength) == "" { // textMap reports the other problems
 			c.eachVariable(member, variables)
 			return
 		}
 	}
 }
 
-// eachVariable reports all names that are none, in order.
+// eachVariable reports all invalid names, in order.
 func (c *checker) eachVariable(member string, variables map[string]string) {
 	c.enter(member)
 	defer c.leave()
@@ -82,10 +83,10 @@ func isVariableName(name string) bool {
 			return false
 		}
 	}
-	return true // an empty one is refused as an entry of a map
+	return true // the map check rejects empty names
 }
 
-// attributes checks what becomes one text, NAME=VALUE,NAME=VALUE.
+// attributes checks a map that is joined into one string, NAME=VALUE,NAME=VALUE.
 func (c *checker) attributes(member string, attributes map[string]string) {
 	c.enter(member)
 	defer c.leave()
@@ -134,7 +135,7 @@ func (c *checker) module(address *string) {
 	}
 }
 
-// notInURL tells of characters that come into an address by mistake.
+// notInURL reports whether r is a character that gets into a URL only by mistake.
 func notInURL(r rune) bool {
 	return r <= ' ' || strings.ContainsRune(`"<>{}|\^`+"`", r) || strings.ContainsRune(typographicQuotes, r) || oddSpace(r) != "" || r == utf8.RuneError
 }

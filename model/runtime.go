@@ -2,8 +2,8 @@ package model
 
 import "time"
 
-// RuntimeState is the state of a class runtime (specification, section 2): somebody wrote it,
-// or the control plane did, for a unit that it has.
+// RuntimeState is the state of a class runtime (specification, section 2). Either a client wrote
+// it, or the control plane did for one of its units.
 type RuntimeState struct {
 	Meta
 	RuntimeObserved
@@ -16,15 +16,15 @@ type RuntimeState struct {
 	LastUpdated  *time.Time     `json:"last_updated,omitempty"`
 }
 
-// RuntimeObserved is only on runtime states that the control plane wrote. It is ignored in
+// RuntimeObserved is set only on runtime states that the control plane wrote. It is ignored in
 // input.
 type RuntimeObserved struct {
 	// Cluster that runs the unit.
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// RuntimeMetrics are the figures of a RuntimeState: CPU in cores, memory in
-// bytes, latency in milliseconds.
+// RuntimeMetrics are the metrics of a RuntimeState: CPU in cores, memory in bytes, latency in
+// milliseconds.
 type RuntimeMetrics struct {
 	CPUUsage       float64 `json:"cpu_usage"`
 	MemoryUsage    float64 `json:"memory_usage"`
@@ -33,22 +33,22 @@ type RuntimeMetrics struct {
 	AverageLatency float64 `json:"average_latency"`
 }
 
-// Valid tells whether all figures can be: none is negative, infinite or no number.
+// Valid reports whether all values are plausible: none is negative, infinite or NaN.
 func (m RuntimeMetrics) Valid() bool {
 	var c checker
 	c.runtimeMetrics(m)
 	return c.count() == 0
 }
 
-// What the control plane says of a unit's health.
+// Health values that the control plane reports for a unit.
 const (
-	// RuntimeHealthy: it runs, and its cluster says nothing against it.
+	// RuntimeHealthy: it is running, and its cluster reports no problem.
 	RuntimeHealthy = "HEALTHY"
-	// RuntimeDegraded: it runs, but a function is not ready, or less is served than was
-	// asked for.
+	// RuntimeDegraded: it is running, but a function is not ready, or it delivers less than was
+	// requested.
 	RuntimeDegraded = "DEGRADED"
 	// RuntimeUnhealthy: it is down.
 	RuntimeUnhealthy = "UNHEALTHY"
-	// RuntimeUnknown: it is on its way, or its cluster has been lost for a while.
+	// RuntimeUnknown: it is in transition, or its cluster has been lost for a while.
 	RuntimeUnknown = "UNKNOWN"
 )

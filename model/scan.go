@@ -7,13 +7,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// scanner walks a JSON text from left to right. It knows one answer to anything
-// that is wrong or unusual: it gives up, and the careful reader (jsonReader) says
-// what it is. So a scanner needs neither messages nor positions, and may refuse
-// whatever it likes; what it may not do is accept what the careful reader refuses.
+// scanner reads JSON from left to right. It gives up on any invalid or unusual input, and the
+// careful reader (jsonReader) then reports the problem. So a scanner needs neither messages nor
+// positions. It may reject any input, but it must never accept input that the careful reader
+// rejects.
 //
-// Once it has given up it stands at the end of the text, where nothing more can be
-// read: loops over it end without asking.
+// After giving up it is positioned at the end of the text, so loops over it terminate without an
+// error check.
 type scanner struct {
 	text string
 	at   int
@@ -36,7 +36,7 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// begin enters a list or an object and tells whether there is anything in it.
+// begin enters a list or an object and reports whether it has any elements.
 func (s *scanner) begin(opening, closing byte) bool {
 	if s.peek() != opening {
 		s.fail()
@@ -50,7 +50,7 @@ func (s *scanner) begin(opening, closing byte) bool {
 	return !s.gone
 }
 
-// more goes on after an element and tells whether another one follows.
+// more advances past an element and reports whether another one follows.
 func (s *scanner) more(closing byte) bool {
 	switch s.peek() {
 	case ',':
@@ -83,8 +83,8 @@ func (s *scanner) name() string {
 	return name
 }
 
-// string reads a text. One without escapes is a part of the scanner's text and
-// costs nothing.
+// string reads a string. Without escapes, the result is a substring of the input and needs no
+// allocation.
 func (s *scanner) string() string {
 	start := s.at
 	text, escaped := s.quoted()
@@ -99,8 +99,8 @@ func (s *scanner) string() string {
 	return string(plain)
 }
 
-// quoted reads a text and returns what stands between the quotes, and whether
-// that has escapes, which are not looked at.
+// quoted reads a string and returns the text between the quotes and whether it has escapes. It does
+// not check the escapes.
 func (s *scanner) quoted() (inner string, escaped bool) {
 	if s.peek() != '"' {
 		s.fail()
@@ -123,8 +123,7 @@ func (s *scanner) quoted() (inner string, escaped bool) {
 	}
 }
 
-// literal takes a literal when it comes next. What follows it is the business of
-// whoever reads on.
+// literal consumes a literal if it comes next. It does not check what follows.
 func (s *scanner) literal(text string) bool {
 	if s.peek() != text[0] || !strings.HasPrefix(s.text[s.at:], text) {
 		return false
@@ -175,12 +174,11 @@ func (s *scanner) digits() {
 	}
 }
 
-// maxSkipped bounds how deep what is skipped may nest. It is well below maxDepth,
-// so that what surrounds it need not be counted.
+// maxSkipped limits the nesting of skipped values. It is well below maxDepth, so the enclosing
+// levels need not be counted.
 const maxSkipped = 16
 
-// skip reads over a value that nobody wants; depth is that of the value in what is
-// skipped.
+// skip discards a value. depth is its nesting level within the skipped value.
 func (s *scanner) skip(depth int) {
 	if depth > maxSkipped {
 		s.fail()
@@ -213,16 +211,16 @@ const (
 	highBits = 0x8080808080808080
 )
 
-// plainEnd returns where, from start on, the first byte stands that cannot be in a
-// JSON string as it is (a quote, a backslash or a control character), or the length
-// of text. It looks at eight bytes at once.
+// plainEnd returns the index of the first byte from start on that needs escaping in a JSON string
+// (a quote, a backslash or a control character), or the length of text. It checks eight bytes at a
+// time.
 func plainEnd(text string, start int) int {
 	i := start
 	for ; i+8 <= len(text); i += 8 {
 		word := uint64(text[i]) | uint64(text[i+1])<<8 | uint64(text[i+2])<<16 | uint64(text[i+3])<<24 |
 			uint64(text[i+4])<<32 | uint64(text[i+5])<<40 | uint64(text[i+6])<<48 | uint64(text[i+7])<<56
-		// Each term sets the highest bit of the bytes it is after, and perhaps of
-		// bytes above such a one: the lowest is right.
+		// Each term sets the high bit of the matching bytes, and possibly of bytes above a match.
+		// The lowest set bit is always a true match.
 		quote, backslash := word^('"'*lowBits), word^('\\'*lowBits)
 		found := (word-' '*lowBits)&^word | (quote-lowBits)&^quote | (backslash-lowBits)&^backslash
 		if found &= highBits; found != 0 {

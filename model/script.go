@@ -7,19 +7,18 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// Script is the source of a class, and what was built of it.
+// Script is the source code of a class and its builds.
 type Script struct {
 	Meta
 	PackageName string `json:"package_name"`
 	ClassKey    string `json:"class_key"`
 	Language    string `json:"language"`
 	Source      string `json:"source"`
-	// Builds are its newest ones, the last first.
+	// Builds are the most recent builds, newest first.
 	Builds []ScriptBuild `json:"builds"`
 }
 
-// ScriptBuild is a module that was built of a script. Module is the SHA-256 of its bytes, in
-// hexadecimal.
+// ScriptBuild is a module built from a script. Module is the SHA-256 of its bytes, in hexadecimal.
 type ScriptBuild struct {
 	Module  string    `json:"module"`
 	Size    int64     `json:"size"`

@@ -12,12 +12,12 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Spaces that are none to YAML come with text that was copied from a web page, a chat or a
-// word processor. A line that is indented with them, or a name that ends with one, reads
-// like the others and means something else, so it is refused.
+// Text copied from a web page, a chat or a word processor often contains odd spaces, which YAML
+// does not treat as white space. A line indented with them, or a name that ends with one, looks
+// normal but means something else, so it is rejected.
 
-// oddSpace names a character that looks like a space, or like nothing, and is text; ""
-// for all others.
+// oddSpace describes a character that looks like a space or is invisible, but counts as text. It
+// returns "" for all other characters.
 func oddSpace(c rune) string {
 	switch {
 	case c < 0x80:
@@ -34,7 +34,7 @@ func oddSpace(c rune) string {
 	return ""
 }
 
-// oddSpaceIn names the first such character of a text.
+// oddSpaceIn describes the first odd space in text.
 func oddSpaceIn(text string) string {
 	for _, c := range text {
 		if name := oddSpace(c); name != "" {
@@ -44,9 +44,9 @@ func oddSpaceIn(text string) string {
 	return ""
 }
 
-// misplacedSpace names such a character in a text without quotes where a space would have
-// ended something: at the begin and the end, after a dash that begins a list, before the mark
-// of a comment, and after the colon of a field.
+// misplacedSpace describes an odd space in unquoted text at a position where a real space would be
+// syntax: at the start or end, after the dash of a list item, before a comment mark, or after the
+// colon of a field.
 func misplacedSpace(text string, isName bool) string {
 	if strings.IndexFunc(text, func(c rune) bool { return oddSpace(c) != "" }) < 0 {
 		return ""
@@ -69,8 +69,7 @@ type indentation struct {
 	space        string
 }
 
-// oddIndentations finds the lines of a text that begin with an odd space, after others or
-// not.
+// oddIndentations finds the lines that have an odd space in their indentation.
 func oddIndentations(text []byte) []indentation {
 	var found []indentation
 	number := 0
@@ -88,8 +87,8 @@ func oddIndentations(text []byte) []indentation {
 	return found
 }
 
-// checkIndentation refuses odd spaces that stand for indentation. In quotes and in blocks
-// of text they are text.
+// checkIndentation rejects odd spaces that are used as indentation. Inside quotes and block scalars
+// they are ordinary text.
 func checkIndentation(text []byte) error {
 	odd := oddIndentations(text)
 	if len(odd) == 0 {
@@ -100,7 +99,7 @@ func checkIndentation(text []byte) error {
 	next, inText := 0, false
 	for _, at := range odd {
 		if end > 0 && at.line > end {
-			break // the parser did not come so far
+			break // the parser did not get this far
 		}
 		for ; next < len(scalars) && isBefore(scalars[next], at); next++ {
 			inText = scalars[next].Style&quoted != 0
@@ -112,7 +111,7 @@ func checkIndentation(text []byte) error {
 	return nil
 }
 
-// isBefore tells whether a scalar begins at an indentation or before it.
+// isBefore reports whether a scalar begins at or before an indentation.
 func isBefore(y *yaml.Node, at indentation) bool {
 	return y.Line < at.line || y.Line == at.line && y.Column <= at.column
 }
@@ -144,8 +143,8 @@ func scalarsOf(text []byte) (scalars []*yaml.Node, end int) {
 	}
 }
 
-// oddSpaceHint tells of an odd space in a line at which the parser gave up, or in the one
-// before it.
+// oddSpaceHint returns a hint about an odd space in the line where the parser failed, or in the
+// line before.
 func oddSpaceHint(text []byte, line int) string {
 	number := 0
 	for one := range bytes.Lines(text) {

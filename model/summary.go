@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// DeploymentState says in one word how a deployment is, for people who look at many.
+// DeploymentState sums up the state of a deployment in one word, for lists.
 type DeploymentState string
 
 const (
-	// StateRunning: it runs as it was asked for.
+	// StateRunning: it is running as requested.
 	StateRunning DeploymentState = "running"
-	// StateMoving: it is on its way, by itself.
+	// StateMoving: it is in transition and needs no help.
 	StateMoving DeploymentState = "moving"
-	// StateDegraded: something is wrong, or waits for a person; some of it may run.
+	// StateDegraded: something is wrong or waits for a user; part of it may be running.
 	StateDegraded DeploymentState = "degraded"
-	// StateDown: nothing runs in at least one place, and nothing is on its way.
+	// StateDown: in at least one cluster nothing is running, and nothing is starting.
 	StateDown DeploymentState = "down"
-	// StateUnconfirmed: it ran when its clusters were last heard of.
+	// StateUnconfirmed: it was running when its clusters were last reachable.
 	StateUnconfirmed DeploymentState = "unconfirmed"
 )
 
@@ -26,22 +26,22 @@ const (
 type DeploymentSummary struct {
 	Key   string          `json:"key"`
 	State DeploymentState `json:"state"`
-	// Why explains the state in a sentence; empty of one that runs.
+	// Why explains the state in a sentence. It is empty for a running deployment.
 	Why         string `json:"why,omitempty"`
 	PackageName string `json:"package_name"`
 	ClassKey    string `json:"class_key"`
-	// Clusters where it is, or else where it should be.
+	// Clusters are the clusters that it is placed in or, if there are none, its targets.
 	Clusters []string `json:"clusters"`
-	// Revision that it runs, or comes to run; 0: there is none yet.
+	// Revision is the revision that is running or being rolled out; 0 means none yet.
 	Revision uint64 `json:"revision,omitempty"`
-	// Stranded: it should leave a cluster, and no other one fits.
+	// Stranded means that it should leave a cluster, but no other cluster is eligible.
 	Stranded bool `json:"stranded,omitempty"`
-	// Since is when it came into the state, as far as that is recorded.
+	// Since is when it entered the state, if that is recorded.
 	Since           *time.Time `json:"since,omitempty"`
 	ResourceVersion uint64     `json:"resource_version"`
 }
 
-// Summary sums up what a deployment reports of itself.
+// Summary summarizes the deployment's status.
 func (d *Deployment) Summary() DeploymentSummary {
 	s := DeploymentSummary{
 		Key: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Clusters: d.whereabouts(), ResourceVersion: d.ResourceVersion,
@@ -54,7 +54,8 @@ func (d *Deployment) Summary() DeploymentSummary {
 	return s
 }
 
-// whereabouts names the clusters that a deployment is placed in, or else was asked for.
+// whereabouts returns the clusters that a deployment is placed in or, if there are none, its
+// targets.
 func (d *Deployment) whereabouts() []string {
 	clusters := make([]string, 0, max(len(d.PlacedOn), len(d.TargetEnvs)))
 	for _, place := range d.PlacedOn {
@@ -67,8 +68,8 @@ func (d *Deployment) whereabouts() []string {
 	return slices.Compact(clusters)
 }
 
-// judge finds the state, the sentence that explains it, and since when it is so. What
-// matters most comes first.
+// judge returns the state, a sentence that explains it, and the time when it began. The most
+// important cases come first.
 func (d *Deployment) judge() (state DeploymentState, why string, since *time.Time) {
 	planned, dispatched := d.condition(ConditionPlanned), d.condition(ConditionDispatched)
 	ready, progressing := d.condition(ConditionReady), d.condition(ConditionProgressing)
@@ -104,15 +105,15 @@ func (d *Deployment) judge() (state DeploymentState, why string, since *time.Tim
 		return StateDegraded, lastError, ready.since()
 	case d.Condition != DeploymentRunning:
 		if reachable.Status == ConditionUnknown {
-			return StateMoving, reachable.Message, ready.since() // what it waits for can't be reached
+			return StateMoving, reachable.Message, ready.since() // it is waiting for an unreachable cluster
 		}
 		return StateMoving, firstText(hurdle(progressing), planned.Message), ready.since()
 	}
 	return StateRunning, "", ready.since()
 }
 
-// unmet says what of the wish the plan does not meet; "" when it meets all, or may as
-// soon as clusters were looked at.
+// unmet describes the part of the desired state that the plan does not meet. It returns "" if the
+// plan meets all of it, or may do so once the clusters have been probed.
 func unmet(planned Condition) string {
 	if planned.Reason == ReasonStranded || planned.Status == ConditionFalse && planned.Reason != ReasonAwaitingProbes {
 		return planned.Message
@@ -120,7 +121,7 @@ func unmet(planned Condition) string {
 	return ""
 }
 
-// hurdle is what a rollout waits for, or failed by.
+// hurdle returns what a rollout is waiting for, or why it failed.
 func hurdle(progressing Condition) string {
 	if progressing.Reason == "Complete" || progressing.Reason == ReasonNotPlanned {
 		return ""
@@ -128,7 +129,7 @@ func hurdle(progressing Condition) string {
 	return progressing.Message
 }
 
-// condition returns the condition of a type; without one it is empty.
+// condition returns the condition of the given type, or an empty one.
 func (d *Deployment) condition(kind string) Condition {
 	for _, c := range d.Conditions {
 		if c.Type == kind {

@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// IndexTerms returns the terms by which a stored package is found: sorted, each
-// once.
+// IndexTerms returns the terms under which a stored package is indexed, sorted and without
+// duplicates.
 func (p Package) IndexTerms() (tags, dependencies, classes []string) {
 	classes = make([]string, len(p.Classes))
 	for i := range p.Classes {
@@ -13,8 +13,7 @@ func (p Package) IndexTerms() (tags, dependencies, classes []string) {
 	return sortedUnique(p.Metadata.Tags), sortedUnique(p.Dependencies), slices.Compact(classes)
 }
 
-// Environments returns the explicit targets of the deployment: sorted, each
-// once.
+// Environments returns the explicit targets of the deployment, sorted and without duplicates.
 func (d Deployment) Environments() []string { return sortedUnique(d.TargetEnvs) }
 
 func sortedUnique(values []string) []string {

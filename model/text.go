@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Counted is a number with what it counts: 1 unit, 2 units.
+// Counted formats a number with its noun: 1 unit, 2 units.
 func Counted(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -14,7 +14,7 @@ func Counted(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun + "s"
 }
 
-// NameList lists names for people, who stop reading at some point.
+// NameList formats names for a message and shortens a long list.
 func NameList(names []string) string {
 	const enough = 10
 	if len(names) > enough {

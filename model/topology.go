@@ -5,11 +5,11 @@ package model
 type TopologySnapshot struct {
 	Nodes []TopologyNode `json:"nodes"`
 	Edges []TopologyEdge `json:"edges"`
-	// Timestamp is nil when its source tells none.
+	// Timestamp is nil if the source reports none.
 	Timestamp *TopologyTime `json:"timestamp"`
 }
 
-// TopologyNode is one thing of a topology.
+// TopologyNode is a node of the topology graph.
 type TopologyNode struct {
 	ID string `json:"id"`
 	// NodeType is package, class, function or environment; a CRM adds its own.
@@ -27,7 +27,7 @@ type TopologyEdge struct {
 	Metadata map[string]string `json:"metadata"`
 }
 
-// TopologyTime is a time as the protocol of the CRMs writes it.
+// TopologyTime is a time in the format of the CRM protocol.
 type TopologyTime struct {
 	Seconds int64 `json:"seconds"`
 	Nanos   int32 `json:"nanos"`

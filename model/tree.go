@@ -2,9 +2,9 @@ package model
 
 import "math"
 
-// A document, in JSON or YAML, is first read into a tree of nodes. The tree
-// keeps what the binder needs to judge and name every value: all members in
-// order, duplicates included, and the text of scalars as it was written.
+// A JSON or YAML document is first read into a tree of nodes. The tree keeps what the binder needs
+// to check and describe every value: all members in order, including duplicates, and the original
+// text of scalars.
 
 type nodeKind uint8
 
@@ -20,14 +20,13 @@ const (
 // node is one value of a document.
 type node struct {
 	kind nodeKind
-	// plain marks a YAML scalar without quotes or tag. Where text is wanted it
-	// is taken as written, whatever it looks like.
+	// plain marks a YAML scalar without quotes or tag. Where a string is expected, it is accepted
+	// as written, whatever it looks like.
 	plain bool
-	// column and line, both from 1, are where the value begins. A column beyond the
-	// range is 0.
+	// column and line are the 1-based start of the value. column is 0 if it would overflow.
 	column uint16
 	line   int32
-	// text is the content of a text, or a number, boolean or null as written.
+	// text is the content of a string, or a number, boolean or null as written.
 	text string
 	// items are the elements of a list or the values of an object, whose names
 	// are in names.
@@ -59,7 +58,7 @@ func (n *node) at(line, column int) {
 	}
 }
 
-// has tells whether an object has a member.
+// has reports whether an object has a member.
 func (n *node) has(name string) bool {
 	for _, have := range n.names {
 		if have == name {
@@ -69,7 +68,7 @@ func (n *node) has(name string) bool {
 	return false
 }
 
-// budget bounds what the reading of one document may use.
+// budget limits the resources used to read one document.
 type budget struct {
 	values int
 	bytes  int
@@ -90,7 +89,7 @@ func (b *budget) spend(length int) error {
 	return nil
 }
 
-// nest checks the depth of a list or object: itself and those around it.
+// nest checks the depth of a list or object, which counts the value itself and those around it.
 func nest(depth int) error {
 	if depth > maxDepth {
 		return Errorf(CodeInvalid, "nested deeper than %d levels", maxDepth)

@@ -2,9 +2,8 @@ package model
 
 import "time"
 
-// DeploymentUnit is what one CRM is asked to run: one deployment in one
-// cluster. Its ID is a function of deployment, cluster and content, so the
-// same wish always has the same id.
+// DeploymentUnit is what one CRM is asked to run: one deployment in one cluster. Its ID is a
+// function of deployment, cluster and content, so the same desired state always has the same id.
 type DeploymentUnit struct {
 	ID               string                   `json:"id"`
 	DeploymentKey    string                   `json:"deployment_key"`
@@ -22,12 +21,12 @@ type DeploymentUnit struct {
 	// Volume is nil where the data grid keeps its objects in memory.
 	Volume *UnitVolume `json:"volume,omitempty"`
 
-	// StandsFor is the id that a new unit with this content would have; empty: the
-	// unit's own. It is another one where the unit was changed in place.
+	// StandsFor is the id that a new unit with this content would have. Empty means the unit's own
+	// id. The two differ if the unit was changed in place.
 	StandsFor string `json:"-"`
 }
 
-// Content names what the unit is to run: the same name for the same content.
+// Content identifies what the unit should run. Equal content gives an equal result.
 func (u DeploymentUnit) Content() string {
 	if u.StandsFor != "" {
 		return u.StandsFor
@@ -35,8 +34,8 @@ func (u DeploymentUnit) Content() string {
 	return u.ID
 }
 
-// UnitODGM is the object data grid of a unit: the deployment's wishes, and what
-// planning made of them.
+// UnitODGM is the object data grid of a unit: the deployment's settings and the values that the
+// planner derived from them.
 type UnitODGM struct {
 	Collections    []string            `json:"collections"`
 	PartitionCount *uint32             `json:"partition_count,omitempty"`
@@ -44,21 +43,20 @@ type UnitODGM struct {
 	ShardType      *string             `json:"shard_type,omitempty"`
 	Log            *string             `json:"log,omitempty"`
 	EnvNodeIDs     map[string][]uint64 `json:"env_node_ids"`
-	// NodeID is this unit's own: the first of its environment's.
+	// NodeID is this unit's own node id: the first id of its environment.
 	NodeID uint64 `json:"odgm_node_id"`
 	// CollectionAssignments are, for each collection, its partitions in order.
 	CollectionAssignments map[string][]ShardAssignment `json:"collection_assignments,omitempty"`
 	// Invocations are the routes of the class's functions by binding name; nil
 	// when the class has no bindings.
 	Invocations map[string]FunctionRoute `json:"invocations,omitempty"`
-	// Options are those of the class with those of the deployment over them.
+	// Options are the class's options, overridden by the deployment's.
 	Options   map[string]string `json:"options,omitempty"`
 	ZenohMode *string           `json:"zenoh_mode,omitempty"`
 }
 
-// ShardAssignment says which data grid nodes hold one partition: Replica are
-// their ids, Shards the ids of their shards in the same order, Primary the first
-// of those.
+// ShardAssignment lists the data grid nodes that hold one partition. Replica holds their ids,
+// Shards the ids of their shards in the same order, and Primary the first of the shard ids.
 type ShardAssignment struct {
 	Primary uint64   `json:"primary"`
 	Replica []uint64 `json:"replica"`
@@ -71,7 +69,7 @@ type FunctionRoute struct {
 	Stateless   bool   `json:"stateless"`
 }
 
-// UnitPhase is where a unit is on its way.
+// UnitPhase is a unit's stage in its life cycle.
 type UnitPhase string
 
 const (
@@ -81,9 +79,9 @@ const (
 	UnitDeploying UnitPhase = "DEPLOYING"
 	// UnitRunning: the CRM reports it running.
 	UnitRunning UnitPhase = "RUNNING"
-	// UnitDown: the CRM reports it down, or refused it for good.
+	// UnitDown: the CRM reports it down, or rejected it permanently.
 	UnitDown UnitPhase = "DOWN"
-	// UnitDeleting: not wanted any more; removal not yet confirmed.
+	// UnitDeleting: no longer desired; removal is not confirmed yet.
 	UnitDeleting UnitPhase = "DELETING"
 )
 
@@ -96,42 +94,42 @@ type UnitStatus struct {
 	Cluster       string    `json:"cluster"`
 	Generation    uint64    `json:"generation"`
 	Phase         UnitPhase `json:"phase"`
-	// CRMID is the id by which the CRM knows the unit; empty until it answered.
+	// CRMID is the id by which the CRM knows the unit. It is empty until the CRM has responded.
 	CRMID              string    `json:"crm_id,omitempty"`
 	Message            string    `json:"message,omitempty"`
 	LastError          string    `json:"last_error,omitempty"`
 	Attempts           uint32    `json:"attempts,omitempty"`
 	LastTransitionTime time.Time `json:"last_transition_time"`
-	// NextRetryAt is when the call that failed last is made again; nil when none
-	// failed.
+	// NextRetryAt is when the last failed call is retried, or nil if none failed.
 	NextRetryAt *time.Time `json:"next_retry_at,omitempty"`
 	// Revision of the deployment that the unit belongs to.
 	Revision uint64 `json:"revision,omitempty"`
 
-	// StandsFor names the content that is wanted of the unit, as in DeploymentUnit.
+	// StandsFor identifies the desired content of the unit, as in DeploymentUnit.
 	StandsFor string `json:"stands_for,omitempty"`
-	// Runs names the content that the unit had before StandsFor was wanted, until
-	// its cluster has taken the change; empty: no change is under way.
+	// Runs identifies the unit's previous content until its cluster has accepted the change to
+	// StandsFor. It is empty if no change is in progress.
 	Runs string `json:"runs,omitempty"`
-	// Grid is a digest of what the unit's data grid was made with: only a unit with
-	// the same one can take its place without a new data grid. Empty: not known.
+	// Grid is a digest of the settings that the unit's data grid was created with. Only a unit with
+	// the same digest can replace this one without a new data grid. Empty means unknown.
 	Grid string `json:"grid,omitempty"`
 	// Stateful: the data grid holds objects.
 	Stateful bool `json:"stateful,omitempty"`
-	// Copies: the data grid copies its objects to those of the deployment's other units.
+	// Copies: the data grid replicates its objects to the data grids of the deployment's other
+	// units.
 	Copies bool `json:"copies,omitempty"`
-	// Volume is where the data grid keeps its objects; nil: in memory.
+	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *UnitVolume `json:"volume,omitempty"`
-	// Served: the unit ran at some time, so there may be objects in its data grid.
+	// Served: the unit has run at some point, so its data grid may hold objects.
 	Served bool `json:"served,omitempty"`
-	// GridPod names the process of the data grid when the unit was last seen to run;
-	// another name means that the data grid began anew. Empty: nobody can tell.
+	// GridPod identifies the data grid's process when the unit was last seen running. A different
+	// value means that the data grid restarted. Empty means unknown.
 	GridPod string `json:"grid_pod,omitempty"`
-	// Adoption is empty for all units but those that are still being taken over.
+	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }
 
-// Content names what is wanted of the unit: the same name for the same content.
+// Content identifies the desired content of the unit. Equal content gives an equal result.
 func (u UnitStatus) Content() string {
 	if u.StandsFor != "" {
 		return u.StandsFor

@@ -43,7 +43,7 @@ func (c *checker) clusters(clusters []Cluster) {
 	}
 }
 
-// Bounds of the calls to one CRM.
+// Limits on the calls to one CRM.
 const (
 	maxRetryAttempts  = 100
 	maxCallsInFlight  = 10_000
@@ -87,8 +87,8 @@ func (c *checker) clusterName(member, value string) {
 	}
 }
 
-// baseURLProblem says what is wrong with the address of a CRM, or "". Messages
-// do not repeat what may hold a password.
+// baseURLProblem describes what is wrong with the address of a CRM, or returns "". The messages
+// never quote text that may hold a password.
 func baseURLProblem(text string) string {
 	if text == "" {
 		return "is required"
@@ -134,7 +134,7 @@ func (c *checker) clusterAuth(auth *ClusterAuth) {
 	}
 }
 
-// namespaceForm is that of a DNS label, as Kubernetes wants it.
+// namespaceForm matches a DNS label, as Kubernetes requires.
 var namespaceForm = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // clusterKubernetes checks what is sent to an API server, or looked up in a kubeconfig.
@@ -164,14 +164,14 @@ func (c *checker) clusterTLS(t *ClusterTLS) {
 	c.line("server_name", t.ServerName)
 }
 
-// certificatesProblem says what is wrong with a PEM text of certificates, or "".
-// Whatever else such a file may hold, a private key above all, has no place in a
-// replicated document; the message does not repeat it.
+// certificatesProblem describes what is wrong with PEM-encoded certificates, or returns "". Any
+// other content, above all a private key, must not get into a replicated document, and the message
+// does not quote it.
 func certificatesProblem(text string) string {
 	if message := textProblem(text); message != "" {
 		return message
 	}
-	rest := []byte(strings.ReplaceAll(text, byteOrderMark, "")) // which would hide the first from the parser
+	rest := []byte(strings.ReplaceAll(text, byteOrderMark, "")) // a byte order mark would hide the first certificate from the parser
 	for count := 0; ; count++ {
 		var block *pem.Block
 		block, rest = pem.Decode(rest)

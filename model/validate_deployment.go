@@ -1,8 +1,7 @@
 package model
 
-// Validate returns every rule that the deployment breaks by itself. That its
-// package and class exist is decided when the change is committed. Call
-// SetDefaults first.
+// Validate returns every rule that the deployment breaks by itself. Whether its package and class
+// exist is checked when the change is committed. Call SetDefaults first.
 func (d *Deployment) Validate() []Problem {
 	found := d.check()
 	return found.result()

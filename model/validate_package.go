@@ -2,9 +2,8 @@ package model
 
 import "math"
 
-// Validate returns every rule that the package breaks by itself. What takes
-// other documents to decide (dependencies exist, no cycle) is decided when the
-// change is committed. Call SetDefaults first.
+// Validate returns every rule that the package breaks by itself. Rules that involve other documents
+// (dependencies exist, no cycle) are checked when the change is committed. Call SetDefaults first.
 func (p *Package) Validate() []Problem {
 	found := p.check()
 	return found.result()
@@ -80,7 +79,7 @@ func (c *checker) function(f *Function, keys *seen) {
 	c.variables("config", f.Config)
 }
 
-// uniqueName checks a name that no sibling may have.
+// uniqueName checks a name that must be unique among its siblings.
 func (c *checker) uniqueName(member, value string, siblings *seen) {
 	if message := nameProblem(value); message != "" {
 		c.reportAt(member, "%s", message)
@@ -89,7 +88,7 @@ func (c *checker) uniqueName(member, value string, siblings *seen) {
 	}
 }
 
-// provision checks the provision_config of the value the walk is at.
+// provision checks the provision_config of the current value.
 func (c *checker) provision(config *ProvisionConfig) {
 	if config == nil {
 		return
@@ -113,8 +112,8 @@ func (c *checker) provision(config *ProvisionConfig) {
 	}
 }
 
-// resource checks request and limit of one resource. problem says why no cluster can give
-// an amount, or "".
+// resource checks the request and limit of one resource. problem explains why no cluster can
+// provide an amount, or returns "".
 func (c *checker) resource(requestMember, limitMember string, request, limit *Quantity, problem func(q Quantity, milli int64, isLimit bool) string) {
 	asked, askedOK := c.quantity(requestMember, request)
 	most, mostOK := c.quantity(limitMember, limit)
@@ -224,8 +223,8 @@ func (c *checker) boundFunction(key string, functions *seen) {
 	}
 }
 
-// notDefined reports the name of a class or function that the package doesn't have. There may be
-// thousands of such problems, and of names: the first problems list what there is.
+// notDefined reports a class or function name that the package doesn't define. There may be
+// thousands of such problems and names, so only the first problems list the known names.
 func (c *checker) notDefined(member, noun, name string, defined *seen) {
 	const enough = 10
 	known := ""

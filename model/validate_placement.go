@@ -58,7 +58,7 @@ func (c *checker) spread(constraints []SpreadConstraint) {
 	}
 }
 
-// affinity checks the terms of one direction. own is the deployment's key.
+// affinity checks the terms of either affinity or anti-affinity. own is the deployment's key.
 func (c *checker) affinity(member string, terms []AffinityTerm, own string) {
 	if !c.size(member, len(terms), MaxLabels) {
 		return
@@ -85,8 +85,8 @@ func (c *checker) affinity(member string, terms []AffinityTerm, own string) {
 	}
 }
 
-// qualifiedClass checks CLASS or PACKAGE.CLASS. Both names may hold dots, so
-// what it is made of does not show.
+// qualifiedClass checks CLASS or PACKAGE.CLASS. Both names may contain dots, so the value cannot be
+// split into its parts.
 func (c *checker) qualifiedClass(member, value string) {
 	if len(value) > maxQualifiedLength {
 		c.reportAt(member, "must be at most %d characters, got %d", maxQualifiedLength, len(value))

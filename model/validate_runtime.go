@@ -32,7 +32,7 @@ func (c *checker) runtimeMetrics(m RuntimeMetrics) {
 	c.amount("average_latency", m.AverageLatency)
 }
 
-// reference checks a required name that somebody else chose.
+// reference checks a required name that another system chose.
 func (c *checker) reference(member, value string) {
 	switch {
 	case value == "":

@@ -7,16 +7,17 @@ import (
 
 // VolumeSpec describes the volume of a class with state_spec.persistent.
 type VolumeSpec struct {
-	// Size is the least size; nil: 10Gi for a new claim. A claim grows and never shrinks.
+	// Size is the minimum size. The default for a new claim is 10Gi. A claim can grow but never
+	// shrinks.
 	Size *Quantity `json:"size,omitempty"`
-	// StorageClass is nil for the default of the cluster.
+	// StorageClass is the claim's storage class. If unset, the cluster's default is used.
 	StorageClass *string `json:"storage_class,omitempty"`
 }
 
-// VolumeMount is where a data grid has its volume.
+// VolumeMount is the path at which a data grid mounts its volume.
 const VolumeMount = "/data"
 
-// UnitVolume says where on disk the data grid of a unit keeps its objects.
+// UnitVolume describes where on disk the data grid of a unit keeps its objects.
 type UnitVolume struct {
 	// Claim is a PersistentVolumeClaim in the CRM's namespace. It outlives unit and deployment.
 	Claim string `json:"claim"`
@@ -28,19 +29,19 @@ type UnitVolume struct {
 	Request *VolumeSpec `json:"request,omitempty"`
 }
 
-// Covers tells whether a data grid with v finds every object that one with old has written.
-// Either may be nil, for memory.
+// Covers reports whether a data grid using v finds every object that a data grid using old has
+// written. Either may be nil, which means memory.
 func (v *UnitVolume) Covers(old *UnitVolume) bool {
 	return v != nil && old != nil && v.Claim == old.Claim && v.Path == old.Path && v.Partitions >= old.Partitions &&
 		!slices.ContainsFunc(old.Collections, func(name string) bool { return !slices.Contains(v.Collections, name) })
 }
 
-// SeveralClusters tells whether the deployment explicitly asks for more than one cluster.
+// SeveralClusters reports whether the deployment explicitly asks for more than one cluster.
 func (d *Deployment) SeveralClusters() bool {
 	return len(d.TargetEnvs) > 1 || d.Placement != nil && d.Placement.Clusters != nil && *d.Placement.Clusters > 1
 }
 
-// Persistent returns the condition of that type; without one it is empty.
+// Persistent returns the Persistent condition, or an empty one.
 func (d *Deployment) Persistent() Condition { return d.condition(ConditionPersistent) }
 
 // Collections are the names under which the gateway finds the deployment's objects.

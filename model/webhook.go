@@ -2,30 +2,30 @@ package model
 
 import "time"
 
-// WebhookStatus tells how a webhook does. Its counts begin anew with each leader.
+// WebhookStatus is the delivery status of a webhook. Its counters reset when the leader changes.
 type WebhookStatus struct {
 	Name string `json:"name"`
-	// Target is the scheme and host that events are posted to: the rest may be secret.
+	// Target is the scheme and host that events are posted to. The rest of the URL may be secret.
 	Target string `json:"target"`
-	// Delivered counts events that the receiver took, Failed attempts that came to nothing, and
-	// Lost the events that had made room for newer ones before it took them.
+	// Delivered counts the events that the receiver accepted, and Failed counts failed attempts.
+	// Lost counts the events that were dropped for newer ones before delivery.
 	Delivered uint64 `json:"delivered"`
 	Failed    uint64 `json:"failed"`
 	Lost      uint64 `json:"lost"`
-	// LastDelivered is when the receiver took the last one.
+	// LastDelivered is when the receiver last accepted an event.
 	LastDelivered *time.Time `json:"last_delivered,omitempty"`
-	// WaitingSince is the time of the oldest event that it has not taken; absent: there is none.
+	// WaitingSince is the time of the oldest undelivered event, if there is one.
 	WaitingSince *time.Time `json:"waiting_since,omitempty"`
-	// Error is why, and NextAttempt when it is tried again.
+	// Error is why delivery failed, and NextAttempt is the time of the next retry.
 	Error       string     `json:"error,omitempty"`
 	NextAttempt *time.Time `json:"next_attempt,omitempty"`
 }
 
-// WebhookTest is what came of an event that was sent as a test.
+// WebhookTest is the result of sending a test event.
 type WebhookTest struct {
 	Name   string `json:"name"`
 	Target string `json:"target"`
-	// Delivered: the receiver took it. Error says why not.
+	// Delivered means that the receiver accepted the event. Otherwise Error gives the reason.
 	Delivered  bool   `json:"delivered"`
 	Error      string `json:"error,omitempty"`
 	DurationMS int64  `json:"duration_ms"`

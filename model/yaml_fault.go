@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// faultPosition is where the parser gave up; 0: it does not tell.
+// faultPosition returns where the parser failed, or 0 if the error has no position.
 func faultPosition(err error) (line, column int) {
 	var fault *yaml.LoadError
 	if errors.As(err, &fault) {
@@ -18,7 +18,7 @@ func faultPosition(err error) (line, column int) {
 	return 0, 0
 }
 
-// explain words an error of the parser.
+// explain converts a parser error into a readable one.
 func (r *yamlReader) explain(err error) error {
 	if r.asJSON != nil {
 		return r.asJSON
@@ -26,8 +26,8 @@ func (r *yamlReader) explain(err error) error {
 	return Errorf(CodeInvalid, "malformed YAML: %s", YAMLFault(r.text, err))
 }
 
-// YAMLFault words an error of the YAML parser about a text: where it is, and what is mostly
-// behind it. It shows no more of the text than the character at which the parser gave up.
+// YAMLFault describes an error of the YAML parser: its position in text and its most likely cause.
+// It quotes only the character at which the parser failed.
 func YAMLFault(text []byte, err error) string {
 	var fault *yaml.LoadError
 	if !errors.As(err, &fault) {
@@ -35,7 +35,7 @@ func YAMLFault(text []byte, err error) string {
 	}
 	line, column := faultPosition(err)
 	message := fault.Message
-	if line == 0 { // a character that cannot stand anywhere
+	if line == 0 { // a character that is not allowed anywhere
 		at := bytes.IndexFunc(text, isControl)
 		if at < 0 {
 			return message
@@ -65,7 +65,7 @@ func isControl(c rune) bool {
 	return c < ' ' && c != '\t' && c != '\n' && c != '\r' || c == 0xfffe || c == 0xffff
 }
 
-// textFrom is a text from a line on, counted from 1.
+// textFrom returns text from the given 1-based line on.
 func textFrom(text []byte, line int) []byte {
 	for ; line > 1; line-- {
 		_, text, _ = bytes.Cut(text, []byte{'\n'})
@@ -73,15 +73,16 @@ func textFrom(text []byte, line int) []byte {
 	return text
 }
 
-// restOfLine is a line from a column on, with line and column as positionOf tells them.
+// restOfLine returns a line from the given column on. line and column are as positionOf returns
+// them.
 func restOfLine(text []byte, line, column int) string {
 	one, _, _ := bytes.Cut(textFrom(text, line), []byte{'\n'})
 	rest := []rune(strings.TrimRight(string(one), "\r"))
 	return string(rest[min(max(column-1, 0), len(rest)):])
 }
 
-// faultHint says what to do about a fault, or "" where the parser's words suffice. rest is
-// what stands where it gave up.
+// faultHint suggests a fix for a syntax error, or returns "" if the parser's message is clear
+// enough. rest is the text at which the parser failed.
 func faultHint(message, rest string) string {
 	switch {
 	case strings.HasPrefix(rest, "\t"), strings.Contains(message, "tab character"):
@@ -102,7 +103,7 @@ func faultHint(message, rest string) string {
 	return ""
 }
 
-// quoteHint says what to do with a text that begins with a character that means something.
+// quoteHint suggests a fix for a string that begins with a special character.
 func quoteHint(first string) string {
 	return fmt.Sprintf("a text that begins with %q must be in quotes", first)
 }

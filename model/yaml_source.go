@@ -10,20 +10,20 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// The parser of YAML knows version 1.1, and of 1.2 most. What it lacks is written in
-// another way before it reads a text, and put back into what it has read.
+// The YAML parser supports version 1.1 and most of 1.2. Unsupported syntax is replaced with
+// stand-ins before parsing and restored in the result.
 
 // yamlSource is a text that the parser can read.
 type yamlSource struct {
 	text []byte
-	// breaks and halves tell what has a stand-in: characters that end a line in YAML 1.1
-	// only, and escapes of half a character, of which JSON makes those beyond U+FFFF.
+	// breaks and halves record which stand-ins are in use. breaks is for characters that end a line
+	// only in YAML 1.1. halves is for escaped surrogate halves, which JSON uses for characters
+	// beyond U+FFFF.
 	breaks, halves bool
 }
 
-// What stands for halves are characters of the first private area, from firstHalf on; what
-// stands for breaks comes after them. A text that has such characters of its own gets no
-// stand-ins.
+// The stand-ins for halves are characters of the first private use area, starting at firstHalf; the
+// stand-ins for breaks follow them. A text that already contains such characters gets no stand-ins.
 const (
 	firstHalf     = 0xd800
 	firstStandIn  = 0xe000
@@ -36,7 +36,7 @@ var (
 
 	halfEscape    = regexp.MustCompile(`\\u(?:d[89a-f]|D[89A-F])[0-9A-Fa-f]{2}`)
 	standInEscape = regexp.MustCompile(`\\u[eE][0-7][0-9A-Fa-f]{2}`)
-	// takenEscape finds escapes that could be taken for stand-ins afterwards.
+	// takenEscape finds escapes that could later be mistaken for stand-ins.
 	takenEscape = regexp.MustCompile(`(?i)\\u(?:e[0-8]|005c)|\\U0000(?:e[0-8]|005c)|\\x5c`)
 	privateUse  = regexp.MustCompile(`[\x{E000}-\x{E802}]`)
 )
@@ -60,8 +60,8 @@ func newYAMLSource(text []byte) yamlSource {
 	return t
 }
 
-// replaceDigits replaces the first two digits of an escape. It keeps its length, and with the
-// case of the first digit that of the second.
+// replaceDigits replaces the first two digits of an escape. It preserves the length, and encodes
+// the case of the second digit in the case of the first.
 func replaceDigits(escape []byte, first, second, firstNew, secondNew string) []byte {
 	upper := escape[2] == first[1]
 	at := strings.IndexByte(second, lowerByte(escape[3]))
@@ -82,8 +82,8 @@ func lowerByte(c byte) byte {
 	return c
 }
 
-// original puts the characters that had stand-ins back into a scalar; ok is false for half
-// of a character.
+// original replaces the stand-ins in a scalar with the original characters. ok is false if a
+// surrogate half is unpaired.
 func (t *yamlSource) original(y *yaml.Node) (value string, ok bool) {
 	value = y.Value
 	if t.breaks {
@@ -97,13 +97,13 @@ func (t *yamlSource) original(y *yaml.Node) (value string, ok bool) {
 			return "", false
 		}
 	}
-	// Where text is not in double quotes an escape is none, and stays as it was written.
+	// Outside double quotes an escape is ordinary text and stays as written.
 	return standInEscape.ReplaceAllStringFunc(value, func(escape string) string {
 		return string(replaceDigits([]byte(escape), "eE", "01234567", "dD", "89abcdef"))
 	}), true
 }
 
-// joinHalves makes characters of pairs of stand-ins for halves.
+// joinHalves combines pairs of stand-ins for surrogate halves into characters.
 func joinHalves(text string) (string, bool) {
 	if !strings.ContainsFunc(text, isHalf) {
 		return text, true
@@ -133,14 +133,14 @@ func joinHalves(text string) (string, bool) {
 
 func isHalf(c rune) bool { return firstStandIn <= c && c < firstStandIn+0x800 }
 
-// acceptVersion makes %YAML 1.2, and later ones of the same kind, one that the parser
-// takes: it warns of none and refuses all but 1.1.
+// acceptVersion rewrites a %YAML directive for 1.2 or a later 1.x so that the parser accepts it.
+// The parser rejects every version but 1.1 instead of warning.
 func acceptVersion(text []byte) []byte {
 	if !bytes.Contains(text, []byte("%YAML")) {
 		return text
 	}
 	lines := bytes.SplitAfter(text, []byte("\n"))
-	// A directive stands before a document only, with others and comments.
+	// A directive can only appear before a document, among other directives and comments.
 	before := true
 	for i, line := range lines {
 		trimmed := bytes.TrimSpace(line)

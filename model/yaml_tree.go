@@ -8,23 +8,23 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Tree is a value of a YAML text as it was written. It is for settings and other files that
-// have rules of their own; documents are decoded by DecodePackage and its like.
+// Tree is a YAML value as it was written. It is for settings and other files that have their own
+// rules; documents are decoded by DecodePackage and similar functions.
 type Tree struct {
 	Kind TreeKind
-	// Text is that of a scalar.
+	// Text is the text of a scalar.
 	Text string
-	// Plain: the scalar is without quotes; Null: it says nothing, and Text may be a comment that
-	// stands in its place; Merge: it is the name <<, which brings in what another section has.
+	// Plain marks an unquoted scalar. Null marks an empty value; Text may then hold a comment that
+	// stands in its place. Merge marks the key <<, which merges in another section.
 	Plain, Null, Merge bool
-	// Line is where the value begins, from 1; 0: it has no place.
+	// Line is the 1-based line where the value begins, or 0 if it has no position.
 	Line int
-	// Content are the items of a list, or the names and values of an object in turn. What an
-	// alias repeats is there as the same *Tree, so a value may hold itself.
+	// Content holds the items of a list, or the alternating names and values of an object. An alias
+	// shares the *Tree of its anchor, so a value may contain itself.
 	Content []*Tree
 }
 
-// TreeKind tells values apart.
+// TreeKind is the kind of a value.
 type TreeKind uint8
 
 // The kinds of values.
@@ -34,8 +34,8 @@ const (
 	TreeObject
 )
 
-// ReadTree reads a text that holds one YAML document, or none: then the result is nil. It
-// takes and refuses the forms that documents may have, in any encoding of Unicode.
+// ReadTree reads a text that holds at most one YAML document, and returns nil if it holds none. It
+// accepts the same syntax as the document decoders, in any Unicode encoding.
 func ReadTree(data []byte) (*Tree, error) {
 	text, err := Text(data)
 	if err != nil {
@@ -62,7 +62,7 @@ func ReadTree(data []byte) (*Tree, error) {
 		case err != nil:
 			return nil, err
 		case next.Null && next.Text == "":
-			// "---" before or after the document makes empty ones.
+			// "---" before or after the document creates empty documents.
 		case root != nil:
 			return nil, Errorf(CodeInvalid, "line %d: there is more than one YAML document", next.Line)
 		default:
@@ -71,7 +71,8 @@ func ReadTree(data []byte) (*Tree, error) {
 	}
 }
 
-// tree converts a parsed value. known are those that are converted or being so.
+// tree converts a parsed value. known holds the values whose conversion has finished or is in
+// progress.
 func (r *yamlReader) tree(y *yaml.Node, known map[*yaml.Node]*Tree, depth int) (*Tree, error) {
 	if y.Kind == yaml.AliasNode {
 		y = y.Alias
@@ -114,7 +115,7 @@ func (r *yamlReader) treeScalar(y *yaml.Node, t *Tree) error {
 	if y.Tag != "!" && !strings.HasPrefix(y.ShortTag(), "!!") {
 		return malformed(y, quoteHint("!")) // the word may be a password
 	}
-	n, err := r.scalar(y, true) // as strict as with names: settings are no prose
+	n, err := r.scalar(y, true) // as strict as for names, because settings are not prose
 	if err == nil && n.plain && inTypographicQuotes(n.text) {
 		err = malformed(y, `the text is in typographic quotes, which are part of it: use " in place of them`)
 	}
