@@ -18,16 +18,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// ReasonNoKubernetes is that of a healthy cluster whose units cannot be changed in place: this
-// node has no access to its Kubernetes, or lacks rights there.
+// ReasonNoKubernetes is the reason for a healthy cluster whose units cannot be changed in place,
+// because this node has no access to its Kubernetes or lacks permissions there.
 const ReasonNoKubernetes = "NoKubernetes"
 
-// kubeconfigName is the file of a cluster's secrets folder with the credentials for its
+// kubeconfigName is the file in a cluster's secrets folder that holds the credentials for its
 // Kubernetes.
 const kubeconfigName = "kubeconfig"
 
-// kubeconfig is the file with the credentials for the cluster's Kubernetes, if there is one;
-// empty: these settings name none.
+// kubeconfig returns the path of the cluster's kubeconfig, which may not exist. It returns "" if
+// the settings name none.
 func (c ClusterConfig) kubeconfig() string {
 	switch {
 	case c.Kubernetes != nil && c.Kubernetes.Kubeconfig != "":
@@ -38,8 +38,8 @@ func (c ClusterConfig) kubeconfig() string {
 	return ""
 }
 
-// openKubernetes reads this node's credentials for the cluster's Kubernetes: the kubeconfig, else
-// those of the pod that it runs in. It makes no call.
+// openKubernetes loads this node's credentials for the cluster's Kubernetes: the kubeconfig, or
+// else the credentials of the node's pod. It sends no request.
 func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace, error) {
 	path := c.kubeconfig()
 	if access.Kubeconfig == "" {
@@ -53,27 +53,27 @@ func (c ClusterConfig) openKubernetes(access KubernetesConfig) (*kube.Namespace,
 	}
 	namespace, err := kube.Open(kube.Config(access))
 	if errors.Is(err, kube.ErrNoCredentials) {
-		return nil, fmt.Errorf("%s (oprc-pm clusters access %s says how to make it)", c.wantedFile(), c.Name)
+		return nil, fmt.Errorf("%s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
 	}
 	return namespace, err
 }
 
-// wantedFile says which file this node lacks.
+// wantedFile describes the file that this node lacks.
 func (c ClusterConfig) wantedFile() string {
 	if path := c.kubeconfig(); path != "" {
 		return "each node needs a kubeconfig in " + path
 	}
-	return "each node needs the setting crm.secrets_dir, and there a kubeconfig in " + filepath.Join(c.Name, kubeconfigName)
+	return "each node needs the setting crm.secrets_dir and, below that folder, a kubeconfig in " + filepath.Join(c.Name, kubeconfigName)
 }
 
-// seekingClient speaks to a CRM whose cluster names no access to Kubernetes, and looks for one
-// whenever it asks how the cluster is.
+// seekingClient is the client for a cluster with no configured access to Kubernetes. It tries to
+// detect such access on every health check.
 type seekingClient struct {
 	*GRPCClient
 	found atomic.Pointer[model.ClusterKubernetes]
 }
 
-// seekTimeout bounds the search, so that the cluster does not seem slow.
+// seekTimeout limits the detection, so that the cluster does not appear slow.
 const seekTimeout = time.Second
 
 // Health implements Client.
@@ -91,7 +91,7 @@ func (c *seekingClient) Health(ctx context.Context) (model.ClusterHealth, error)
 	return health, nil
 }
 
-// FoundKubernetes returns the access to Kubernetes that a client has found by itself; nil: none.
+// FoundKubernetes returns the access to Kubernetes that a client has detected, or nil.
 func FoundKubernetes(client Client) *model.ClusterKubernetes {
 	if seeking, is := client.(*seekingClient); is {
 		return seeking.found.Load()
@@ -99,16 +99,18 @@ func FoundKubernetes(client Client) *model.ClusterKubernetes {
 	return nil
 }
 
-// tellAccess says in the health of a cluster what is lacking, unless there is worse to tell.
+// tellAccess notes the missing access in a cluster's health, unless there is a worse problem to
+// report.
 func tellAccess(health *model.ClusterHealth, lack string) {
 	if lack != "" && strings.EqualFold(health.Status, model.ClusterHealthy) {
 		health.Reason, health.Message = ReasonNoKubernetes, lack
 	}
 }
 
-// findKubernetes looks for access where the settings say nothing: by the kubeconfig of the
-// cluster's folder, or as this node's pod where the CRM is a Service beside it. It counts when
-// it has all rights; else lack says what is missing.
+// findKubernetes detects access if the settings configure none. It tries the kubeconfig in the
+// cluster's folder or, if the CRM is a Service in the same Kubernetes, the credentials of this
+// node's pod. The access counts only if it has all permissions; otherwise lack describes what is
+// missing.
 func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) (found *model.ClusterKubernetes, lack string) {
 	content, err := secretfile.New(c.kubeconfig()).ReadOptional()
 	if err != nil {
@@ -121,7 +123,7 @@ func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) (found
 			access.Namespace = serviceNamespace(ctx, c.BaseURL, own, lookup)
 		}
 		if access.Namespace == "" {
-			return nil, fmt.Sprintf("units are not changed in place: %s (oprc-pm clusters access %s says how to make it)", c.wantedFile(), c.Name)
+			return nil, fmt.Sprintf("units are not changed in place: %s (oprc-pm clusters access %s shows how to create it)", c.wantedFile(), c.Name)
 		}
 	}
 	namespace, err := c.openKubernetes(access)
@@ -135,7 +137,7 @@ func (c ClusterConfig) findKubernetes(ctx context.Context, lookup lookup) (found
 	return &model.ClusterKubernetes{Namespace: namespace.Name()}, ""
 }
 
-// missingRights says which rights are missing, and how to give them; empty: none.
+// missingRights describes the missing permissions and how to grant them, or returns "".
 func missingRights(ctx context.Context, cluster string, namespace *kube.Namespace) string {
 	missing, err := namespace.MissingRights(ctx)
 	switch {
@@ -148,11 +150,12 @@ func missingRights(ctx context.Context, cluster string, namespace *kube.Namespac
 	if more := len(missing) - most; more > 0 {
 		missing = append(missing[:most:most], fmt.Sprintf("%d more", more))
 	}
-	return fmt.Sprintf("units are not changed in place: rights are missing in namespace %s (%s): %s gives them",
+	return fmt.Sprintf("units are not changed in place: rights are missing in namespace %s (%s); to grant them, run %s",
 		namespace.Name(), strings.Join(missing, ", "), grantCommand(ctx, cluster, namespace))
 }
 
-// grantCommand is the command that gives this node all rights that it needs in a namespace.
+// grantCommand returns the command that grants this node all permissions that it needs in a
+// namespace.
 func grantCommand(ctx context.Context, cluster string, namespace *kube.Namespace) string {
 	command := "oprc-pm clusters access " + cluster + " --namespace " + namespace.Name()
 	if account := namespace.ServiceAccount(ctx); account != "" {
@@ -164,9 +167,9 @@ func grantCommand(ctx context.Context, cluster string, namespace *kube.Namespace
 // lookup finds the addresses of a host.
 type lookup func(ctx context.Context, host string) ([]string, error)
 
-// serviceNamespace returns the namespace of the Service of this Kubernetes that a URL leads to;
-// empty: it leads elsewhere. own is the namespace of this node's pod. Names alone do not tell:
-// crm.dev may be a Service, or a host of the internet.
+// serviceNamespace returns the namespace of the Service in this Kubernetes that a URL points to, or
+// "" if it points elsewhere. own is the namespace of this node's pod. The name alone is not enough:
+// crm.dev may be a Service or an internet host.
 func serviceNamespace(ctx context.Context, baseURL, own string, lookup lookup) string {
 	service, namespace := ServiceOf(baseURL)
 	if service == "" {
@@ -188,8 +191,8 @@ func serviceNamespace(ctx context.Context, baseURL, own string, lookup lookup) s
 	return namespace
 }
 
-// ServiceOf reads a URL's host as that of a Service in Kubernetes: NAME, NAME.NAMESPACE or
-// NAME.NAMESPACE.svc and a domain. Empty: it has another form.
+// ServiceOf parses a URL's host as a Kubernetes Service: NAME, NAME.NAMESPACE, or
+// NAME.NAMESPACE.svc and a domain. It returns empty strings for any other form.
 func ServiceOf(baseURL string) (name, namespace string) {
 	base, err := url.Parse(baseURL)
 	if err != nil || net.ParseIP(base.Hostname()) != nil {

@@ -14,13 +14,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// An empty record takes two or three bytes of an answer and hundreds in memory,
-// so that the limit on bytes alone does not bound what an answer costs.
+// An empty record needs two or three bytes in a response but hundreds in memory, so a byte limit
+// alone does not limit the cost of a response.
 const (
-	// maxAnswerItems is how many records, or other items, an answer may list.
+	// maxAnswerItems is how many records, or other items, a response may list.
 	maxAnswerItems = 100_000
-	// maxAnswerParts is how many objects and items an answer may hold at all
-	// levels together: ten for each record.
+	// maxAnswerParts is how many objects and items a response may hold across all levels: ten per
+	// record.
 	maxAnswerParts = 10 * maxAnswerItems
 )
 
@@ -29,8 +29,8 @@ var (
 	errTooManyParts = fmt.Errorf("answer holds more than %d parts", maxAnswerParts)
 )
 
-// boundsReason words the error of an answer that exceeds a bound; empty for all
-// others. gRPC makes text of it.
+// boundsReason returns the reason if err is about a response that exceeds a limit, and ""
+// otherwise. gRPC reduces such errors to text.
 func boundsReason(err error) string {
 	for _, bound := range []error{errTooManyItems, errTooManyParts} {
 		if errors.Is(err, bound) || strings.HasSuffix(status.Convert(err).Message(), bound.Error()) {
@@ -40,7 +40,7 @@ func boundsReason(err error) string {
 	return ""
 }
 
-// tally counts what an answer holds.
+// tally counts the contents of a response.
 type tally struct{ items, parts int }
 
 func (t *tally) exceeded() error {
@@ -53,8 +53,8 @@ func (t *tally) exceeded() error {
 	return nil
 }
 
-// boundJSON counts the objects and the items of lists in a text of JSON before it
-// is decoded. What is no JSON is for the decoder to find out.
+// boundJSON counts the objects and list items in JSON before it is decoded. It leaves syntax errors
+// to the decoder.
 func boundJSON(text []byte) error {
 	var count tally
 	var open []byte // the brackets that are open
@@ -89,15 +89,14 @@ func boundJSON(text []byte) error {
 	return nil
 }
 
-// boundProto counts the messages in an encoded one before it is decoded.
+// boundProto counts the nested messages in an encoded message before it is decoded.
 func boundProto(data []byte, kind protoreflect.MessageDescriptor) error {
 	var count tally
 	return count.messages(data, kind, 0)
 }
 
-// messages counts those in a message that lies depth levels below the answer. It
-// leaves what is not of the right form, or unknown, to the decoder, which makes
-// nothing of either.
+// messages counts the messages inside a message that is nested depth levels deep. It skips
+// malformed and unknown fields, for which the decoder builds nothing.
 func (t *tally) messages(data []byte, kind protoreflect.MessageDescriptor, depth int) error {
 	for len(data) > 0 && depth < protowire.DefaultRecursionLimit {
 		number, wire, n := protowire.ConsumeTag(data)
@@ -129,15 +128,15 @@ func (t *tally) messages(data []byte, kind protoreflect.MessageDescriptor, depth
 	return nil
 }
 
-// boundedCodec is the codec of protobuf for answers that are not trusted.
+// boundedCodec is the protobuf codec for untrusted responses.
 type boundedCodec struct{ encoding.CodecV2 }
 
 func newBoundedCodec() boundedCodec {
 	return boundedCodec{encoding.GetCodecV2(encodingproto.Name)}
 }
 
-// Name implements encoding.CodecV2. It is what follows the + in the content type,
-// which has none by default.
+// Name implements encoding.CodecV2. The name follows the + in the content type, and the default
+// content type has none.
 func (boundedCodec) Name() string { return "" }
 
 // Unmarshal implements encoding.CodecV2.

@@ -7,14 +7,14 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// brokenClient stands for a cluster whose settings cannot be used.
+// brokenClient is the client for a cluster whose settings are unusable.
 type brokenClient struct {
 	cluster string
 	err     error
 }
 
 func (b *brokenClient) fail(call string) error {
-	// The errors of an input are joined by line breaks.
+	// Validation errors are joined by line breaks.
 	reason := "the cluster's settings cannot be used: " + strings.ReplaceAll(b.err.Error(), "\n", "; ")
 	return &CallError{Cluster: b.cluster, Call: call, Class: ClassTerminal, Reason: reason, NotSent: true}
 }
@@ -52,5 +52,5 @@ func (b *brokenClient) Topology(context.Context) (model.TopologySnapshot, error)
 	return model.TopologySnapshot{}, b.fail(CallTopology)
 }
 
-// Close does nothing: there is nothing to give up.
+// Close does nothing, because there is nothing to release.
 func (b *brokenClient) Close() {}

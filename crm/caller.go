@@ -13,18 +13,18 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// caller is what the clients of both protocols do around a call: bound its time
-// and how many are in flight, repeat reads, count.
+// caller holds the logic that the clients of both protocols share: timeouts, concurrency limits,
+// retries of reads, and metrics.
 type caller struct {
 	cluster  string
 	timeout  time.Duration
 	attempts int
 	metrics  *clientMetrics
-	// credentials are what each call carries, and what no error may.
+	// credentials are sent with each call and must not appear in any error.
 	credentials *credentials
 
-	// Slots bound the calls in flight. The dispatcher has its own, so that
-	// readers cannot hold it up, and the health probe needs none.
+	// Slots limit the calls in flight. The dispatcher has its own slots, so that readers cannot
+	// block it. The health probe needs no slot.
 	leaderSlots, otherSlots chan struct{}
 }
 
@@ -38,7 +38,7 @@ func newCaller(cfg ClusterConfig, set *metrics.Set) caller {
 	}
 }
 
-// read makes a call up to attempts times, with a growing pause between.
+// read tries a call up to attempts times, with backoff.
 func (c *caller) read(ctx context.Context, call string, from Origin, do func(context.Context) error) error {
 	pause := 100 * time.Millisecond
 	for attempt := 1; ; attempt++ {
@@ -57,7 +57,7 @@ func (c *caller) read(ctx context.Context, call string, from Origin, do func(con
 	}
 }
 
-// once makes a call once, within the timeout and a slot. do returns *CallError.
+// once runs a call once, in a slot and with the timeout. do returns *CallError.
 func (c *caller) once(ctx context.Context, call string, from Origin, do func(context.Context) error) (err error) {
 	begin := time.Now()
 	defer func() { c.metrics.observe(call, ClassOf(err), time.Since(begin)) }()
@@ -72,8 +72,8 @@ func (c *caller) once(ctx context.Context, call string, from Origin, do func(con
 	return c.canceled(ctx, c.credentials.hide(do(callCtx)))
 }
 
-// canceled turns the failure of a call that got no answer because its caller
-// gave up into what it is. ctx is the caller's, without the call's own timeout.
+// canceled marks err as canceled if the call got no response because its caller gave up. ctx is the
+// caller's context, without the call's own timeout.
 func (c *caller) canceled(ctx context.Context, err error) error {
 	var failed *CallError
 	if !errors.Is(ctx.Err(), context.Canceled) || !errors.As(err, &failed) || failed.Status != 0 || failed.Class != ClassRetryable {
@@ -82,7 +82,7 @@ func (c *caller) canceled(ctx context.Context, err error) error {
 	return &CallError{Cluster: c.cluster, Call: failed.Call, Class: ClassCanceled, Reason: "canceled", NotSent: failed.NotSent, Err: failed.Err}
 }
 
-// errNoSlot tells that all slots stayed in use for the whole timeout.
+// errNoSlot means that no slot became free within the timeout.
 var errNoSlot = errors.New("too many calls in flight")
 
 func (c *caller) acquire(ctx context.Context, call string, from Origin) (release func(), err error) {
@@ -105,12 +105,12 @@ func (c *caller) fail(call string, class Class, reason string, err error) error 
 	return &CallError{Cluster: c.cluster, Call: call, Class: class, Reason: reason, Err: err}
 }
 
-// notSent is a call that failed before anything was sent.
+// notSent returns the error for a call that failed before anything was sent.
 func (c *caller) notSent(call string, class Class, reason string, err error) error {
 	return &CallError{Cluster: c.cluster, Call: call, Class: class, Reason: reason, NotSent: true, Err: err}
 }
 
-// transportError classifies a call that got no whole answer.
+// transportError classifies a call that got no complete response.
 func (c *caller) transportError(call string, err error) error {
 	reason, notSent := transportReason(err)
 	return &CallError{
@@ -118,27 +118,27 @@ func (c *caller) transportError(call string, err error) error {
 	}
 }
 
-// tooLarge is an answer that exceeds the limit. What cannot be understood counts
-// as no answer: the call may have had its effect, and repeating it is safe.
+// tooLarge returns the reason for a response that exceeds the limit. An unreadable response counts
+// as no response: the call may have taken effect, and it is safe to retry.
 func tooLarge(limit int64) string { return fmt.Sprintf("answer exceeds %d bytes", limit) }
 
 const (
-	reasonMalformed = "answer is not of the agreed form"
+	reasonMalformed = "response is malformed"
 	reasonBadID     = "unit id cannot be addressed"
-	reasonGaveBadID = "answered an id that cannot be used"
+	reasonGaveBadID = "returned an unusable id"
 )
 
-// maxIDBytes bounds an id that a CRM gives: it is recorded with the unit. It is
-// the longest name of a Kubernetes object.
+// maxIDBytes limits an id returned by a CRM, because the id is stored with the unit. It is the
+// maximum length of a Kubernetes object name.
 const maxIDBytes = 253
 
-// usableID tells whether a CRM's id can be recorded and put into a path.
+// usableID reports whether a CRM's id can be stored and used in a path.
 func usableID(id string) bool {
 	unclean := func(r rune) bool { return unicode.IsControl(r) || r == utf8.RuneError }
 	return id != "" && id != "." && id != ".." && len(id) <= maxIDBytes && !strings.ContainsFunc(id, unclean)
 }
 
-// Printable makes a text from a CRM fit for a record: one line, bounded.
+// Printable makes text from a CRM safe to store: one line of limited length.
 func Printable(text string) string {
 	const limit = 200
 	clean := strings.Map(func(r rune) rune {

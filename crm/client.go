@@ -7,108 +7,107 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Client speaks to the CRM of one cluster. All errors are *CallError. Methods
-// may be called from many goroutines and return soon after ctx ends.
+// Client calls the CRM of one cluster. All errors are *CallError. Methods are safe for concurrent
+// use and return soon after ctx is done.
 type Client interface {
-	// Health asks the CRM how its cluster is.
+	// Health returns the cluster's health as the CRM reports it.
 	Health(ctx context.Context) (model.ClusterHealth, error)
-	// Deploy asks the CRM to run a unit. A unit that it already runs is
-	// accepted again and left alone.
+	// Deploy asks the CRM to run a unit. If the CRM already runs the unit, it accepts the call and
+	// changes nothing.
 	Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error)
-	// Status asks for the state of a unit; ClassNotFound when the CRM does not
-	// know it.
+	// Status returns the state of a unit. It fails with ClassNotFound if the CRM does not know the
+	// unit.
 	Status(ctx context.Context, from Origin, id string) (model.CRMStatus, error)
-	// Record asks for the full record of a unit; ClassNotFound as Status.
+	// Record returns the full record of a unit. Like Status, it may fail with ClassNotFound.
 	Record(ctx context.Context, from Origin, id string) (model.DeploymentRecord, error)
-	// Records lists records: with a limit one page as the CRM gives it, else all
-	// that can be asked for again, each id once. CRMs differ in what they make of
-	// the filter's texts. ClassNotSupported when the CRM cannot list.
+	// Records lists records. With a limit, it returns one page as the CRM sends it. Otherwise it
+	// returns all records that have a usable id, each once. CRMs interpret the filter's strings
+	// differently. It fails with ClassNotSupported if the CRM cannot list.
 	Records(ctx context.Context, from Origin, filter RecordFilter) ([]model.DeploymentRecord, error)
-	// Delete removes a unit. A unit that is already gone is a success.
+	// Delete removes a unit. It succeeds if the unit is already gone.
 	Delete(ctx context.Context, from Origin, id string) error
-	// Topology asks what is connected with what, as the CRM sees it;
-	// ClassNotSupported over HTTP.
+	// Topology returns the graph of connections as the CRM sees it. Over HTTP it fails with
+	// ClassNotSupported.
 	Topology(ctx context.Context) (model.TopologySnapshot, error)
 }
 
-// Changer is a Client that can change what a unit runs: the unit keeps its id, and its
-// data grid goes on with the objects that it holds.
+// Changer is a Client that can change what a unit runs. The unit keeps its id, and its data grid
+// keeps running with its objects.
 type Changer interface {
 	Client
-	// Change makes a unit that the CRM has run the functions of unit instead of its
-	// own. ClassNotFound when the CRM does not know it.
+	// Change replaces the functions of an existing unit with those of unit. It fails with
+	// ClassNotFound if the CRM does not know the unit.
 	Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error
 }
 
-// Watcher is a Changer that also sees what only Kubernetes tells.
+// Watcher is a Changer that can also read state that is only visible in Kubernetes.
 type Watcher interface {
 	Changer
-	// StatusOf is Status, but a unit is Running only when it runs what unit says. The note
-	// is left at it, unless that is empty.
+	// StatusOf is like Status, but reports Running only if the unit runs the content of unit. If
+	// note is not empty, it is attached to the unit.
 	StatusOf(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error)
-	// Notes returns those of a class's units, PACKAGE.CLASS, or of all units for "".
+	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
+	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)
-	// DataGrid returns a way to see what the data grid of a unit holds. The caller must
-	// close it.
+	// DataGrid opens a reader for the contents of a unit's data grid. The caller must close it.
 	DataGrid(ctx context.Context, from Origin, id string) (DataGrid, error)
 }
 
-// Measurer is a Client whose CRM may tell the figures of its units beside their records.
+// Measurer is a Client whose CRM may report the metrics of its units separately from their records.
 type Measurer interface {
 	Client
-	// Figures returns them by the ids by which the CRM knows the units. ClassNotSupported when
-	// it tells none.
+	// Figures returns the metrics, keyed by the CRM's unit ids. It fails with ClassNotSupported if
+	// the CRM reports none.
 	Figures(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error)
 }
 
-// Note stands at a unit and says whose it is, for who has no record of it.
+// Note is attached to a unit and names its owner, for readers that have no record of the unit.
 type Note = kube.Note
 
-// DataGrid tells what a data grid holds, as often as one likes.
+// DataGrid reads the contents of a data grid. It may be queried repeatedly.
 type DataGrid interface {
 	// Shards returns its shards with the number of their objects.
 	Shards(ctx context.Context) (map[kube.Shard]uint64, error)
-	// Objects returns those of a shard whose ids begin with some text.
+	// Objects returns the objects of a shard whose ids begin with prefix.
 	Objects(ctx context.Context, of kube.Shard, prefix string) (kube.Objects, error)
 	Close()
 }
 
-// UnitState is the state of a unit, with what only Kubernetes tells.
+// UnitState is the state of a unit, including details that are only visible in Kubernetes.
 type UnitState struct {
 	model.CRMStatus
-	// Grid names the process of the unit's data grid: another name means that it began
-	// anew, without its objects. Empty: none runs.
+	// Grid identifies the process of the unit's data grid. A different value means that it
+	// restarted without its objects. It is empty if no process is running.
 	Grid string
-	// Serves: it runs what it did; Deploying only says that it is being protected from what
-	// changes would do to it.
+	// Serves: the unit still serves as before. Deploying then only means that it is being protected
+	// from the side effects of changes.
 	Serves bool
-	// Differs: somebody had it run something else than is wanted.
+	// Differs: someone changed the unit, so that it no longer runs the desired content.
 	Differs bool
-	// NoVolume is why the unit is down, if that is because the cluster gives no volume.
+	// NoVolume is the reason if the unit is down because the cluster provides no volume.
 	NoVolume string
-	// ShardType is that of its ClassRuntime.
+	// ShardType is the shard type in the unit's ClassRuntime.
 	ShardType string
 }
 
-// Origin says on whose behalf a call is made. Its zero value is fine for reads
-// that are not the dispatcher's.
+// Origin describes on whose behalf a call is made. Reads that don't come from the dispatcher may
+// use the zero value.
 type Origin struct {
-	// Term of the leader run that calls: the fencing token with which a CRM can
-	// refuse a deposed leader. 0: not a leader's call.
+	// Term is the calling leader's term: the fencing token with which a CRM can reject a deposed
+	// leader. It is 0 if the caller is not a leader.
 	Term uint64
-	// Deployment is the key of the deployment that is acted on; may be empty, and
-	// is known for a deploy call.
+	// Deployment is the key of the affected deployment. It may be empty, except in a deploy call.
 	Deployment string
-	// Generation of the deployment that is acted on; 0 when there is none.
+	// Generation is the generation of the affected deployment, or 0 if there is none.
 	Generation uint64
 	// CorrelationID joins the CRM's log lines with ours; may be empty.
 	CorrelationID string
 	// TraceParent is the W3C trace context of the request that led to the call;
 	// may be empty.
 	TraceParent string
-	// IdempotencyKey names the intent behind a change: the same for every
-	// repetition, by later leaders too, and another one when the unit is wanted
-	// or unwanted anew. May be empty.
+	// IdempotencyKey identifies the intent behind a change. It is the same for every retry, even by
+	// later leaders, and changes each time the unit becomes desired or undesired again. It may be
+	// empty.
 	IdempotencyKey string
 }
 
@@ -118,8 +117,7 @@ type RecordFilter struct {
 	Class       string
 	Environment string
 	Status      string
-	// Limit is the most records wanted. 0 means all: the client asks page by
-	// page.
+	// Limit is the maximum number of records. 0 means all, which the client fetches page by page.
 	Limit  int
 	Offset int
 }

@@ -14,29 +14,29 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Config is what this node knows of clusters: those of its configuration, and
-// how to treat those that are added at run time.
+// Config is this node's cluster configuration: the configured clusters, and the settings for
+// clusters that are added at run time.
 type Config struct {
-	// Clusters of the configuration, by the name that deployments use. Their
-	// authentication and TLS settings are used by name also where the rest comes
-	// from a cluster's document, provided it is the same server's.
+	// Clusters are the configured clusters, by the name that deployments use. Their authentication
+	// and TLS settings also apply to a cluster document of the same name, provided that it points
+	// to the same server.
 	Clusters map[string]ClusterConfig
-	// Defaults are the settings of a cluster whose document does not say; only
-	// Timeout, RetryAttempts, MaxConcurrency, MaxResponseBytes and MinScale count.
+	// Defaults apply where a cluster's document leaves a setting out. Only Timeout, RetryAttempts,
+	// MaxConcurrency, MaxResponseBytes and MinScale are used.
 	Defaults ClusterConfig
-	// DefaultCluster answers where a request names no cluster. Empty, or not
-	// there: the one named default, else the first by name.
+	// DefaultCluster is used if a request names no cluster. If it is empty or does not exist, the
+	// cluster named default is used, or else the first by name.
 	DefaultCluster string
 	// SecretsDir holds a folder NAME for each cluster, with any of the files
 	// token, password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when they are
 	// needed and read again when they change. Empty: none.
 	SecretsDir string
-	// Tokens are bearer tokens from the environment, by TokenKey of the
-	// cluster's name. They are used where nothing else says.
+	// Tokens are bearer tokens from the environment, keyed by the TokenKey of the cluster's name.
+	// They are used only if nothing else is configured.
 	Tokens map[string]Secret
 }
 
-// ClusterConfig tells how to reach one cluster's CRM.
+// ClusterConfig describes how to reach one cluster's CRM.
 type ClusterConfig struct {
 	// Name is the name that deployments use; empty means the key in
 	// Config.Clusters.
@@ -44,30 +44,30 @@ type ClusterConfig struct {
 	// BaseURL is http:// or https:// with a host. Over HTTP a path is kept as a
 	// prefix; over gRPC there must be none.
 	BaseURL string
-	// Protocol is how the CRM is spoken to; empty means HTTP.
+	// Protocol is the CRM's protocol; empty means HTTP.
 	Protocol model.ClusterProtocol
 	// Timeout bounds one call, from the wait for a free slot to the last byte.
 	Timeout time.Duration
-	// RetryAttempts is how often a read is tried in all before it has failed.
-	// Calls of the dispatcher are sent once: the dispatcher repeats them.
+	// RetryAttempts is the total number of attempts for a read. The dispatcher's calls are sent
+	// once, because the dispatcher retries them itself.
 	RetryAttempts int
-	// MaxConcurrency bounds the dispatcher's calls in flight, and separately
-	// those of everybody else.
+	// MaxConcurrency limits the dispatcher's calls in flight and, separately, all other calls.
 	MaxConcurrency int
-	// MaxResponseBytes bounds an answer's body.
+	// MaxResponseBytes limits the size of a response body.
 	MaxResponseBytes int64
-	// MinScale is sent over gRPC for functions that say none; 0: none is.
+	// MinScale is sent over gRPC for functions that set no min_scale. If it is 0, nothing is sent.
 	MinScale uint32
 	Auth     AuthConfig
 	TLS      TLSConfig
-	// SecretsDir is the cluster's own folder, see Config.SecretsDir. What Auth
-	// and TLS name comes before what is found there.
+	// SecretsDir is the cluster's own folder; see Config.SecretsDir. Auth and TLS take precedence
+	// over its files.
 	SecretsDir string
-	// Kubernetes is the way to where the CRM makes its units; nil: there is none.
-	// Without a kubeconfig it is that of SecretsDir, else this program's own pod's.
+	// Kubernetes is the access to the namespace where the CRM creates its units; nil means no
+	// access. If it names no kubeconfig, the one in SecretsDir is used, or else the credentials of
+	// this node's pod.
 	Kubernetes *KubernetesConfig
-	// FallbackToken is a bearer token that counts where Auth and SecretsDir have
-	// none and do not say that there is to be none.
+	// FallbackToken is the bearer token to use if Auth and SecretsDir provide none and do not rule
+	// one out.
 	FallbackToken Secret
 
 	// The rest is for planning, see model.Cluster.
@@ -76,10 +76,10 @@ type ClusterConfig struct {
 	Weight, Capacity *uint32
 }
 
-// KubernetesConfig says where a CRM makes its units, as kube.Config does.
+// KubernetesConfig describes where a CRM creates its units, like kube.Config.
 type KubernetesConfig struct{ Kubeconfig, Context, Namespace string }
 
-// AuthType names a way of proving to a CRM who calls.
+// AuthType is a method of authenticating to a CRM.
 type AuthType string
 
 const (
@@ -88,13 +88,12 @@ const (
 	AuthNone   AuthType = "none"
 	AuthBearer AuthType = "bearer"
 	AuthBasic  AuthType = "basic"
-	// AuthCertificate: the client certificate is all there is, and there must be
-	// one.
+	// AuthCertificate: only a client certificate is used, and it is required.
 	AuthCertificate AuthType = "certificate"
 )
 
-// AuthConfig is what is sent with every call. A token or password that is empty
-// is looked for in the cluster's SecretsDir.
+// AuthConfig holds the credentials sent with every call. If the token or password is empty, it is
+// read from the cluster's SecretsDir.
 type AuthConfig struct {
 	Type     AuthType
 	Token    Secret
@@ -102,15 +101,14 @@ type AuthConfig struct {
 	Password Secret
 }
 
-// TLSConfig is how a CRM behind https:// is verified and what it is shown. Files
-// are PEM; they are read when they are needed and read again when they change.
+// TLSConfig configures how an https:// CRM is verified and which client certificate it gets. Files
+// are PEM; they are read on demand and reloaded when they change.
 type TLSConfig struct {
-	// CAFile and CAPEM are the trusted authorities; CAFile comes first. Both
-	// empty: ca.crt of SecretsDir, else the system's.
+	// CAFile and CAPEM are the trusted authorities; CAFile takes precedence. If both are empty,
+	// ca.crt in SecretsDir is used, or else the system's authorities.
 	CAFile, CAPEM string
-	// CertFile and KeyFile are this node's certificate. An empty KeyFile means
-	// that CertFile holds both. Both empty: tls.crt and tls.key of SecretsDir,
-	// else none.
+	// CertFile and KeyFile are this node's certificate. If KeyFile is empty, CertFile holds both.
+	// If both are empty, tls.crt and tls.key in SecretsDir are used, if they exist.
 	CertFile, KeyFile string
 	// ServerName is expected in the CRM's certificate; empty: the URL's host.
 	ServerName string
@@ -118,7 +116,7 @@ type TLSConfig struct {
 	Insecure bool
 }
 
-// Secret is a text that does not get into logs or encodings by accident.
+// Secret is a string that is masked in logs and encodings.
 type Secret string
 
 const masked = "***"
@@ -140,8 +138,7 @@ func DefaultConfig() Config {
 	return Config{Clusters: map[string]ClusterConfig{}, Defaults: DefaultClusterConfig("", "")}
 }
 
-// DefaultClusterConfig returns the settings of a cluster about which only its
-// name and URL are known.
+// DefaultClusterConfig returns the default settings for a cluster with the given name and URL.
 func DefaultClusterConfig(name, baseURL string) ClusterConfig {
 	return ClusterConfig{
 		Name:             name,
@@ -154,8 +151,8 @@ func DefaultClusterConfig(name, baseURL string) ClusterConfig {
 	}
 }
 
-// TokenKey is how a cluster's name is written inside the name of an environment
-// variable: upper case, everything but letters and digits an underscore.
+// TokenKey returns a cluster's name as it appears in the name of an environment variable: in upper
+// case, with an underscore for every character that is not a letter or digit.
 func TokenKey(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -190,11 +187,11 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Validate returns all problems, joined. It does not look at files.
+// Validate returns all problems, joined. It does not check files.
 func (c ClusterConfig) Validate() error {
 	var errs []error
 	if !validClusterName(c.Name) {
-		errs = append(errs, fmt.Errorf("name must be of letters, digits, - and _, at most %d", model.MaxEnvironmentLength))
+		errs = append(errs, fmt.Errorf("name must consist of at most %d letters, digits, - and _", model.MaxEnvironmentLength))
 	}
 	base, err := parseBaseURL(c.BaseURL)
 	switch {
@@ -249,9 +246,8 @@ func (a AuthConfig) validate() []error {
 	return nil
 }
 
-// LocalClusters returns the configured clusters as documents, sorted by name:
-// what the leader registers for all nodes to see. They hold no secrets and no
-// names of files.
+// LocalClusters returns the configured clusters as documents, sorted by name. The leader registers
+// them so that all nodes see them. They hold no secrets and no file names.
 func (c Config) LocalClusters() []model.Cluster {
 	clusters := make([]model.Cluster, 0, len(c.Clusters))
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
@@ -287,7 +283,7 @@ func (c ClusterConfig) document(name string) model.Cluster {
 	return cluster
 }
 
-// same tells whether two settings make the same client.
+// same reports whether two configurations produce the same client.
 func (c ClusterConfig) same(other ClusterConfig) bool { return reflect.DeepEqual(c, other) }
 
 func validClusterName(name string) bool {
@@ -300,8 +296,8 @@ func validClusterName(name string) bool {
 	return name != "" && len(name) <= model.MaxEnvironmentLength
 }
 
-// parseBaseURL accepts http and https with a host. Whatever would be lost or
-// leak when paths are appended is refused: query, fragment, credentials.
+// parseBaseURL accepts http and https URLs with a host. It rejects a query, a fragment and
+// credentials, which would be lost or leaked when paths are appended.
 func parseBaseURL(text string) (*url.URL, error) {
 	base, err := url.Parse(text)
 	switch {
@@ -319,7 +315,7 @@ func parseBaseURL(text string) (*url.URL, error) {
 	return base, nil
 }
 
-// serverOf is the part of a base URL that says which server is meant.
+// serverOf returns the part of a base URL that identifies the server.
 func serverOf(baseURL string) string {
 	base, err := url.Parse(baseURL)
 	if err != nil {
@@ -328,7 +324,7 @@ func serverOf(baseURL string) string {
 	return strings.ToLower(base.Scheme + "://" + hostPort(base))
 }
 
-// hostPort is a URL's host with its port, which may be the scheme's.
+// hostPort returns a URL's host and port. The port defaults to that of the scheme.
 func hostPort(base *url.URL) string {
 	if base.Port() != "" {
 		return base.Host

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// Names of the files in a cluster's folder of secrets. The last three are those
-// of a Kubernetes TLS secret, so that one can be mounted as it is.
+// Names of the files in a cluster's secrets folder. The last three match a Kubernetes TLS secret,
+// so that one can be mounted unchanged.
 const (
 	secretToken    = "token"
 	secretPassword = "password"
@@ -20,14 +20,14 @@ const (
 	secretCA       = "ca.crt"
 )
 
-// credentials are what a call carries to prove who makes it. What files hold is
-// looked up at each call, so that rotation needs no restart.
+// credentials authenticate a call. Files are checked on each call, so that rotation needs no
+// restart.
 type credentials struct {
 	auth            AuthConfig
 	token, password *secretfile.File
-	// dir is where these files are; empty: nowhere.
+	// dir is the folder of these files, or empty if there is none.
 	dir string
-	// fallback is a token that counts where there is no other.
+	// fallback is the token to use if there is no other.
 	fallback Secret
 }
 
@@ -43,11 +43,11 @@ func newCredentials(cfg ClusterConfig) *credentials {
 var (
 	errNoToken    = errors.New("no bearer token is known on this node")
 	errNoPassword = errors.New("no password is known on this node")
-	errBadSecret  = errors.New("they hold characters that cannot be sent")
+	errBadSecret  = errors.New("they contain characters that cannot be sent")
 )
 
-// authorization returns the value of the header of that name; empty when none is
-// to be sent. Its errors hold nothing secret.
+// authorization returns the value of the Authorization header, or "" if none should be sent. Its
+// errors contain no secrets.
 func (c *credentials) authorization() (string, error) {
 	var value string
 	switch c.auth.Type {
@@ -84,8 +84,8 @@ func (c *credentials) authorization() (string, error) {
 	return value, nil
 }
 
-// hide takes the credentials out of the words of an error: a CRM, or a proxy before it, may
-// send back what it got.
+// hide removes the credentials from an error's text, because a CRM or a proxy in front of it may
+// echo them.
 func (c *credentials) hide(err error) error {
 	var failed *CallError
 	if !errors.As(err, &failed) {
@@ -110,7 +110,7 @@ func (c *credentials) hide(err error) error {
 	return err
 }
 
-// wordedError is an error in other words.
+// wordedError wraps an error and replaces its text.
 type wordedError struct {
 	error
 	text string
@@ -119,11 +119,11 @@ type wordedError struct {
 func (e *wordedError) Error() string { return e.text }
 func (e *wordedError) Unwrap() error { return e.error }
 
-// tellingLength is how much of a secret, from its begin on, is taken for it: texts are cut
-// where they get too long.
+// tellingLength is the length of the shortest prefix of a secret that is masked. Long texts are
+// truncated, so they may contain only a prefix.
 const tellingLength = 8
 
-// without masks a secret in a text, also one that was cut off.
+// without masks a secret in text, even if the secret was truncated.
 func without(text, secret string) string {
 	if secret == "" {
 		return text
@@ -145,7 +145,7 @@ func without(text, secret string) string {
 	}
 }
 
-// secretOr returns a secret, or else what its file holds.
+// secretOr returns secret if it is set, and otherwise the content of file.
 func secretOr(secret Secret, file *secretfile.File) (string, error) {
 	if secret != "" {
 		return string(secret), nil
@@ -157,7 +157,7 @@ func secretOr(secret Secret, file *secretfile.File) (string, error) {
 	return content.Text(), nil
 }
 
-// lacking says where a missing secret is looked for.
+// lacking adds to err where the missing secret is expected.
 func (c *credentials) lacking(err error, name string) error {
 	if c.dir == "" {
 		return fmt.Errorf("%w: give it in the settings of the cluster, or in a file %s below crm.secrets_dir", err, name)
@@ -165,12 +165,12 @@ func (c *credentials) lacking(err error, name string) error {
 	return fmt.Errorf("%w: put it into %s", err, filepath.Join(c.dir, name))
 }
 
-// credentialsReason words why credentials cannot be used, and names the file to look at. No error
-// of theirs holds what is secret.
+// credentialsReason explains why credentials are unusable and names the file to check. Credential
+// errors contain no secrets.
 func credentialsReason(err error) string {
 	return Printable("credentials cannot be used: " + err.Error())
 }
 
-// tlsReason says which certificate or key cannot be used, and why: whoever looks at the
-// cluster can do something about that only.
+// tlsReason explains which certificate or key is unusable, and why. An operator needs both to fix
+// it.
 func tlsReason(err error) string { return Printable("TLS settings cannot be used: " + err.Error()) }

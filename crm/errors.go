@@ -12,25 +12,25 @@ import (
 	"syscall"
 )
 
-// Class says what a failed call means for its caller.
+// Class classifies a failed call for its caller.
 type Class string
 
 const (
 	// ClassOK is the class of a call that succeeded, in metrics.
 	ClassOK Class = "ok"
-	// ClassRetryable: no answer, or one that says "later". The call may have
-	// had its effect; repeating it is safe.
+	// ClassRetryable: there was no response, or one that asks to retry later. The call may have
+	// taken effect; it is safe to retry.
 	ClassRetryable Class = "retryable"
 	// ClassTerminal: the CRM refused; the same call will be refused again.
 	ClassTerminal Class = "terminal"
-	// ClassNotSupported: the CRM does not offer the call. Of a call that every
-	// CRM must offer it means the same as ClassTerminal.
+	// ClassNotSupported: the CRM does not implement the call. For a mandatory call it is equivalent
+	// to ClassTerminal.
 	ClassNotSupported Class = "not_supported"
 	// ClassFenced: the CRM has seen a newer leader than the caller.
 	ClassFenced Class = "fenced"
 	// ClassNotFound: the CRM does not know the unit.
 	ClassNotFound Class = "not_found"
-	// ClassPending: what was asked for is under way; ask again until it is done.
+	// ClassPending: the operation is in progress; repeat the call until it is done.
 	ClassPending Class = "pending"
 	// ClassCanceled: the caller gave up.
 	ClassCanceled Class = "canceled"
@@ -41,20 +41,20 @@ type CallError struct {
 	Cluster string
 	Call    string
 	Class   Class
-	// Status is the HTTP status, or the one that comes closest to a gRPC code;
-	// 0 when the CRM did not answer, or something in front of it did.
+	// Status is the HTTP status, or the closest equivalent of a gRPC code. It is 0 if there was no
+	// response, or if a proxy responded instead of the CRM.
 	Status int
-	// Reason is short and the same for the same failure: no addresses, ports or
-	// times, so that it can be recorded without being rewritten at each try.
+	// Reason is short and stable for the same failure. It has no addresses, ports or times, so a
+	// stored reason need not be rewritten on every retry.
 	Reason string
 	// NotSent: the call certainly did not reach the CRM.
 	NotSent bool
-	// Term is the newest that a CRM says it has seen, which refused ours (ClassFenced); 0:
-	// it does not say.
+	// Term is the highest term that the CRM has seen, if it rejected ours (ClassFenced). It is 0 if
+	// the CRM did not report one.
 	Term uint64
 	// Err is the cause, for the log; may be nil.
 	Err error
-	// relayed: who answered may be in front of the CRM, which may have the call.
+	// relayed: the response may come from a proxy, and the CRM may still have received the call.
 	relayed bool
 }
 
@@ -68,7 +68,7 @@ func (e *CallError) Error() string {
 
 func (e *CallError) Unwrap() error { return e.Err }
 
-// TimedOut tells whether the time for an answer was up, over either protocol.
+// TimedOut reports whether the call timed out, over either protocol.
 func (e *CallError) TimedOut() bool { return e.Reason == reasonLate }
 
 // ClassOf returns the class of a call's error: ClassOK for nil, ClassRetryable
@@ -84,10 +84,9 @@ func ClassOf(err error) Class {
 	return ClassRetryable
 }
 
-// Refused tells whether a CRM refused what it was asked for, so that it will
-// refuse the same again. False where it refused the caller (credentials are
-// renewed) and where this node could not make the call: that says nothing about
-// what was asked for, and another node may fare better.
+// Refused reports whether a CRM rejected the request itself, so that it will reject it again. It
+// returns false if the CRM rejected the caller (credentials can be renewed) or if this node could
+// not send the call. Those failures say nothing about the request, and another node may succeed.
 func Refused(err error) bool {
 	var call *CallError
 	if !errors.As(err, &call) || call.NotSent || call.Class != ClassTerminal && call.Class != ClassNotSupported {
@@ -100,8 +99,8 @@ func Refused(err error) bool {
 	return true
 }
 
-// MayArrive tells whether a failed call may still have its effect later: it was
-// sent, and whoever answered, if anybody, was not the one to carry it out.
+// MayArrive reports whether a failed call may still take effect later: it was sent, and the CRM
+// itself did not respond.
 func MayArrive(err error) bool {
 	var call *CallError
 	if !errors.As(err, &call) {
@@ -117,8 +116,8 @@ func MayArrive(err error) bool {
 // codeStaleTerm is the code with which a CRM refuses a deposed leader.
 const codeStaleTerm = "stale_term"
 
-// missing is what "not found" means as the answer to a call: where no unit is
-// named, not a unit is missing but the call itself.
+// missing returns the class of a "not found" response to a call. If the call names no unit, the
+// response means that the call itself is not supported.
 func missing(call string) Class {
 	switch call {
 	case CallStatus, CallRecord, CallDelete:
@@ -129,17 +128,17 @@ func missing(call string) Class {
 	return ClassTerminal
 }
 
-// mandatory tells whether a CRM without the call would be none.
+// mandatory reports whether every CRM must implement the call.
 func mandatory(call string) bool {
 	return call == CallDeploy || call == CallStatus || call == CallDelete
 }
 
-// reasonLate is for calls whose time was up.
+// reasonLate is the reason for calls that timed out.
 const reasonLate = "no answer in time"
 
-// transportReason words an error of the connection without what varies from try
-// to try, and tells whether the call was certainly not sent. The order matters:
-// a timeout while connecting is both.
+// transportReason describes a connection error without the details that vary between attempts, and
+// reports whether the call was certainly not sent. The order of the cases matters: a timeout while
+// connecting matches two of them.
 func transportReason(err error) (reason string, notSent bool) {
 	var dns *net.DNSError
 	var op *net.OpError
@@ -155,7 +154,7 @@ func transportReason(err error) (reason string, notSent bool) {
 	case errors.As(err, &op) && op.Op == "dial":
 		return "cannot connect", true
 	case isAlert(err) && errors.As(err, &op):
-		// An alert ends the handshake: whoever sent it has not read our call.
+		// An alert aborts the handshake, so the peer has not read our call.
 		return "TLS connection was refused (" + strings.TrimPrefix(op.Err.Error(), "tls: ") + ")", true
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
 		return "server does not speak TLS", true
@@ -168,15 +167,14 @@ func transportReason(err error) (reason string, notSent bool) {
 	return "connection was lost", false
 }
 
-// isAlert tells whether an error is the refusal of a TLS connection by the other
-// side.
+// isAlert reports whether err means that the peer refused a TLS connection.
 func isAlert(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "remote error"
 }
 
-// certificateReason says what is wrong with a server's certificate, or nothing
-// when the error is about something else.
+// certificateReason describes what is wrong with a server's certificate. It returns "" if err is
+// about something else.
 func certificateReason(err error) string {
 	var verification *tls.CertificateVerificationError
 	var invalid x509.CertificateInvalidError

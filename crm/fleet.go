@@ -16,9 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Fleet is the clients of all clusters that exist. Sync follows the clusters'
-// documents; everything else reads and never waits, also while Sync runs. A client is
-// made anew, by whoever asks for it first, when its kubeconfig appears or changes.
+// Fleet holds a client for every cluster. Sync updates it from the clusters' documents. All other
+// methods only read and never block, even while Sync runs. If a cluster's kubeconfig appears or
+// changes, the first caller that requests its client recreates it.
 type Fleet struct {
 	cfg    Config
 	set    *metrics.Set
@@ -27,27 +27,27 @@ type Fleet struct {
 	// members is replaced as a whole.
 	members atomic.Pointer[map[string]*member]
 
-	mu     sync.Mutex // serialises Sync and Close
+	mu     sync.Mutex // serializes Sync and Close
 	closed bool       // guarded by mu
 }
 
-// member is one cluster's client and what it was made of.
+// member is one cluster's client and the settings that it was created from.
 type member struct {
-	// version is the document's; an unchanged one needs no further look. 0: it
-	// has none.
+	// version is the document's version, or 0 if it has none. If it is unchanged, the document
+	// needs no further check.
 	version uint64
 	cfg     ClusterConfig
 	client  closingClient
-	// err says why the cluster cannot be called; nil otherwise.
+	// err is why the cluster cannot be called, or nil.
 	err error
-	// kubeconfig is the file that the client was made with, and seen its content then. nil:
-	// none.
+	// kubeconfig is the file that the client was created with, or nil. seen is its content at that
+	// time.
 	kubeconfig *secretfile.File
 	seen       *secretfile.Content
 }
 
-// outdated tells whether the client's kubeconfig has appeared or changed since it was made. One
-// that is gone, as in the middle of a replacement, leaves the client in force.
+// outdated reports whether the client's kubeconfig has appeared or changed since the client was
+// created. If the file is missing, for example while it is being replaced, the client stays in use.
 func (m *member) outdated() bool {
 	content, err := m.kubeconfig.ReadOptional()
 	return err == nil && content != nil && content != m.seen
@@ -58,8 +58,7 @@ type closingClient interface {
 	Close()
 }
 
-// NewFleet makes a fleet without clients: Sync makes them. It does no I/O.
-// logger may be nil.
+// NewFleet returns an empty fleet; Sync creates the clients. It does no I/O. logger may be nil.
 func NewFleet(cfg Config, set *metrics.Set, logger *slog.Logger) (*Fleet, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -72,10 +71,10 @@ func NewFleet(cfg Config, set *metrics.Set, logger *slog.Logger) (*Fleet, error)
 	return f, nil
 }
 
-// Sync makes the fleet that of the given clusters: new ones get a client, those
-// with other settings another one, and those that are gone lose theirs. Calls in
-// flight go on. A cluster whose settings cannot be used has a client whose calls
-// fail and say so; the error returned names all of these.
+// Sync updates the fleet to match clusters: it creates clients for new clusters, replaces those
+// whose settings changed, and closes those of removed clusters. Calls in flight continue. A cluster
+// with unusable settings gets a client whose calls fail with that reason; the returned error lists
+// all such clusters.
 func (f *Fleet) Sync(clusters []model.Cluster) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -110,7 +109,7 @@ func (f *Fleet) Sync(clusters []model.Cluster) error {
 	return errors.Join(errs...)
 }
 
-// member returns the client for a cluster, the present one when it still fits.
+// member returns the client for a cluster, reusing the current one if its settings still match.
 func (f *Fleet) member(cluster model.Cluster, had *member) *member {
 	if had != nil && had.version != 0 && had.version == cluster.ResourceVersion {
 		return had
@@ -127,12 +126,12 @@ func (f *Fleet) member(cluster model.Cluster, had *member) *member {
 	return f.make(cluster.ResourceVersion, cfg, err)
 }
 
-// make makes the client of a cluster. err says what is wrong with the settings.
+// make creates the client of a cluster. err is the problem with the settings, if any.
 func (f *Fleet) make(version uint64, cfg ClusterConfig, err error) *member {
 	m := &member{version: version, cfg: cfg}
 	if err == nil && cfg.Kubernetes != nil {
 		m.kubeconfig = secretfile.New(cfg.kubeconfig())
-		m.seen, _ = m.kubeconfig.ReadOptional() // whoever makes the client says what is wrong
+		m.seen, _ = m.kubeconfig.ReadOptional() // creating the client reports the error
 	}
 	if err == nil {
 		m.client, err = newClient(cfg, f.set, f.logger)
@@ -145,9 +144,9 @@ func (f *Fleet) make(version uint64, cfg ClusterConfig, err error) *member {
 	return m
 }
 
-// renew makes the client of a cluster anew with the kubeconfig as it is now, and returns the one
-// to use. It does not wait for others who do so, or for Sync. A kubeconfig that cannot be used
-// leaves a working client in force.
+// renew recreates the client of a cluster from the current kubeconfig and returns the client to
+// use. It does not wait for concurrent renewals or for Sync. If the kubeconfig is unusable, a
+// working client stays in use.
 func (f *Fleet) renew(name string, had *member) *member {
 	if !f.mu.TryLock() {
 		return had
@@ -155,7 +154,7 @@ func (f *Fleet) renew(name string, had *member) *member {
 	defer f.mu.Unlock()
 	members := maps.Clone(*f.members.Load())
 	if now := members[name]; now != nil && now != had {
-		return now // somebody was faster
+		return now // another goroutine was faster
 	}
 	now := f.make(had.version, had.cfg, nil)
 	if now.err != nil && had.err == nil {
@@ -191,12 +190,12 @@ func newClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (closin
 	return client, nil
 }
 
-// errOtherServer tells that a cluster's document leads to another server than
-// the one that this node has credentials for. They are not sent there: whoever
-// may write documents must not be able to collect them.
-var errOtherServer = errors.New("its address is not that of the cluster of this name in the node's configuration, whose credentials are not sent elsewhere")
+// errOtherServer means that a cluster's document points to a different server than the one that
+// this node has credentials for. The credentials are not sent there, so that a user who may write
+// documents cannot steal them.
+var errOtherServer = errors.New("its address differs from the one in the node's configuration, and the configured credentials are not sent elsewhere")
 
-// resolve joins what a cluster's document says with what this node knows.
+// resolve merges a cluster's document with this node's configuration.
 func (c Config) resolve(cluster model.Cluster) (ClusterConfig, error) {
 	local, configured := c.Clusters[cluster.Name]
 	cfg := c.Defaults
@@ -224,8 +223,7 @@ func (c Config) resolve(cluster model.Cluster) (ClusterConfig, error) {
 		cfg.useLocal(local)
 	}
 	if elsewhere {
-		// What is kept in files and in the environment for the configured server
-		// is for no other either.
+		// Secrets in files and in the environment also belong only to the configured server.
 		return cfg, cfg.Validate()
 	}
 	if c.SecretsDir != "" {
@@ -233,19 +231,18 @@ func (c Config) resolve(cluster model.Cluster) (ClusterConfig, error) {
 	}
 	cfg.FallbackToken = c.Tokens[TokenKey(cluster.Name)]
 	if !validClusterName(cluster.Name) {
-		cfg.SecretsDir = "" // the name must not lead out of the folder
+		cfg.SecretsDir = "" // the name must not escape the folder
 	}
 	return cfg, cfg.Validate()
 }
 
-// identifies tells whether the settings hold something that proves who calls.
+// identifies reports whether the settings contain credentials.
 func (c ClusterConfig) identifies() bool {
 	return c.Auth.Token != "" || c.Auth.Password != "" || c.TLS.CertFile != "" ||
 		c.Kubernetes != nil && c.Kubernetes.Kubeconfig != ""
 }
 
-// useLocal takes over how the node's own configuration authenticates and whom it
-// trusts, where it says.
+// useLocal copies the authentication and TLS settings that the node's own configuration sets.
 func (c *ClusterConfig) useLocal(local ClusterConfig) {
 	if local.Auth.Type != AuthUnset {
 		c.Auth = local.Auth
@@ -275,8 +272,8 @@ func documentTLS(tls *model.ClusterTLS) TLSConfig {
 // Names returns the clusters, sorted.
 func (f *Fleet) Names() []string { return slices.Sorted(maps.Keys(*f.members.Load())) }
 
-// Client returns the client of a cluster; name "" means the default cluster.
-// It stays usable for a call that begins soon; keep the name, not the client.
+// Client returns the client of a cluster; name "" means the default cluster. The client is only
+// valid for a call that starts soon, so keep the name, not the client.
 func (f *Fleet) Client(name string) (Client, bool) {
 	members := *f.members.Load()
 	if name == "" {
@@ -292,8 +289,8 @@ func (f *Fleet) Client(name string) (Client, bool) {
 	return m.client, true
 }
 
-// defaultName is the configured default, else the cluster of that name, else the
-// first.
+// defaultName returns the configured default cluster, or else the cluster named default, or else
+// the first.
 func (f *Fleet) defaultName(members map[string]*member) string {
 	for _, name := range []string{f.cfg.DefaultCluster, "default"} {
 		if members[name] != nil {
@@ -309,8 +306,8 @@ func (f *Fleet) defaultName(members map[string]*member) string {
 	return first
 }
 
-// Concurrency returns how many of the dispatcher's calls a cluster takes at
-// once; 0 for one that does not exist.
+// Concurrency returns the limit on concurrent dispatcher calls to a cluster, or 0 if the cluster
+// does not exist.
 func (f *Fleet) Concurrency(name string) int {
 	if m := (*f.members.Load())[name]; m != nil {
 		return m.cfg.MaxConcurrency
@@ -318,8 +315,7 @@ func (f *Fleet) Concurrency(name string) int {
 	return 0
 }
 
-// Close gives all clients up; the fleet stays empty. It may be called more than
-// once.
+// Close closes all clients and leaves the fleet empty for good. It may be called more than once.
 func (f *Fleet) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -10,10 +10,10 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What a CRM answers is not trusted to make sense: texts are bounded and on one
-// line, numbers that cannot be are left out. Ids are checked where they are used.
+// A CRM's responses are untrusted: strings are truncated and reduced to one line, and impossible
+// numbers are dropped. Ids are checked where they are used.
 
-// printablePointer makes an optional text from a CRM fit for a record.
+// printablePointer is Printable for an optional string.
 func printablePointer(text *string) *string {
 	if text == nil {
 		return nil
@@ -36,7 +36,7 @@ func healthFromProto(answer *crmpb.CrmEnvHealth, cluster string, now time.Time) 
 	return health
 }
 
-// servingFromProto is the health of a cluster of which only this is known.
+// servingFromProto derives a cluster's health from a plain health check, if nothing else is known.
 func servingFromProto(answer *crmpb.HealthCheckResponse, cluster string, now time.Time) model.ClusterHealth {
 	health := model.ClusterHealth{ClusterName: cluster, Status: model.ClusterUnknown, LastSeen: now.UTC()}
 	switch answer.GetStatus() {
@@ -49,8 +49,8 @@ func servingFromProto(answer *crmpb.HealthCheckResponse, cluster string, now tim
 	return health
 }
 
-// timeFromProto returns otherwise for what is no time between the years 1 and
-// 9999, the only ones that RFC 3339 can write.
+// timeFromProto converts a timestamp. It returns otherwise unless the time is in the years 1 to
+// 9999, the range of RFC 3339.
 func timeFromProto(at *crmpb.Timestamp, otherwise time.Time) time.Time {
 	const first, last = -62135596800, 253402300799
 	if at == nil || at.GetSeconds() < first || at.GetSeconds() > last || at.GetNanos() < 0 || at.GetNanos() > 999_999_999 {
@@ -59,7 +59,7 @@ func timeFromProto(at *crmpb.Timestamp, otherwise time.Time) time.Time {
 	return time.Unix(at.GetSeconds(), int64(at.GetNanos())).UTC()
 }
 
-// recordFromProto is a unit's record; item may be nil or hold anything.
+// recordFromProto converts a unit's record. item may be nil or hold arbitrary values.
 func recordFromProto(item *crmpb.ClassRuntimeSummary) model.DeploymentRecord {
 	record := model.DeploymentRecord{
 		ID: item.GetId(), DeploymentUnitID: item.GetDeploymentUnitId(), PackageName: item.GetPackageName(), ClassKey: item.GetClassKey(),
@@ -82,7 +82,7 @@ func recordFromProto(item *crmpb.ClassRuntimeSummary) model.DeploymentRecord {
 	return record
 }
 
-// recordFromStatus is what can be said of a unit whose CRM tells no records.
+// recordFromStatus builds a record from a unit's status, for CRMs that provide no records.
 func recordFromStatus(answer *crmpb.GetDeploymentStatusResponse, id string, now time.Time) model.DeploymentRecord {
 	unit := answer.GetDeployment()
 	condition, phase, _ := unitState(answer)
@@ -137,7 +137,7 @@ func complianceFromProto(item *crmpb.NfrCompliance) *model.NFRCompliance {
 	}
 }
 
-// referencesFromProto is never nil: clients expect a list.
+// referencesFromProto never returns nil, because clients expect a list.
 func referencesFromProto(items []*crmpb.ResourceReference) []model.ResourceReference {
 	references := make([]model.ResourceReference, 0, len(items))
 	for _, item := range items {
@@ -148,7 +148,7 @@ func referencesFromProto(items []*crmpb.ResourceReference) []model.ResourceRefer
 	return references
 }
 
-// filterToProto sets only what is asked for.
+// filterToProto sets only the fields that the filter uses.
 func filterToProto(filter RecordFilter) *crmpb.ListClassRuntimesRequest {
 	text := func(value string) *string {
 		if value == "" {
@@ -168,7 +168,7 @@ func filterToProto(filter RecordFilter) *crmpb.ListClassRuntimesRequest {
 	}
 }
 
-// topologyFromProto has no nil lists or maps: clients expect all members.
+// topologyFromProto returns no nil lists or maps, because clients expect all members.
 func topologyFromProto(answer *crmpb.TopologySnapshot) model.TopologySnapshot {
 	topology := model.TopologySnapshot{Nodes: []model.TopologyNode{}, Edges: []model.TopologyEdge{}}
 	for _, node := range answer.GetNodes() {

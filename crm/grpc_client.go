@@ -16,9 +16,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// GRPCClient speaks the gRPC contract of the CRMs in the field. Its connection
-// is opened by the first call and closes when it is idle for long; the library's
-// goroutines end with it. Close it when it is no longer used.
+// GRPCClient implements the gRPC contract of the platform's CRMs. The first call opens its
+// connection, which closes after a long idle time; the library's goroutines then exit. Close the
+// client when it is no longer needed.
 type GRPCClient struct {
 	caller
 	cfg  ClusterConfig
@@ -28,8 +28,7 @@ type GRPCClient struct {
 
 var _ Client = (*GRPCClient)(nil)
 
-// NewGRPCClient makes the client of one cluster. It does no I/O. logger may be
-// nil.
+// NewGRPCClient creates the client of one cluster. It does no I/O. logger may be nil.
 func NewGRPCClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*GRPCClient, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configure cluster %q: %w", cfg.Name, err)
@@ -50,15 +49,14 @@ func NewGRPCClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*G
 	}, nil
 }
 
-// Close gives the connection up. Calls in flight go on; later ones fail and can
-// be repeated with the client that came after this one.
+// Close releases the connection. Calls in flight continue. Later calls fail and can be retried with
+// the replacement client.
 func (c *GRPCClient) Close() { c.pool.close() }
 
-// A method is one call of the service, ready to be made on a connection.
+// A method is one call of the service, ready to run on a connection.
 type method func(ctx context.Context, conn grpc.ClientConnInterface, options ...grpc.CallOption) error
 
-// unary is the method of a service, with what it is asked and where the answer
-// goes.
+// unary binds a service method to its request and to the destination of its response.
 func unary[Client, Request, Answer any](
 	service func(grpc.ClientConnInterface) Client,
 	call func(Client, context.Context, *Request, ...grpc.CallOption) (*Answer, error),
@@ -70,7 +68,8 @@ func unary[Client, Request, Answer any](
 	}
 }
 
-// judged is a method whose answer can be a refusal, which judge returns.
+// judged wraps a method whose response may contain a rejection. judge returns that rejection as an
+// error.
 func judged(do method, judge func() error) method {
 	return func(ctx context.Context, conn grpc.ClientConnInterface, options ...grpc.CallOption) error {
 		if err := do(ctx, conn, options...); err != nil {
@@ -80,7 +79,7 @@ func judged(do method, judge func() error) method {
 	}
 }
 
-// exchange makes a call once.
+// exchange performs one attempt of a call.
 func (c *GRPCClient) exchange(ctx context.Context, call string, from Origin, do method) error {
 	authorization, err := c.credentials.authorization()
 	if err != nil {
@@ -112,18 +111,18 @@ func (c *GRPCClient) exchange(ctx context.Context, call string, from Origin, do 
 	return c.callError(ctx, call, err, &answer, conn)
 }
 
-// read makes a call that may be repeated.
+// read performs a call that may be retried.
 func (c *GRPCClient) read(ctx context.Context, call string, from Origin, do method) error {
 	return c.caller.read(ctx, call, from, func(ctx context.Context) error { return c.exchange(ctx, call, from, do) })
 }
 
-// send makes a call once.
+// send performs a call without retries.
 func (c *GRPCClient) send(ctx context.Context, call string, from Origin, do method) error {
 	return c.caller.once(ctx, call, from, func(ctx context.Context) error { return c.exchange(ctx, call, from, do) })
 }
 
-// Health implements Client. A CRM that cannot tell how its cluster is, is asked
-// whether it serves.
+// Health implements Client. If the CRM cannot report its cluster's health, Health falls back to the
+// plain health check.
 func (c *GRPCClient) Health(ctx context.Context) (model.ClusterHealth, error) {
 	var answer *crmpb.CrmEnvHealth
 	err := c.read(ctx, CallHealth, Origin{}, unary(crmpb.NewCrmInfoServiceClient, crmpb.CrmInfoServiceClient.GetEnvHealth, &crmpb.CrmEnvRequest{}, &answer))
@@ -132,12 +131,12 @@ func (c *GRPCClient) Health(ctx context.Context) (model.ClusterHealth, error) {
 	}
 	var failed *CallError
 	if !errors.As(err, &failed) || failed.Status == 0 {
-		return model.ClusterHealth{}, err // nobody answered, and nobody will
+		return model.ClusterHealth{}, err // no response, so the fallback would get none either
 	}
 	var serving *crmpb.HealthCheckResponse
 	checkErr := c.send(ctx, CallHealth, Origin{}, unary(crmpb.NewHealthServiceClient, crmpb.HealthServiceClient.Check, &crmpb.HealthCheckRequest{}, &serving))
 	if checkErr != nil {
-		return model.ClusterHealth{}, err // the first error says more
+		return model.ClusterHealth{}, err // the first error is more informative
 	}
 	return servingFromProto(serving, c.cluster, c.now()), nil
 }
@@ -168,8 +167,9 @@ func (c *GRPCClient) Deploy(ctx context.Context, from Origin, unit model.Deploym
 	return model.CRMResponse{ID: answer.GetDeploymentId(), Status: "accepted", Message: printablePointer(answer.Message)}, nil
 }
 
-// maxClassName bounds PACKAGE.CLASS: the platform labels the data grid with it, and a label
-// of Kubernetes has so many letters at most. A longer one would run, and have no data grid.
+// maxClassName limits the length of PACKAGE.CLASS. The platform labels the data grid with it, and
+// this is the maximum length of a Kubernetes label. A class with a longer name would run without a
+// data grid.
 const maxClassName = 63
 
 // checkClass refuses units that the platform would run without a data grid.
@@ -179,11 +179,11 @@ func (c *caller) checkClass(unit model.DeploymentUnit) error {
 		return nil
 	}
 	return c.fail(CallDeploy, ClassTerminal, fmt.Sprintf(
-		"%.80s has %d letters, and the platform makes no data grid for more than %d", class, len(class), maxClassName), nil)
+		"%.80s has %d characters, but the platform creates no data grid for a name longer than %d", class, len(class), maxClassName), nil)
 }
 
-// Status implements Client. Where the answer does not say whether the unit runs,
-// its record is asked for as well.
+// Status implements Client. If the response does not show whether the unit is running, Status also
+// fetches its record.
 func (c *GRPCClient) Status(ctx context.Context, from Origin, id string) (model.CRMStatus, error) {
 	answer, err := c.deploymentStatus(ctx, CallStatus, from, id)
 	if err != nil {
@@ -200,7 +200,7 @@ func (c *GRPCClient) Status(ctx context.Context, from Origin, id string) (model.
 	return statusFromRecord(status, record), nil
 }
 
-// deploymentStatus asks for a unit as its CRM holds it.
+// deploymentStatus fetches the CRM's view of a unit.
 func (c *GRPCClient) deploymentStatus(ctx context.Context, call string, from Origin, id string) (*crmpb.GetDeploymentStatusResponse, error) {
 	if !usableID(id) {
 		return nil, c.notSent(call, ClassTerminal, reasonBadID, nil)
@@ -211,7 +211,7 @@ func (c *GRPCClient) deploymentStatus(ctx context.Context, call string, from Ori
 		unary(crmpb.NewDeploymentServiceClient, crmpb.DeploymentServiceClient.GetDeploymentStatus, request, &answer),
 		func() error {
 			if answer.GetStatus() != crmpb.StatusCode_NOT_FOUND {
-				return nil // the others say how the unit is
+				return nil // the other codes describe the unit's state
 			}
 			return c.statusCodeError(call, answer.GetStatus(), answer.Message)
 		}))

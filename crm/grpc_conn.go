@@ -19,10 +19,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// grpcPool is the connection to one CRM. It is replaced when the TLS material
-// changes, and when a call finds it pausing after a failed attempt to connect:
-// when a cluster is asked is for the breaker to decide, and a call that is let
-// through must find out how the cluster is now.
+// grpcPool holds the connection to one CRM. The connection is replaced when the TLS material
+// changes, and when a call finds it in backoff after a failed connection attempt. The circuit
+// breaker decides when a cluster is called, and a call that it lets through must see the cluster's
+// current state.
 type grpcPool struct {
 	cfg    ClusterConfig
 	target string
@@ -33,13 +33,13 @@ type grpcPool struct {
 	closed  bool
 }
 
-// grpcConn is one connection with those who use it.
+// grpcConn is one connection and the count of its users.
 type grpcConn struct {
 	conn *grpc.ClientConn
 	tls  *secretfile.TLSState
 	// failure is why the last attempt to connect failed.
 	failure atomic.Pointer[error]
-	// failed: a call has found that there is no connection.
+	// failed is set once a call has found the connection down.
 	failed atomic.Bool
 
 	// users and retired are guarded by the pool's mu: a retired connection is
@@ -68,8 +68,8 @@ func (p *grpcPool) acquire() (conn *grpcConn, release func(), err error) {
 	return conn, func() { p.release(conn) }, nil
 }
 
-// take returns the connection with one more user, and a former one that can be
-// closed now. mu is held; making a connection only prepares it.
+// take returns the connection with its user count incremented, and a previous connection that can
+// now be closed. The caller holds mu; creating a connection does not dial.
 func (p *grpcPool) take(state *secretfile.TLSState) (conn, idle *grpcConn, err error) {
 	if p.closed {
 		return nil, nil, errClientClosed
@@ -86,7 +86,7 @@ func (p *grpcPool) take(state *secretfile.TLSState) (conn, idle *grpcConn, err e
 	return p.current, idle, nil
 }
 
-// retire gives the current connection up and returns it when nobody uses it.
+// retire drops the current connection, and returns it if it has no users.
 func (p *grpcPool) retire() *grpcConn {
 	old := p.current
 	p.current = nil
@@ -110,8 +110,7 @@ func (p *grpcPool) release(conn *grpcConn) {
 	}
 }
 
-// close gives the connection up; calls in flight end by themselves, later ones
-// fail.
+// close releases the connection. Calls in flight finish; later calls fail.
 func (p *grpcPool) close() {
 	p.mu.Lock()
 	p.closed = true
@@ -126,7 +125,8 @@ func closeConn(conn *grpcConn) {
 	}
 }
 
-// pausing tells whether calls would fail without an attempt to connect.
+// pausing reports whether the connection is in backoff, so that calls would fail without trying to
+// connect.
 func (c *grpcConn) pausing() bool {
 	if c.failed.Load() {
 		return true // the state may lag behind
@@ -153,7 +153,7 @@ func (c *grpcConn) lastFailure() error {
 	return nil
 }
 
-// prepare makes a connection that is opened by its first call.
+// prepare creates a connection, which its first call opens.
 func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 	c := &grpcConn{tls: state}
 	transport := insecure.NewCredentials()
@@ -162,8 +162,8 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 			TransportCredentials: grpccredentials.NewTLS(state.Config.Clone()), serverName: state.Config.ServerName, note: c.note,
 		}
 	}
-	// "passthrough": the dialer resolves the name, at every dial. The name
-	// server is not asked for a service configuration.
+	// With "passthrough", the dialer resolves the name on every dial, and DNS is not queried for a
+	// service configuration.
 	conn, err := grpc.NewClient("passthrough:///"+p.target,
 		grpc.WithTransportCredentials(transport),
 		grpc.WithContextDialer(contextDialer(p.cfg, c.note)),
@@ -174,7 +174,7 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 		grpc.WithMaxHeaderListSize(maxHeaderBytes),
 		grpc.WithIdleTimeout(90*time.Second),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: connectTimeout(p.cfg)}),
-		// Only while a call waits; a server may call more than that a nuisance.
+		// Ping only while a call is waiting; a server may treat more pings as abuse.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
 		grpc.WithDefaultCallOptions(
 			grpc.MaxCallRecvMsgSize(int(p.cfg.MaxResponseBytes)),
@@ -190,15 +190,14 @@ func (p *grpcPool) prepare(state *secretfile.TLSState) (*grpcConn, error) {
 	return c, nil
 }
 
-// maxUnitBytes bounds what is sent in one call: more than the API accepts in one
-// document.
+// maxUnitBytes limits the size of one request. It is more than the API accepts in one document.
 const maxUnitBytes = 32 << 20
 
-// notingCredentials secure connections and keep the error of a handshake, of
-// which gRPC makes text.
+// notingCredentials secures connections and keeps the handshake error, which gRPC would reduce to
+// text.
 type notingCredentials struct {
 	grpccredentials.TransportCredentials
-	// serverName is expected in the certificate. gRPC would take the host.
+	// serverName is expected in the certificate. By default gRPC would expect the host.
 	serverName string
 	note       func(error)
 }
@@ -226,8 +225,8 @@ func (n *notingCredentials) Info() grpccredentials.ProtocolInfo {
 	return info
 }
 
-// notingConn keeps the alert with which a server refuses us. With TLS 1.3 that of
-// a client certificate comes when the handshake is over for the client.
+// notingConn keeps the alert with which a server rejects us. With TLS 1.3, the alert about a client
+// certificate arrives after the client has finished its handshake.
 type notingConn struct {
 	net.Conn
 	note func(error)

@@ -16,16 +16,16 @@ import (
 	"github.com/oprc/oprc-pm/crm/crmpb"
 )
 
-// grpcAnswer is what is known of a call besides its error.
+// grpcAnswer holds what is known about a call besides its error.
 type grpcAnswer struct {
 	header, trailer metadata.MD
 	peer            peer.Peer
 }
 
-// answered tells whether the error is the CRM's own, not one of the way there.
+// answered reports whether the error came from the CRM rather than from the transport.
 func (a *grpcAnswer) answered() bool { return len(a.header) > 0 || len(a.trailer) > 0 }
 
-// told returns what came beside the answer under a name, or "".
+// told returns the response metadata with the given name, or "".
 func (a *grpcAnswer) told(name string) string {
 	for _, from := range []metadata.MD{a.trailer, a.header} {
 		if values := from.Get(name); len(values) > 0 {
@@ -35,11 +35,11 @@ func (a *grpcAnswer) told(name string) string {
 	return ""
 }
 
-// sent tells whether the call got hold of a connection.
+// sent reports whether the call got a connection.
 func (a *grpcAnswer) sent() bool { return a.peer.Addr != nil }
 
-// grpcCodes says what a CRM's code means, and which HTTP status is nearest.
-// What is not listed is retryable.
+// grpcCodes maps a CRM's code to its class and to the closest HTTP status. Unlisted codes are
+// retryable.
 var grpcCodes = map[codes.Code]struct {
 	class  Class
 	status int
@@ -62,10 +62,10 @@ var grpcCodes = map[codes.Code]struct {
 	codes.DataLoss:           {ClassRetryable, http.StatusInternalServerError},
 }
 
-// callError turns a failed call into an error that says what it means.
+// callError converts the error of a failed call into a classified one.
 func (c *GRPCClient) callError(ctx context.Context, call string, err error, answer *grpcAnswer, conn *grpcConn) error {
 	st, _ := status.FromError(err)
-	// The CRM knows our deadline and may end the call a moment before we do.
+	// The CRM knows our deadline and may cancel the call just before we do.
 	late := st.Code() == codes.DeadlineExceeded && !answer.answered()
 	if late || ctx.Err() != nil && (st.Code() == codes.DeadlineExceeded || st.Code() == codes.Canceled) {
 		return &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, Reason: reasonLate, NotSent: !answer.sent(), Err: err}
@@ -86,7 +86,7 @@ func (c *GRPCClient) callError(ctx context.Context, call string, err error, answ
 	}
 	return namingTerm(&CallError{
 		Cluster: c.cluster, Call: call, Class: class, Status: httpStatus, Reason: reason, Err: err,
-		// Proxies that lose a CRM in the middle of a call say so in these codes.
+		// Proxies use these codes when they lose the CRM in the middle of a call.
 		relayed: st.Code() == codes.Unavailable || st.Code() == codes.Canceled,
 	}, answer.told(headerTerm))
 }
@@ -103,8 +103,7 @@ func (c *GRPCClient) classifyCode(call string, st *status.Status) (Class, int) {
 	case class == ClassNotFound:
 		class = missing(call)
 	case class == ClassNotSupported && mandatory(call):
-		// Every CRM has this one. Proxies that speak gRPC word a way that they do
-		// not know like this.
+		// Every CRM implements this call. gRPC proxies return this code for an unknown route.
 		class = ClassRetryable
 	case st.Code() == codes.ResourceExhausted && strings.Contains(st.Message(), "larger than max"):
 		class = ClassTerminal // our message is too large for the CRM, and will be again
@@ -112,8 +111,8 @@ func (c *GRPCClient) classifyCode(call string, st *status.Status) (Class, int) {
 	return class, meaning.status
 }
 
-// localReason words the errors that the library gives to answers that it cannot
-// take; empty for all others.
+// localReason describes the library's errors about responses that it cannot accept. It returns ""
+// for all other errors.
 func localReason(st *status.Status, limit int64) string {
 	switch {
 	case st.Code() == codes.ResourceExhausted && strings.HasPrefix(st.Message(), "grpc: received message larger than max"):
@@ -124,12 +123,12 @@ func localReason(st *status.Status, limit int64) string {
 	return ""
 }
 
-// reasonNoGRPC is for a connection that was made and came to nothing. A server
-// that refuses a client certificate under TLS 1.3 may close so fast that its
-// alert is lost, so this may be the reason too.
+// reasonNoGRPC is for a connection that was established but never became usable. Another possible
+// cause is a rejected client certificate: under TLS 1.3, the server may close so fast that its
+// alert is lost.
 const reasonNoGRPC = "server closed the connection, or does not speak gRPC"
 
-// connectionError is for calls that the CRM did not answer.
+// connectionError returns the error for a call that got no response from the CRM.
 func (c *GRPCClient) connectionError(call string, st *status.Status, answer *grpcAnswer, conn *grpcConn, err error) error {
 	failed := &CallError{Cluster: c.cluster, Call: call, Class: ClassRetryable, NotSent: !answer.sent(), Err: err}
 	cause := conn.lastFailure()
@@ -151,21 +150,20 @@ func (c *GRPCClient) connectionError(call string, st *status.Status, answer *grp
 	return failed
 }
 
-// foreignStatus is the HTTP status of an answer that was no gRPC, from whatever is
-// in front of the CRM; 0 when there was none. The library gives text only, and the
-// code that a CRM would have used for the same.
+// foreignStatus returns the HTTP status of a non-gRPC response from a proxy in front of the CRM, or
+// 0. The library provides it only as text, along with a code that a CRM could also have sent.
 func foreignStatus(st *status.Status) (code int) {
 	after, found := strings.CutPrefix(st.Message(), "unexpected HTTP status code received from server: ")
 	if !found {
 		return 0
 	}
 	digits, _, _ := strings.Cut(after, " ")
-	code, _ = strconv.Atoi(digits) // 0 for what is no number
+	code, _ = strconv.Atoi(digits) // 0 if it is not a number
 	return code
 }
 
-// saysStaleTerm tells whether a refusal is that of a deposed leader: its reason,
-// in the details, or its text says so.
+// saysStaleTerm reports whether the CRM rejected the caller as a deposed leader, judging by the
+// reason in the details or by the message.
 func saysStaleTerm(st *status.Status) bool {
 	if strings.Contains(strings.ToLower(st.Message()), codeStaleTerm) {
 		return true
@@ -202,8 +200,8 @@ func errorInfoReason(message []byte) string {
 	return ""
 }
 
-// statusCodeError judges the status that an answer carries although the call
-// succeeded; nil for OK.
+// statusCodeError converts the status in the response of a successful call into an error. It
+// returns nil for OK.
 func (c *GRPCClient) statusCodeError(call string, code crmpb.StatusCode, message *string) error {
 	class, httpStatus := ClassRetryable, http.StatusInternalServerError
 	switch code {

@@ -14,7 +14,7 @@ var (
 	_ Measurer = (*platformClient)(nil)
 )
 
-// Figures implements Measurer. The instances of a unit count together.
+// Figures implements Measurer. It combines the metrics of all instances of a unit.
 func (c *GRPCClient) Figures(ctx context.Context, from Origin) (map[string]model.RuntimeMetrics, error) {
 	figures, seen := map[string]model.RuntimeMetrics{}, map[string]bool{}
 	for offset := 0; len(seen) < maxRecords; {
@@ -49,10 +49,10 @@ func (c *platformClient) Figures(ctx context.Context, from Origin) (map[string]m
 	if measurer, ok := c.closingClient.(Measurer); ok {
 		return measurer.Figures(ctx, from)
 	}
-	return nil, c.notSent(CallFigures, ClassNotSupported, "the CRM tells no figures", nil)
+	return nil, c.notSent(CallFigures, ClassNotSupported, "the CRM reports no metrics", nil)
 }
 
-// figuresOf reads the figures of an instance, and tells whether there are any, and all can be.
+// figuresOf reads the metrics of an instance. ok reports whether there are any and all are valid.
 func figuresOf(metadata map[string]string) (m model.RuntimeMetrics, ok bool) {
 	ok = true
 	number := func(name string) float64 {
@@ -79,7 +79,7 @@ func figuresOf(metadata map[string]string) (m model.RuntimeMetrics, ok bool) {
 	return m, ok && m.Valid() && m != (model.RuntimeMetrics{})
 }
 
-// joined adds the figures of two instances. The latency is that of all requests.
+// joined combines the metrics of two instances. The latency is averaged over all requests.
 func joined(a, b model.RuntimeMetrics) model.RuntimeMetrics {
 	latency := max(a.AverageLatency, b.AverageLatency)
 	if all := float64(a.RequestCount) + float64(b.RequestCount); all > 0 {

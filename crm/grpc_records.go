@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Record implements Client. A CRM that cannot tell a unit's record is asked for
-// its state, which says less.
+// Record implements Client. If the CRM provides no records, Record falls back to the unit's status,
+// which has less detail.
 func (c *GRPCClient) Record(ctx context.Context, from Origin, id string) (model.DeploymentRecord, error) {
 	if !usableID(id) {
 		return model.DeploymentRecord{}, c.notSent(CallRecord, ClassTerminal, reasonBadID, nil)
@@ -51,18 +51,18 @@ func (c *GRPCClient) Records(ctx context.Context, from Origin, filter RecordFilt
 	})
 }
 
-// summaries asks for one page of records.
+// summaries fetches one page of records.
 func (c *GRPCClient) summaries(ctx context.Context, from Origin, page RecordFilter) ([]*crmpb.ClassRuntimeSummary, error) {
 	var answer *crmpb.ListClassRuntimesResponse
 	err := c.read(ctx, CallRecords, from, unary(crmpb.NewDeploymentServiceClient, crmpb.DeploymentServiceClient.ListClassRuntimes, filterToProto(page), &answer))
 	return answer.GetItems(), err
 }
 
-// anyRecord finds the record of a unit that the CRM has just said to have, by its
-// id or else in the list. nil: the CRM tells none. An error is one that will pass;
-// that the CRM has no such call, or keeps it from us, is no error.
+// anyRecord finds the record of a unit that the CRM has just reported, by id or else in the list.
+// It returns nil if the CRM provides no record, also if the call is unsupported or forbidden. It
+// returns only temporary errors.
 func (c *GRPCClient) anyRecord(ctx context.Context, from Origin, id string) (*crmpb.ClassRuntimeSummary, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout) // for all that it takes
+	ctx, cancel := context.WithTimeout(ctx, c.timeout) // one timeout for all calls together
 	defer cancel()
 	var answer *crmpb.GetClassRuntimeResponse
 	err := c.send(ctx, CallRecord, from, classRuntime(id, &answer))
@@ -70,18 +70,18 @@ func (c *GRPCClient) anyRecord(ctx context.Context, from Origin, id string) (*cr
 	case ClassOK:
 		return answer.GetDeployment(), nil
 	case ClassNotFound:
-		return nil, nil // it went meanwhile, or will be listed: the next look tells
+		return nil, nil // it was just deleted or is not listed yet; the next check will show
 	case ClassNotSupported, ClassTerminal:
 		return c.listedRecord(ctx, from, id)
 	}
 	return nil, err
 }
 
-// errListed ends a list when it has shown what was looked for.
+// errListed stops a listing once the record is found.
 var errListed = errors.New("listed")
 
-// listedRecord finds the record of a unit among all of its CRM. These CRMs heed
-// no filter that would find it sooner.
+// listedRecord searches all records of the CRM for a unit. These CRMs ignore every filter that
+// would narrow the search.
 func (c *GRPCClient) listedRecord(ctx context.Context, from Origin, id string) (*crmpb.ClassRuntimeSummary, error) {
 	var found *crmpb.ClassRuntimeSummary
 	_, err := listRecords(RecordFilter{}, maxRecords, func(page RecordFilter) ([]model.DeploymentRecord, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Words of conditions and phases, as HTTP clients and CRMs write them.
+// Names of conditions and phases, as HTTP clients and CRMs spell them.
 const (
 	conditionPending   = "Pending"
 	conditionDeploying = "Deploying"
@@ -24,9 +24,9 @@ const (
 	phaseUnknown      = "UNKNOWN"
 )
 
-// unitState is what the answer to a status call says of a unit. known is false
-// where it only says that the CRM has the unit: CRMs of the field answer OK for
-// each of these, also for one that they have not begun with.
+// unitState extracts a unit's state from a status response. known is false if the response only
+// shows that the CRM has the unit: the platform's CRMs return OK for every unit that they have,
+// even one that they have not started.
 func unitState(answer *crmpb.GetDeploymentStatusResponse) (condition, phase string, known bool) {
 	switch answer.GetStatus() {
 	case crmpb.StatusCode_OK:
@@ -37,12 +37,12 @@ func unitState(answer *crmpb.GetDeploymentStatusResponse) (condition, phase stri
 	return conditionPending, phaseUnknown, true
 }
 
-// runningMessages are the whole messages that prove that a unit runs. A longer
-// text that begins so may go on to say the contrary.
+// runningMessages are the exact messages that prove that a unit is running. A longer message with
+// the same prefix may say the opposite.
 var runningMessages = map[string]bool{"available": true, "running": true}
 
-// idleWords are the first words of messages that say that a unit does not run
-// although the status is OK.
+// idleWords are the first words of messages that mean that a unit is not running although the
+// status is OK.
 var idleWords = map[string]struct{ condition, phase string }{
 	"progressing":  {conditionDeploying, phaseProvisioning},
 	"deploying":    {conditionDeploying, phaseProvisioning},
@@ -70,7 +70,7 @@ func stateFromMessage(message string) (condition, phase string, known bool) {
 	return conditionUnknown, phaseUnknown, false
 }
 
-// statusFromProto says how a unit is; known as for unitState.
+// statusFromProto converts a unit's status. known is as for unitState.
 func statusFromProto(answer *crmpb.GetDeploymentStatusResponse, id string, now time.Time) (status model.CRMStatus, known bool) {
 	condition, phase, known := unitState(answer)
 	return model.CRMStatus{
@@ -79,8 +79,7 @@ func statusFromProto(answer *crmpb.GetDeploymentStatusResponse, id string, now t
 	}, known
 }
 
-// statusFromRecord completes a status that says nothing with the unit's record,
-// which may be nil.
+// statusFromRecord completes an inconclusive status from the unit's record, which may be nil.
 func statusFromRecord(status model.CRMStatus, record *crmpb.ClassRuntimeSummary) model.CRMStatus {
 	state := record.GetStatus()
 	if condition := conditionFromProto(state.GetCondition()); condition != conditionUnknown {
@@ -92,15 +91,15 @@ func statusFromRecord(status model.CRMStatus, record *crmpb.ClassRuntimeSummary)
 	}
 	said := "no state"
 	if status.Message != nil && *status.Message != "" {
-		said = fmt.Sprintf("for a state only %q", *status.Message)
+		said = fmt.Sprintf("its only status is %q", *status.Message)
 	}
-	text := Printable("nothing tells whether it runs: no record, and " + said)
+	text := Printable("cannot tell whether it is running: no record, and " + said)
 	status.Message = &text
 	return status
 }
 
-// recordMessage is what a record says of a unit, with the first function that is
-// not ready where one says why.
+// recordMessage returns the message of a unit's record. It adds the first function that is not
+// ready and gives a reason.
 func recordMessage(state *crmpb.ClassRuntimeStatus) string {
 	texts := []string{state.GetMessage()}
 	for _, function := range state.GetFunctions() {
@@ -108,7 +107,7 @@ func recordMessage(state *crmpb.ClassRuntimeStatus) string {
 			continue
 		}
 		if function.GetReason() == "" && (function.GetMessage() == "" || function.GetMessage() == state.GetMessage()) {
-			continue // it says nothing more
+			continue // it adds no information
 		}
 		texts = append(texts, function.GetFunctionKey(), function.GetReason(), function.GetMessage())
 		break

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unitToProto is a unit as CRMs that speak gRPC expect it.
+// unitToProto converts a unit to the form that gRPC CRMs expect.
 func unitToProto(unit model.DeploymentUnit, now time.Time) *crmpb.DeploymentUnit {
 	out := &crmpb.DeploymentUnit{
 		Id: unit.ID, PackageName: unit.PackageName, ClassKey: unit.ClassKey, TargetEnv: unit.TargetEnv,
@@ -30,8 +30,8 @@ func unitToProto(unit model.DeploymentUnit, now time.Time) *crmpb.DeploymentUnit
 	return out
 }
 
-// functionToProto gives each function the requirements of the whole deployment,
-// which is where these CRMs look for them.
+// functionToProto copies the deployment's requirements into each function, because these CRMs read
+// them there.
 func functionToProto(function model.FunctionDeploymentSpec, nfr model.NFRRequirements) *crmpb.FunctionDeploymentSpec {
 	return &crmpb.FunctionDeploymentSpec{
 		FunctionKey: function.FunctionKey, Description: function.Description, AvailableLocation: function.AvailableLocation,
@@ -43,7 +43,7 @@ func functionToProto(function model.FunctionDeploymentSpec, nfr model.NFRRequire
 	}
 }
 
-// provisionToProto is never nil: these CRMs expect the message, if empty.
+// provisionToProto never returns nil: these CRMs expect the message, even if it is empty.
 func provisionToProto(provision *model.ProvisionConfig) *crmpb.ProvisionConfig {
 	if provision == nil {
 		return &crmpb.ProvisionConfig{}
@@ -68,7 +68,7 @@ func bindingToProto(binding model.FunctionBinding) *crmpb.ClassFunctionBinding {
 	}
 }
 
-// accessWord is an access modifier as these CRMs write it.
+// accessWord returns an access modifier as these CRMs spell it.
 func accessWord(access model.AccessModifier) string {
 	switch access {
 	case model.AccessInternal:
@@ -121,8 +121,8 @@ func odgmToProto(odgm *model.UnitODGM) *crmpb.OdgmConfig {
 	return out
 }
 
-// assignedReplicas is how many replicas of a partition are assigned, 0 for none. A data
-// grid that is told another number drops the assignment, and then lists objects twice.
+// assignedReplicas returns how many replicas of a partition are assigned, or 0. A data grid that is
+// given a different number drops the assignment and then lists objects twice.
 func assignedReplicas(odgm *model.UnitODGM) uint32 {
 	for _, partitions := range odgm.CollectionAssignments {
 		if len(partitions) > 0 {

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// judge decodes a whole answer into into, or says what is wrong with it. Between
-// us and a CRM there may be an ingress or a proxy that answers when it has lost
-// the CRM: its words must neither refuse a unit nor make us forget one that runs.
+// judge decodes a complete response into into, or returns what is wrong with it. An ingress or
+// proxy may respond in place of a CRM that it cannot reach. Such a response must not count as a
+// rejection of a unit, or make us forget a running one.
 func (c *HTTPClient) judge(call string, status int, body []byte, into any) error {
 	large := int64(len(body)) > c.cfg.MaxResponseBytes
 	if status < 200 || status > 299 {
@@ -42,7 +42,7 @@ func (c *HTTPClient) judge(call string, status int, body []byte, into any) error
 	return failed
 }
 
-// refusal turns an answer that is not a success into an error.
+// refusal converts an unsuccessful response into an error.
 func (c *HTTPClient) refusal(call string, status int, body []byte) error {
 	said := readRefusal(body)
 	class := classify(call, status, said)
@@ -56,10 +56,10 @@ func (c *HTTPClient) refusal(call string, status int, body []byte) error {
 	return &CallError{Cluster: c.cluster, Call: call, Class: class, Status: status, Reason: reason}
 }
 
-// foreign is an answer that came from something in front of the CRM. The call may
-// have passed it, and the CRM may yet carry it out.
+// foreign returns the error for a response from a proxy in front of the CRM. The proxy may have
+// forwarded the call, so the CRM may still execute it.
 func (c *caller) foreign(call string, status int) error {
-	reason := answered(status) + ", but not as a CRM does"
+	reason := answered(status) + ", but the response is not from a CRM"
 	if status >= 300 && status < 400 {
 		reason += "; redirects are not followed"
 	}
@@ -70,13 +70,13 @@ func answered(status int) string {
 	return strings.TrimSpace(fmt.Sprintf("answered %d %s", status, http.StatusText(status)))
 }
 
-// refusalBody is the body of a CRM's refusal: {"error": TEXT}, and in ours a code.
+// refusalBody is the body of a CRM's error response: {"error": TEXT}. Our own CRMs add a code.
 type refusalBody struct {
-	// text is what it says; empty where the body is no such object.
+	// text is the message. It is empty if the body is not such an object.
 	text, code string
-	// firm: it is in "error". A "message" alone is what gateways write, too.
+	// firm: the text is in "error". Gateways also write bodies with only a "message".
 	firm bool
-	// extra: there are members that a CRM's refusal does not have.
+	// extra: the body has members that a CRM's error response does not have.
 	extra bool
 }
 
@@ -105,9 +105,9 @@ func readRefusal(body []byte) (said refusalBody) {
 	return said
 }
 
-// gone tells whether the body of a 404 or 410 says that a unit is not there. It
-// takes a code that says so, or a body with nothing of what frameworks write for
-// a path that they do not know.
+// gone reports whether the body of a 404 or 410 means that the unit does not exist. That requires
+// an explicit code, or a body that has none of the signs of a framework's response to an unknown
+// path.
 func (b refusalBody) gone() bool {
 	switch strings.ToLower(b.code) {
 	case "":
@@ -118,15 +118,15 @@ func (b refusalBody) gone() bool {
 	return false
 }
 
-// classForeign marks an answer that is not the CRM's; see HTTPClient.foreign.
+// classForeign marks a response that did not come from the CRM; see caller.foreign.
 const classForeign Class = "foreign"
 
-// classify maps an answer that is not a success.
+// classify returns the class of an unsuccessful response.
 func classify(call string, status int, said refusalBody) Class {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired,
 		http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
-		return ClassTerminal // about the caller or the size of the call, from whomever it comes
+		return ClassTerminal // about the caller or the request size, no matter who responded
 	case http.StatusRequestTimeout, http.StatusTooManyRequests:
 		return ClassRetryable
 	case http.StatusNotFound, http.StatusGone:
@@ -155,9 +155,9 @@ func classify(call string, status int, said refusalBody) Class {
 	return ClassTerminal
 }
 
-// classifyMissing maps a 404 or 410. A CRM without a list leaves it to its router
-// to say so, which says it like any other; to have its units asked for one by one
-// in place of that harms nobody.
+// classifyMissing returns the class of a 404 or 410. A CRM that cannot list returns its router's
+// generic 404, which looks like a proxy's. The fallback, fetching units one by one, is harmless in
+// both cases.
 func classifyMissing(call string, said refusalBody) Class {
 	class := missing(call)
 	switch {

@@ -21,8 +21,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// HTTPClient speaks the HTTP contract of a CRM. It starts no goroutines and
-// takes no locks of its own; Close it when it is no longer used.
+// HTTPClient implements the HTTP contract of a CRM. It starts no goroutines and takes no locks of
+// its own. Close it when it is no longer needed.
 type HTTPClient struct {
 	caller
 	cfg  ClusterConfig
@@ -32,8 +32,8 @@ type HTTPClient struct {
 	session atomic.Pointer[httpSession]
 }
 
-// httpSession is the connections made with one state of the TLS material. When
-// that changes another session begins, and this one ends with its calls.
+// httpSession holds the connections that use one version of the TLS material. When the material
+// changes, a new session starts, and the old one ends after its last call.
 type httpSession struct {
 	tls       *secretfile.TLSState
 	transport *http.Transport
@@ -42,8 +42,7 @@ type httpSession struct {
 
 var _ Client = (*HTTPClient)(nil)
 
-// NewHTTPClient makes the client of one cluster. It does no I/O. logger may be
-// nil.
+// NewHTTPClient creates the client of one cluster. It does no I/O. logger may be nil.
 func NewHTTPClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*HTTPClient, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("configure cluster %q: %w", cfg.Name, err)
@@ -65,7 +64,7 @@ func NewHTTPClient(cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*H
 	return c, nil
 }
 
-// Close drops idle connections. Calls in flight go on.
+// Close drops idle connections. Calls in flight continue.
 func (c *HTTPClient) Close() {
 	if session := c.session.Load(); session != nil {
 		session.transport.CloseIdleConnections()
@@ -84,7 +83,7 @@ func (c *HTTPClient) Deploy(ctx context.Context, from Origin, unit model.Deploym
 	return c.put(ctx, CallDeploy, from, unit)
 }
 
-// Change implements Changer, for CRMs that say in their health that they can.
+// Change implements Changer, for CRMs that advertise support for it in their health.
 func (c *HTTPClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	_, err := c.put(ctx, CallChange, from, unit)
 	return err
@@ -158,7 +157,7 @@ func (c *HTTPClient) Delete(ctx context.Context, from Origin, id string) error {
 
 // Topology implements Client: there is no such call over HTTP.
 func (c *HTTPClient) Topology(context.Context) (model.TopologySnapshot, error) {
-	return model.TopologySnapshot{}, c.notSent(CallTopology, ClassNotSupported, "a CRM that speaks HTTP tells no topology", nil)
+	return model.TopologySnapshot{}, c.notSent(CallTopology, ClassNotSupported, "an HTTP CRM does not report a topology", nil)
 }
 
 func (f RecordFilter) query() url.Values {
@@ -195,7 +194,7 @@ type request struct {
 	from               Origin
 }
 
-// read sends a call that may be repeated.
+// read sends a call that may be retried.
 func (c *HTTPClient) read(ctx context.Context, req *request, into any) error {
 	return c.caller.read(ctx, req.call, req.from, func(ctx context.Context) error { return c.exchange(ctx, req, into) })
 }
@@ -233,7 +232,7 @@ func (c *HTTPClient) exchange(ctx context.Context, req *request, into any) error
 	return namingTerm(c.judge(req.call, response.StatusCode, body, into), response.Header.Get(headerTerm))
 }
 
-// currentSession returns the connections that fit the TLS material as it is now.
+// currentSession returns the session for the current TLS material.
 func (c *HTTPClient) currentSession() (*httpSession, error) {
 	var state *secretfile.TLSState
 	if c.trust != nil {
@@ -248,7 +247,7 @@ func (c *HTTPClient) currentSession() (*httpSession, error) {
 	}
 	fresh := c.newSession(state)
 	if !c.session.CompareAndSwap(current, fresh) {
-		return c.session.Load(), nil // somebody was faster
+		return c.session.Load(), nil // another goroutine was faster
 	}
 	if current != nil {
 		current.transport.CloseIdleConnections()
@@ -265,7 +264,7 @@ func (c *HTTPClient) newSession(state *secretfile.TLSState) *httpSession {
 	}
 	session.client = &http.Client{
 		Transport: session.transport,
-		// A CRM that could redirect us could aim us at anything we can reach.
+		// With redirects, a CRM could point us at any address that we can reach.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return session
@@ -291,9 +290,9 @@ func (c *HTTPClient) newRequest(ctx context.Context, req *request) (*http.Reques
 		headers.Set("Content-Type", "application/json")
 	}
 	for _, h := range req.from.headers() {
-		// Spelt as it is: the library takes an Idempotency-Key for its leave to send
-		// a change again when a connection breaks. Whether that is done is for the
-		// dispatcher to say, who must know that the first may still arrive.
+		// Keep the name as it is spelled. If the library sees an Idempotency-Key, it resends a
+		// change when a connection breaks. Only the dispatcher may decide to resend, because it
+		// must know that the first request may still arrive.
 		headers[h.name] = []string{h.value}
 	}
 	if authorization != "" {

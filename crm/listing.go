@@ -2,17 +2,15 @@ package crm
 
 import "github.com/oprc/oprc-pm/model"
 
-// recordPage is how many records are asked for at once where all are wanted.
+// recordPage is the page size for listing all records.
 const recordPage = 500
 
-// maxRecords bounds a list of all records: a CRM that always has another page
-// must not fill the memory.
+// maxRecords limits a list of all records, so that a CRM with endless pages cannot exhaust memory.
 const maxRecords = 200_000
 
-// listRecords asks for the records of a filter. With a limit that is one page, as
-// the CRM gives it. Without one it goes on page by page and keeps each id once.
-// Offsets shift when units come and go meanwhile: a record may be missed, which
-// callers must expect. It ends when it has most.
+// listRecords fetches the records that match a filter. With a limit, it returns one page as the CRM
+// sends it. Otherwise it reads page by page, keeps each id once, and stops at most records. Offsets
+// shift if units are created or deleted meanwhile, so callers must expect a record to be missed.
 func listRecords(filter RecordFilter, most int, ask func(RecordFilter) ([]model.DeploymentRecord, error)) ([]model.DeploymentRecord, error) {
 	if filter.Limit > 0 {
 		page, err := ask(filter)
@@ -33,9 +31,9 @@ func listRecords(filter RecordFilter, most int, ask func(RecordFilter) ([]model.
 				records = append(records, page[i])
 			}
 		}
-		// A short page is no end: the CRM's own limit may be smaller. One that
-		// heeds no limit gave everything, one that heeds no offset gives the
-		// same again.
+		// A short page is not the end, because the CRM's own limit may be smaller. A CRM that
+		// ignores the limit has sent everything, and one that ignores the offset sends the same
+		// page again.
 		if len(records) == before || len(page) > filter.Limit || len(records) >= most {
 			return records, nil
 		}

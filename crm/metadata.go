@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// A header is one that goes with a call: an HTTP header, or metadata over gRPC,
-// where names are in lower case.
+// A header is sent with a call: as an HTTP header, or as gRPC metadata, where names are in lower
+// case.
 type header struct{ name, value string }
 
 // Names of the headers that say on whose behalf a call is made.
@@ -21,12 +21,11 @@ const (
 	headerAuthorization  = "authorization"
 )
 
-// userAgent is how this program introduces itself.
+// userAgent identifies this program to CRMs.
 const userAgent = "oprc-pm"
 
-// headers are what tells from whom a call comes. What cannot be a header's
-// value, because a client of ours made it up, is left out: it must not make the
-// call fail.
+// headers returns the headers that describe a call's origin. It omits values from our clients that
+// are invalid in a header, so that they cannot make the call fail.
 func (o Origin) headers() []header {
 	var headers []header
 	add := func(name, value string) {
@@ -47,20 +46,20 @@ func (o Origin) headers() []header {
 	return headers
 }
 
-// namingTerm adds to the refusal of a term the one that the CRM has seen: it comes back
-// under the name under which terms are sent. What is no number names none.
+// namingTerm adds the CRM's highest term to a stale-term error. The CRM returns that term in the
+// same header that terms are sent in. A value that is not a number is ignored.
 func namingTerm(err error, told string) error {
 	var refused *CallError
 	if errors.As(err, &refused) && refused.Class == ClassFenced {
 		refused.Term, _ = strconv.ParseUint(told, 10, 64)
 		if refused.Term == math.MaxUint64 {
-			refused.Term = 0 // also what a number that is too large is read as
+			refused.Term = 0 // a number that is too large also parses to this
 		}
 	}
 	return err
 }
 
-// headerSafe accepts what both protocols can carry: printable ASCII, bounded.
+// headerSafe accepts values that both protocols can carry: printable ASCII of limited length.
 func headerSafe(value string) bool {
 	for i := range len(value) {
 		if value[i] < ' ' || value[i] > '~' {

@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/internal/telemetry"
 )
 
-// clientMetrics are the figures of one cluster's client. Series are made when
-// they are first needed: most pairs of call and class never occur, and there may
-// be a thousand clusters. The labels are bounded by calls, classes and clusters.
+// clientMetrics are the metrics of one cluster's client. Series are created on first use, because
+// most pairs of call and class never occur and there may be a thousand clusters. Label values are
+// limited to calls, classes and clusters.
 type clientMetrics struct {
 	set      *metrics.Set
 	cluster  string

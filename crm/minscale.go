@@ -2,9 +2,9 @@ package crm
 
 import "github.com/oprc/oprc-pm/model"
 
-// withMinScale gives functions that say no min_scale the one of Config.MinScale, within their
-// max_scale. It is done when they are sent, and not planned: units are named after what is
-// planned, so another setting would replace them all. The functions themselves stay as they are.
+// withMinScale applies Config.MinScale to functions that set no min_scale, capped at their
+// max_scale. This happens when sending, not when planning: unit ids are derived from the plan, so
+// changing the setting would replace all units. The argument is not modified.
 func withMinScale(functions []model.FunctionDeploymentSpec, least uint32) []model.FunctionDeploymentSpec {
 	if least == 0 {
 		return functions

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// PhaseOf maps the condition that a CRM reports of a unit to the unit's phase, ""
-// when it says nothing. What is gone has none: see Gone.
+// PhaseOf maps the condition that a CRM reports for a unit to the unit's phase. It returns "" if
+// the condition is inconclusive or the unit is gone; see Gone.
 func PhaseOf(condition string) model.UnitPhase {
 	switch strings.ToLower(condition) {
 	case "running", "scaling":
@@ -20,8 +20,7 @@ func PhaseOf(condition string) model.UnitPhase {
 	return ""
 }
 
-// Gone tells whether a condition says that the CRM remembers a unit and does not
-// run it any more.
+// Gone reports whether a condition means that the CRM remembers a unit but no longer runs it.
 func Gone(condition string) bool {
 	return strings.EqualFold(condition, "deleted") || strings.EqualFold(condition, "terminated")
 }

@@ -16,31 +16,32 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// platformClient speaks to a CRM of the platform whose Kubernetes can be reached as
-// well. The CRM makes and deletes units; what it cannot do, or does not tell, is done
-// and seen in the namespace where it makes them.
+// platformClient is the client for a platform CRM whose Kubernetes is also accessible. The CRM
+// creates and deletes units. For anything that the CRM cannot do or does not report, the client
+// uses the CRM's namespace directly.
 type platformClient struct {
 	closingClient
 	caller
 	namespace *kube.Namespace
 	minScale  uint32
-	// entitled: all rights were there once. Later a call that lacks one says so.
+	// entitled is set once all permissions have been confirmed. After that, a call that lacks one
+	// reports it.
 	entitled atomic.Bool
 }
 
 var _ Watcher = (*platformClient)(nil)
 
-// newPlatformClient adds access to Kubernetes to a client. It makes no call.
+// newPlatformClient adds access to Kubernetes to a client. It sends no request.
 func newPlatformClient(client closingClient, cfg ClusterConfig, set *metrics.Set, logger *slog.Logger) (*platformClient, error) {
 	namespace, err := cfg.openKubernetes(*cfg.Kubernetes)
 	if err != nil {
 		return nil, fmt.Errorf("access to Kubernetes: %w", err)
 	}
-	logger.Debug("units are changed and seen by way of Kubernetes", "cluster", cfg.Name)
+	logger.Debug("using Kubernetes to change and watch units", "cluster", cfg.Name)
 	return &platformClient{closingClient: client, caller: newCaller(cfg, set), namespace: namespace, minScale: cfg.MinScale}, nil
 }
 
-// Health implements Client, and says which rights are missing.
+// Health implements Client. It also reports missing permissions.
 func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error) {
 	health, err := c.closingClient.Health(ctx)
 	if err != nil {
@@ -55,14 +56,14 @@ func (c *platformClient) Health(ctx context.Context) (model.ClusterHealth, error
 	return health, nil
 }
 
-// Close gives up the connections to both.
+// Close closes the connections to the CRM and to Kubernetes.
 func (c *platformClient) Close() {
 	c.closingClient.Close()
 	c.namespace.Close()
 }
 
-// Deploy implements Client. What the CRM makes of a new unit is prepared first, where the
-// rights suffice.
+// Deploy implements Client. If permissions allow, it first prepares the objects that the CRM will
+// create for a new unit.
 func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
@@ -96,8 +97,8 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 	})
 }
 
-// StatusOf implements Watcher. The CRM itself says that a unit runs as soon as it has made
-// something of it, and never looks again; so its pods are asked instead.
+// StatusOf implements Watcher. The CRM reports a unit as running as soon as it has created its
+// objects, and never checks again. So StatusOf checks the unit's pods instead.
 func (c *platformClient) StatusOf(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error) {
 	var state UnitState
 	err := c.once(ctx, CallStatus, from, func(ctx context.Context) error {
@@ -110,7 +111,7 @@ func (c *platformClient) StatusOf(ctx context.Context, from Origin, id string, u
 		}
 		if state, err = c.tend(ctx, id, unit.Volume, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
 			if err = c.namespace.Write(ctx, note); errors.Is(err, kube.ErrNotYet) {
-				err = nil // the next look does it
+				err = nil // the next check does it
 			}
 		}
 		return c.explain(CallStatus, err)
@@ -119,18 +120,18 @@ func (c *platformClient) StatusOf(ctx context.Context, from Origin, id string, u
 }
 
 const (
-	textMadeAgain = "parts of it were missing and are made again"
+	textMadeAgain = "parts of it were missing and are being recreated"
 	textProtected = "its data grid is being protected from restarts"
 )
 
-// AwaitsFunctions is what is said of a unit whose data grid was prepared and has not begun.
+// AwaitsFunctions is the message of a unit whose data grid was prepared but has not started.
 const AwaitsFunctions = "its data grid begins when its functions are ready"
 
 func newState(id, condition, message string) UnitState {
 	return UnitState{CRMStatus: model.CRMStatus{ID: id, Status: condition, Message: &message, LastUpdated: time.Now().UTC().Format(time.RFC3339Nano)}}
 }
 
-// tend does what a unit needs that was seen, and says how it is. volume may be nil.
+// tend performs any action that an observed unit needs, and returns its state. volume may be nil.
 func (c *platformClient) tend(ctx context.Context, id string, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
 	if err := c.tendVolume(ctx, id, volume, &seen); err != nil {
 		return stateFrom(id, err)
@@ -155,7 +156,7 @@ func (c *platformClient) tend(ctx context.Context, id string, volume *model.Unit
 		}
 		return state(conditionDeploying, textMadeAgain), nil
 	case !seen.Protected:
-		// Before it counts as running: from then on it holds objects.
+		// Protect it before it counts as running, because from then on it holds objects.
 		if err := c.namespace.Protect(ctx, id); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
@@ -168,23 +169,23 @@ func (c *platformClient) tend(ctx context.Context, id string, volume *model.Unit
 		return state(conditionDown, seen.Reason), nil
 	}
 	s := state(conditionDeploying, seen.Reason)
-	// As many pods as are wanted change with the load.
+	// The desired number of pods changes with the load.
 	s.Serves = seen.Ready && seen.Carried && seen.Reason == ""
 	return s, nil
 }
 
-// Delete removes a unit, and succeeds when it has no pod any more: its data grid would go
-// on answering for half a minute, and take what is written to it along.
+// Delete removes a unit, and succeeds only once its pods are gone. Its data grid keeps serving for
+// half a minute, and anything written to it in that time would be lost.
 func (c *platformClient) Delete(ctx context.Context, from Origin, id string) error {
 	err := c.once(ctx, CallDelete, from, func(ctx context.Context) error {
 		gone, err := c.namespace.Retire(ctx, id)
 		switch {
 		case errors.Is(err, kube.ErrForbidden):
-			return nil // as without access
+			return nil // same as without access to Kubernetes
 		case err != nil:
 			return c.explain(CallDelete, err)
 		case !gone:
-			return c.fail(CallDelete, ClassPending, "its data grid is ending", nil)
+			return c.fail(CallDelete, ClassPending, "its data grid is stopping", nil)
 		}
 		return nil
 	})
@@ -198,11 +199,11 @@ func (c *platformClient) Delete(ctx context.Context, from Origin, id string) err
 		gone, err := c.namespace.Finish(ctx, id)
 		switch {
 		case errors.Is(err, kube.ErrForbidden):
-			return nil // its end cannot be seen, as without access
+			return nil // we cannot see the pods stop, same as without access
 		case err != nil:
 			return c.explain(CallDelete, err)
 		case !gone:
-			return c.fail(CallDelete, ClassPending, "its pods are ending", nil)
+			return c.fail(CallDelete, ClassPending, "its pods are stopping", nil)
 		}
 		return nil
 	})
@@ -228,7 +229,7 @@ func (c *platformClient) DataGrid(ctx context.Context, from Origin, id string) (
 	return grid, err
 }
 
-// explain makes a CallError of an error of Kubernetes.
+// explain converts a Kubernetes error into a CallError.
 func (c *platformClient) explain(call string, err error) error {
 	if err == nil {
 		return nil

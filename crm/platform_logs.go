@@ -19,14 +19,14 @@ type (
 type LogReader interface {
 	// LogSources returns the containers of a unit's functions, or of its data grid.
 	LogSources(ctx context.Context, id string, dataGrid bool) ([]LogSource, error)
-	// Log reads lines. cut tells that older ones were left out for their size.
+	// Log reads lines. cut reports that older lines were dropped because of the size limit.
 	Log(ctx context.Context, r LogRequest) (lines []model.LogLine, cut bool, err error)
 }
 
 var _ LogReader = (*platformClient)(nil)
 
-// callLogs names these calls in errors. The metrics leave them out: a container without a log is
-// no failure of its cluster.
+// callLogs names these calls in errors. They are not counted in the metrics, because a container
+// without a log is not a failure of its cluster.
 const callLogs = "logs"
 
 // LogSources implements LogReader.
@@ -39,7 +39,7 @@ func (c *platformClient) LogSources(ctx context.Context, id string, dataGrid boo
 func (c *platformClient) Log(ctx context.Context, r LogRequest) ([]model.LogLine, bool, error) {
 	lines, cut, err := c.namespace.Log(ctx, r)
 	if kube.LacksRight(err) {
-		err = &kube.Error{Kind: kube.ErrForbidden, Reason: fmt.Sprintf("the right to get pods/log is missing; %s gives it", grantCommand(ctx, c.cluster, c.namespace))}
+		err = &kube.Error{Kind: kube.ErrForbidden, Reason: fmt.Sprintf("the right to get pods/log is missing; to grant it, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return lines, cut, c.explain(callLogs, err)
 }

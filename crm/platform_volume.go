@@ -12,19 +12,19 @@ import (
 
 // Volumes is a Client that can put data grids on volumes.
 type Volumes interface {
-	// RequireClaim refuses a claim that was deleted.
+	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
 	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
-	// StandBy is StatusOf for a unit on a volume that is not wanted any more. If a successor took
-	// the volume and is gone, the unit's data grid starts again.
+	// StandBy is StatusOf for a unit on a volume that is no longer desired. If a successor took
+	// over the volume and is gone, the unit's data grid starts again.
 	StandBy(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
 }
 
-// VolumeAdmin is a Client that serves the requests of users about volumes.
+// VolumeAdmin is a Client that serves user requests about volumes.
 type VolumeAdmin interface {
-	// CheckVolume finds out whether a unit can get its volume, and changes nothing; see NoVolume
-	// for the error. since is when its claim was made, if that is bound already.
+	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
+	// for the error. If the claim is already bound, since is its creation time.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, from Origin, id string) error
@@ -35,10 +35,10 @@ var (
 	_ VolumeAdmin = (*platformClient)(nil)
 )
 
-// HandedOver is the message of a unit whose volume has gone to its successor.
+// HandedOver is the message of a unit whose successor has taken over its volume.
 const HandedOver = "its successor has taken over the volume"
 
-// NoVolume returns why a cluster gives no volume, if that is the error; else "".
+// NoVolume returns the reason if err means that a cluster provides no volume, and "" otherwise.
 func NoVolume(err error) string {
 	if known, is := errors.AsType[*kube.Error](err); is && errors.Is(known, kube.ErrNoVolume) {
 		return Printable(known.Reason)
@@ -58,12 +58,12 @@ func (c *platformClient) CheckVolume(ctx context.Context, from Origin, unit mode
 func (c *platformClient) checkVolume(ctx context.Context, unit *model.DeploymentUnit) (time.Time, error) {
 	since, err := c.namespace.CheckVolume(ctx, unit)
 	if kube.LacksRight(err) {
-		err = &kube.Error{Kind: kube.ErrNoVolume, Reason: fmt.Sprintf("the rights for claims are missing; %s gives them", grantCommand(ctx, c.cluster, c.namespace))}
+		err = &kube.Error{Kind: kube.ErrNoVolume, Reason: fmt.Sprintf("the rights for claims are missing; to grant them, run %s", grantCommand(ctx, c.cluster, c.namespace))}
 	}
 	return since, err
 }
 
-// prepareVolume makes the claim of a new unit, and the Deployment that mounts it.
+// prepareVolume creates the claim of a new unit, and the Deployment that mounts it.
 func (c *platformClient) prepareVolume(ctx context.Context, unit *model.DeploymentUnit) error {
 	if _, err := c.checkVolume(ctx, unit); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (c *platformClient) prepareVolume(ctx context.Context, unit *model.Deployme
 	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume)
 }
 
-// tendVolume gets a data grid onto its volume. An error says why it is not there yet.
+// tendVolume moves a data grid onto its volume. An error explains why it is not there yet.
 func (c *platformClient) tendVolume(ctx context.Context, id string, volume *model.UnitVolume, seen *kube.State) error {
 	switch {
 	case volume == nil, seen.Held, seen.Missing:
@@ -83,14 +83,15 @@ func (c *platformClient) tendVolume(ctx context.Context, id string, volume *mode
 		if err := c.namespace.Renew(ctx, id); err != nil {
 			return err
 		}
-		return &kube.Error{Kind: kube.ErrNotYet, Reason: "its data grid gets another image"}
+		return &kube.Error{Kind: kube.ErrNotYet, Reason: "its data grid is switching to another image"}
 	case !seen.Grid.Ready:
 		return c.namespace.TakeVolume(ctx, id, volume)
 	}
 	return nil
 }
 
-// stateFrom turns an error about a volume into the state of the unit. Other errors stay errors.
+// stateFrom converts an error about a volume into the unit's state. Other errors are returned as
+// errors.
 func stateFrom(id string, err error) (UnitState, error) {
 	switch {
 	case err == nil:
@@ -134,7 +135,7 @@ func (c *platformClient) StandBy(ctx context.Context, from Origin, id string, vo
 		case taken && !seen.Grid.Ready:
 			state = newState(id, conditionDeploying, HandedOver)
 		default:
-			seen.Current = true // whatever it runs
+			seen.Current = true // its content does not matter here
 			state, err = c.tend(ctx, id, volume, seen)
 		}
 		return c.explain(CallStatus, err)

@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// This file recognises CRMs that speak gRPC where HTTP is spoken to them.
+// This file detects gRPC CRMs that are called over HTTP.
 //
-// Those in the field take both versions of HTTP and answer every path that is none of their
-// services' with 200, no body and a grpc-status of 12, UNIMPLEMENTED: whoever does not look at
-// that takes a deletion for done. A server of HTTP/2 alone sends its settings at once, and
-// closes the connection when it reads a request of HTTP/1.1.
+// The platform's CRMs accept both HTTP versions. They answer any unknown path with 200, no body and
+// grpc-status 12 (UNIMPLEMENTED), so a client that ignores grpc-status would think that a delete
+// succeeded. An HTTP/2-only server sends its settings at once, and closes the connection when it
+// reads an HTTP/1.1 request.
 
-// reasonSpeaksGRPC is for calls over HTTP to such a CRM. They have no effect.
+// reasonSpeaksGRPC is the reason for HTTP calls to such a CRM. These calls have no effect.
 const reasonSpeaksGRPC = "it speaks gRPC, not HTTP"
 
-// SpeaksGRPC tells whether a call over HTTP failed because the CRM speaks gRPC.
+// SpeaksGRPC reports whether an HTTP call failed because the CRM speaks gRPC.
 func (e *CallError) SpeaksGRPC() bool { return e.Reason == reasonSpeaksGRPC }
 
-// TellsGRPC tells the same of any error.
+// TellsGRPC is SpeaksGRPC for any error.
 func TellsGRPC(err error) bool {
 	var call *CallError
 	return errors.As(err, &call) && call.SpeaksGRPC()
@@ -31,18 +31,17 @@ func (c *caller) speaksGRPC(call string, err error) error {
 	return c.notSent(call, ClassRetryable, reasonSpeaksGRPC, err)
 }
 
-// isGRPC tells whether an answer is one of gRPC. Proxies give such answers only to those who
-// speak it.
+// isGRPC reports whether a response is a gRPC response. Proxies send those only to gRPC clients.
 func isGRPC(header http.Header) bool {
 	return header.Get("Grpc-Status") != "" || strings.HasPrefix(header.Get("Content-Type"), "application/grpc")
 }
 
-// errHTTP2 ends connections whose other end speaks HTTP/2 where HTTP/1.1 is expected.
+// errHTTP2 aborts connections whose peer speaks HTTP/2 where HTTP/1.1 is expected.
 var errHTTP2 = errors.New("the answer begins with the settings of HTTP/2")
 
-// dialHTTP makes connections that tell when the other end speaks HTTP/2 without being asked to.
-// The settings may arrive before the request is sent or after it, and the library makes another
-// error of each, in words only.
+// dialHTTP returns a dialer whose connections detect a peer that speaks HTTP/2 unasked. The
+// settings frame may arrive before or after the request is sent, and the library reports the two
+// cases with different, untyped errors.
 func dialHTTP(dialer *net.Dialer) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, addr)
@@ -53,13 +52,13 @@ func dialHTTP(dialer *net.Dialer) func(ctx context.Context, network, addr string
 	}
 }
 
-// greeted is a connection that looks at the first bytes it gets.
+// greeted is a connection that inspects the first bytes it receives.
 type greeted struct {
 	net.Conn
 	begun bool
 }
 
-// Read is called by one goroutine at a time: the library's, or that of the TLS around this.
+// Read is called by one goroutine at a time, from the library or from the TLS layer on top.
 func (c *greeted) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 && !c.begun {
@@ -71,6 +70,6 @@ func (c *greeted) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// isSettings tells whether data begins like the settings of HTTP/2: with a length below 65,536,
-// and the type 4. Neither HTTP/1.1 nor TLS ever begins with a zero.
+// isSettings reports whether data begins like an HTTP/2 settings frame: a length below 65,536, then
+// type 4. Neither HTTP/1.1 nor TLS ever begins with a zero byte.
 func isSettings(data []byte) bool { return data[0] == 0 && (len(data) < 4 || data[3] == 4) }

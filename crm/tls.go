@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
-// newTrust says how connections to one CRM are secured, for a URL's host without its
-// port. What files hold is looked up for each call. It does no I/O.
+// newTrust returns the TLS settings for connections to one CRM. host is the URL's host without its
+// port. Files are checked on each call; newTrust itself does no I/O.
 func newTrust(cfg ClusterConfig, host string, logger *slog.Logger) *secretfile.TLS {
 	t := secretfile.TLSConfig{
 		ServerName: cfg.TLS.ServerName, Insecure: cfg.TLS.Insecure, CAPEM: cfg.TLS.CAPEM,
