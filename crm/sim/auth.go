@@ -6,33 +6,32 @@ import (
 	"net/http"
 )
 
-// Auth is how callers must prove who they are. All that is set must be shown; the
-// zero value lets anybody in.
+// Auth is the authentication that callers must provide. Every field that is set is required; the
+// zero value admits all callers.
 type Auth struct {
 	// Token is expected as "Bearer TOKEN".
 	Token string
 	// Username and Password are expected as basic authentication.
 	Username, Password string
-	// Certificate: the caller must have shown a certificate that the authorities
-	// of Config.TLS signed.
+	// Certificate requires a client certificate signed by the authorities of Config.TLS.
 	Certificate bool
 }
 
-// shown is what a caller has shown.
+// shown holds the credentials that a caller presented.
 type shown struct {
 	authorization string
-	// verified: with a certificate.
+	// verified: the caller presented a trusted certificate.
 	verified bool
 }
 
-// SetAuth replaces what callers must show.
+// SetAuth replaces the required authentication.
 func (s *Sim) SetAuth(a Auth) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.auth = a
 }
 
-// admit refuses callers that have not shown what they must.
+// admit rejects callers without the required credentials.
 func (s *Sim) admit(c shown) error {
 	s.mu.Lock()
 	a := s.auth

@@ -9,17 +9,17 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// addControl adds what a person or a test says to the simulator, beside the
-// contract: there are no faults here and nobody is asked who he is.
+// addControl adds the routes with which a user or a test controls the simulator. They are outside
+// the CRM contract, so faults and authentication do not apply.
 //
 //	GET    /sim/calls?since=&unit=   the journal
-//	GET    /sim/counts               calls of each name, all of them
-//	GET    /sim/units                what it holds
-//	POST   /sim/units                puts a unit there behind the control plane's back
-//	DELETE /sim/units/{id}           loses one
-//	GET    /sim/faults    PUT        how it misbehaves
-//	PUT    /sim/schedule             how it misbehaves in turns: [{"for":"5s","faults":{…}}, …]
-//	GET    /sim/vitals    PATCH      what it says of itself; what is not named stays
+//	GET    /sim/counts               total calls, by name
+//	GET    /sim/units                its units
+//	POST   /sim/units                adds a unit behind the control plane's back
+//	DELETE /sim/units/{id}           loses a unit
+//	GET    /sim/faults    PUT        its faults
+//	PUT    /sim/schedule             a sequence of faults: [{"for":"5s","faults":{…}}, …]
+//	GET    /sim/vitals    PATCH      what it reports about itself; omitted fields are kept
 //	GET    /sim/term      PUT        the highest term it has seen: {"term":7}
 func addControl(mux *http.ServeMux) {
 	control := func(pattern string, handle func(s *Sim, r *http.Request) (any, error)) {
@@ -46,8 +46,8 @@ func addControl(mux *http.ServeMux) {
 	control("PUT /sim/term", controlTerm)
 }
 
-// ControlHandler serves what is below /sim/ alone. No fault, Refuse neither,
-// stands in its way when it is served on a port of its own.
+// ControlHandler serves only the routes below /sim/. On a port of its own it is not affected by any
+// fault, not even Refuse.
 func (s *Sim) ControlHandler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/sim/") {
@@ -148,7 +148,7 @@ func decodeBody(r *http.Request, into any) error {
 	decoder := json.NewDecoder(strings.NewReader(string(body)))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil {
-		return &refusal{http.StatusBadRequest, "invalid", "the body has not the right form: " + err.Error()}
+		return &refusal{http.StatusBadRequest, "invalid", "the body is malformed: " + err.Error()}
 	}
 	return nil
 }

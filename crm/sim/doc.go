@@ -1,22 +1,20 @@
-// Package sim is a simulated CRM: it speaks the contracts of a real one, HTTP
-// and gRPC, over one set of units, but runs nothing. It backs `oprc-pm crm-sim`,
-// `oprc-pm dev`, the load harness and the tests of everything that talks to
-// CRMs.
+// Package sim is a simulated CRM. It implements the HTTP and gRPC contracts of a real one over one
+// set of units, but runs nothing. It backs `oprc-pm crm-sim`, `oprc-pm dev`, the load harness and
+// the tests of everything that talks to CRMs.
 //
-// It keeps the promises that a control plane relies on (create-only and
-// repeatable deploys, refusal of deposed leaders, state that survives a restart
-// when told to) and breaks the others on request: see Faults, Step, Vitals, and
-// what happens behind the control plane's back (Inject, Lose, SetTerm). All of
-// that can also be said over HTTP, below /sim/. It must never know the control
-// plane beyond its model.
+// It keeps the guarantees that a control plane relies on: deploys are create-only and idempotent,
+// deposed leaders are rejected, and state survives a restart if so configured. It breaks the others
+// on request: see Faults, Step, Vitals, and the changes behind the control plane's back (Inject,
+// Lose, SetTerm). All of these can also be controlled over HTTP, below /sim/. It must not depend on
+// any part of the control plane except package model.
 //
-// With a Platform it behaves as the platform does in the field instead, and its
-// units hold objects: package field is the model of that, this one serves it.
+// With a Platform it behaves like the real platform instead, and its units hold objects. Package
+// field models that behavior, and this package serves it.
 //
-// States follow from the clock: nothing ticks, so a simulator has no goroutines
-// except those that serve it, and a Farm serves thousands with those of one.
+// States are computed from the clock, without timers. So a simulator has no goroutines except those
+// of its server, and a Farm serves thousands of simulators with one server.
 //
-// Locks: commitMu serialises changes and is held while one is written to disk;
-// mu guards what is in memory and never is. The fault box and the journal each
-// have a mutex of their own, held for moments.
+// Locks: commitMu serializes changes and is held while one is written to disk. mu guards the state
+// in memory and is never held during such a write. The fault box and the journal each have their
+// own mutex, held only briefly.
 package sim

@@ -39,7 +39,7 @@ const (
 	protocolKube = "kubernetes"
 )
 
-// Names of what comes beside a call: HTTP headers, metadata of gRPC.
+// Names of the HTTP headers and gRPC metadata of a call.
 const (
 	headerTerm        = "X-Oprc-Term"
 	headerGeneration  = "X-Oprc-Generation"
@@ -49,7 +49,7 @@ const (
 	headerTrace       = "Traceparent"
 )
 
-// refusal is an answer that is not a success.
+// refusal is an error response.
 type refusal struct {
 	status  int
 	code    string
@@ -58,7 +58,7 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.message }
 
-// asRefusal returns err as a refusal; a fault of ours becomes a 500.
+// asRefusal returns err as a refusal; an internal error becomes a 500.
 func asRefusal(err error) *refusal {
 	var r *refusal
 	if errors.As(err, &r) {
@@ -67,33 +67,31 @@ func asRefusal(err error) *refusal {
 	return &refusal{http.StatusInternalServerError, "internal", "the simulator cannot keep its state"}
 }
 
-// errCut says that the caller gets no answer: it has gone, or the connection is
-// cut on purpose.
+// errCut means that the caller gets no response: it has disconnected, or the connection is cut on
+// purpose.
 var errCut = errors.New("no answer is given")
 
-// answer is what a call gives: a status and a body in the form of HTTP, and its
-// effect.
+// answer is the result of a call: an HTTP status, a body, and the call's effect.
 type answer struct {
 	status int
 	body   any
 	effect Effect
 }
 
-// exchange is one call on its way, whichever protocol brought it.
+// exchange is one call in progress, over either protocol.
 type exchange struct {
 	call  Call
 	shown shown
-	// problem is what is wrong with what came beside the body.
+	// problem is the error in the call's headers, if any.
 	problem error
-	// seen is the newest term, of a call that was refused because its own is older. It is
-	// answered as terms are sent.
+	// seen is the highest term, if the call was rejected because its term is older. It is returned
+	// in the same header that terms are sent in.
 	seen uint64
-	// do has the call's effect. It may complete call.
+	// do executes the call. It may fill in more fields of call.
 	do func(call *Call) (answer, error)
 }
 
-// newExchange reads what came beside a call; get returns the value of a header,
-// or "".
+// newExchange reads a call's headers. get returns the value of a header, or "".
 func newExchange(protocol, name, unit string, get func(header string) string) *exchange {
 	x := &exchange{call: Call{
 		Name: name, Protocol: protocol, Unit: unit,
@@ -122,12 +120,12 @@ func headerNumber(text, name string, into *uint64) error {
 	return nil
 }
 
-// run takes a call through the faults to its effect. The error is a *refusal, or
-// errCut. garbage asks the protocol for nonsense in place of the answer.
+// run applies the faults to a call and executes it. The error is a *refusal or errCut. If garbage
+// is set, the protocol must send nonsense instead of the response.
 func (s *Sim) run(ctx context.Context, x *exchange) (reply answer, garbage bool, err error) {
 	reply, err = s.perform(ctx, x)
 	if err != nil && ctx.Err() != nil {
-		return reply, false, errCut // the caller has gone, or the simulator ends
+		return reply, false, errCut // the caller disconnected, or the simulator is stopping
 	}
 	if errors.Is(err, errCut) {
 		return reply, false, err
@@ -145,8 +143,8 @@ func (s *Sim) run(ctx context.Context, x *exchange) (reply answer, garbage bool,
 	return reply, f.Garbage && f.concern(x.call.Name), nil
 }
 
-// perform runs one call and journals it. Changes are serialised, so the order of
-// the journal is the order of the effects.
+// perform runs one call and journals it. Changes are serialized, so the journal has the same order
+// as the effects.
 func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error) {
 	if err = x.problem; err == nil {
 		err = s.before(ctx, x)
@@ -157,7 +155,7 @@ func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error
 
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	if err == nil && s.field == nil { // the CRMs of the field know no terms
+	if err == nil && s.field == nil { // the platform's CRMs ignore terms
 		if err = s.advance(x.call.Term); err != nil && x.call.Term < s.Term() {
 			x.seen = s.Term()
 		}
@@ -175,8 +173,8 @@ func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error
 	return reply, err
 }
 
-// before plays the faults that come before a call's effect, and asks who calls. A
-// refusal is to be answered; another error means that there is nobody to answer.
+// before applies the faults that precede a call's effect, and authenticates the caller. A refusal
+// must be sent to the caller; any other error means that the caller is gone.
 func (s *Sim) before(ctx context.Context, x *exchange) error {
 	name := x.call.Name
 	f := s.faults.get()
@@ -208,8 +206,8 @@ func (s *Sim) before(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// refuses returns the refusal that the faults hold for a call whatever its
-// content, or nil.
+// refuses returns the refusal that the faults prescribe for a call regardless of its content, or
+// nil.
 func (f Faults) refuses(call *Call) error {
 	for _, name := range f.Unimplemented {
 		if name == call.Name {

@@ -16,10 +16,9 @@ import (
 // configuration says otherwise.
 const farmJournal = 100
 
-// Farm is many simulators on one port: that of cluster NAME has the base URL
-// http://HOST:PORT/c/NAME. They speak HTTP only, unless RunAll serves the others. A simulator costs memory for
-// what it holds and nothing else, so thousands are cheap. All methods may be
-// called from many goroutines.
+// Farm serves many simulators on one port. The base URL of cluster NAME is http://HOST:PORT/c/NAME.
+// They speak only HTTP, unless RunAll also serves gRPC. A simulator costs only the memory for its
+// contents, so thousands are cheap. All methods are safe for concurrent use.
 //
 //	GET /farm/clusters   the names
 //	GET /farm/units      every unit of every cluster
@@ -42,8 +41,8 @@ type FarmUnit struct {
 	Generation uint64 `json:"generation"`
 }
 
-// NewFarm makes an empty farm. Its clusters are configured as template says, but
-// for the name, and the state directory, which they do not have.
+// NewFarm returns an empty farm. Its clusters use the settings of template, except that they have
+// their own names and no state directory.
 func NewFarm(template Config) *Farm {
 	if template.JournalSize == 0 {
 		template.JournalSize = farmJournal
@@ -61,8 +60,7 @@ func NewFarm(template Config) *Farm {
 	return f
 }
 
-// Add makes the clusters named, where there are none of the name, and returns the
-// last one.
+// Add creates the named clusters unless they exist, and returns the last one.
 func (f *Farm) Add(names ...string) (last *Sim) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -134,7 +132,7 @@ func (f *Farm) SetFaults(faults Faults) {
 	}
 }
 
-// BaseURL is that of a cluster of a farm that is served at addr (HOST:PORT).
+// BaseURL returns the base URL of a cluster in a farm that is served at addr (HOST:PORT).
 func BaseURL(addr, name string) string { return "http://" + addr + "/c/" + name }
 
 // ServeHTTP implements http.Handler.
@@ -167,8 +165,8 @@ func (f *Farm) serveFaults(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, faults)
 }
 
-// Run serves the farm on l until ctx ends, and returns nil then. It closes l and
-// waits for its connections; calls that still hang are cut off.
+// Run serves the farm on l until ctx is done, and then returns nil. It closes l and waits for its
+// connections; calls that still hang are cut off.
 func (f *Farm) Run(ctx context.Context, l net.Listener) error {
 	server := newHTTPServer(f, f.template.TLS, f.template.Logger)
 	served := make(chan error, 1)
@@ -186,14 +184,13 @@ func (f *Farm) Run(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-// RunAll is Run that serves gRPC as well, each cluster's on a port of its own: those
-// of a platform speak nothing else to a control plane. It ends with the first that
-// fails.
+// RunAll is like Run, but also serves gRPC, on a separate port for each cluster, because a
+// platform's CRMs speak only gRPC to a control plane. It returns as soon as one server fails.
 func (f *Farm) RunAll(ctx context.Context, l net.Listener, grpc map[string]net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan error, len(grpc)+1)
-	go func() { ended <- f.Run(ctx, l) }() // This and those below end with ctx, and are waited for.
+	go func() { ended <- f.Run(ctx, l) }() // This goroutine and those below exit when ctx is done; RunAll waits for them.
 	for name, listener := range grpc {
 		s := f.Add(name)
 		go func() { ended <- s.Serve(ctx, Endpoints{GRPC: listener}) }()

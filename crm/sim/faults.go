@@ -10,65 +10,63 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Faults is how a simulator misbehaves. The zero value is good behaviour.
+// Faults describes how a simulator misbehaves. The zero value means no faults.
 type Faults struct {
 	// Calls limits the faults to calls of these names (see Call.Name); empty
 	// means all calls of the contract. Refuse and Units are not limited.
 	Calls []string `json:"calls,omitempty"`
-	// Refuse closes the ports, and all connections, until it is lifted. Where the
-	// simulator has no port of its own its connections are cut.
+	// Refuse closes the ports and all connections until the fault is lifted. If the simulator has
+	// no port of its own, its connections are cut.
 	Refuse bool `json:"refuse,omitempty"`
-	// Latency is added before a call has its effect.
+	// Latency is added before a call takes effect.
 	Latency Duration `json:"latency,omitempty"`
-	// ErrorRate is the share of calls, 0 to 1, that are answered 503 without
-	// an effect.
+	// ErrorRate is the fraction of calls, 0 to 1, that fail with 503 and have no effect.
 	ErrorRate float64 `json:"error_rate,omitempty"`
-	// Status, when not 0, is answered to every call, without an effect.
+	// Status, if not 0, is the response to every call. The calls have no effect.
 	Status int `json:"status,omitempty"`
-	// StaleTerm refuses every call that carries a term, as a CRM does that has
-	// seen a newer one and does not name it.
+	// StaleTerm rejects every call that carries a term, like a CRM that has seen a newer term but
+	// does not report it.
 	StaleTerm bool `json:"stale_term,omitempty"`
-	// Unimplemented are calls (see Call.Name) that the CRM does not know.
+	// Unimplemented lists calls (see Call.Name) that the CRM does not implement.
 	Unimplemented []string `json:"unimplemented,omitempty"`
-	// Hang stops calls before their effect until the caller goes away or the
-	// fault is lifted; HangReply stops them after their effect.
+	// Hang blocks calls before they take effect, until the caller disconnects or the fault is
+	// lifted. HangReply blocks them after they take effect.
 	Hang      bool `json:"hang,omitempty"`
 	HangReply bool `json:"hang_reply,omitempty"`
-	// DropReply cuts the connection after the effect, in place of an answer.
+	// DropReply cuts the connection after the call takes effect, instead of responding.
 	DropReply bool `json:"drop_reply,omitempty"`
-	// Garbage answers with nonsense, after the effect.
+	// Garbage responds with nonsense after the call takes effect.
 	Garbage bool `json:"garbage,omitempty"`
-	// Condition, when not empty, is reported of every unit.
+	// Condition, if not empty, is reported for every unit.
 	Condition string `json:"condition,omitempty"`
-	// Units are those that fare badly; the first match counts.
+	// Units are faults of individual units. The first match applies.
 	Units []UnitFault `json:"units,omitempty"`
-	// Images are those that fare badly on a platform; the first match counts.
+	// Images are faults of individual images on a platform. The first match applies.
 	Images []ImageFault `json:"images,omitempty"`
-	// Volumes is what is wrong with volumes on a platform.
+	// Volumes is the fault of volumes on a platform.
 	Volumes VolumeFault `json:"volumes,omitempty"`
 }
 
-// UnitFault is what befalls the units that match all of its patterns (of
-// path.Match; empty matches anything).
+// UnitFault is a fault of the units that match all of its patterns. Patterns use the syntax of
+// path.Match; an empty one matches anything.
 type UnitFault struct {
 	ID string `json:"id,omitempty"`
-	// Deployment is the key of the deployment, over gRPC what is said beside the
-	// unit.
+	// Deployment is the key of the deployment. Over gRPC it comes from the call's metadata.
 	Deployment string `json:"deployment,omitempty"`
 	// Class as PACKAGE.CLASS.
 	Class string `json:"class,omitempty"`
-	// Function and Image match when those of any function of the unit do.
+	// Function and Image match if any function of the unit matches.
 	Function string `json:"function,omitempty"`
 	Image    string `json:"image,omitempty"`
 
-	// Refuse, when not 0, is the HTTP status that answers a deploy.
+	// Refuse, if not 0, is the HTTP status with which a deploy fails.
 	Refuse int `json:"refuse,omitempty"`
-	// Condition, when not empty, is what the unit reports, Down or Pending for
-	// instance, with Message. A status call of gRPC is answered OK and Message
-	// alone, in whatever words; the condition is in the record.
+	// Condition, if not empty, is the condition that the unit reports along with Message, for
+	// example Down or Pending. A gRPC status call returns only OK and Message, whatever its text;
+	// the condition is in the record.
 	Condition string `json:"condition,omitempty"`
 	Message   string `json:"message,omitempty"`
-	// TimeToRunning replaces that of the cluster when not 0.
+	// TimeToRunning overrides the cluster's value if it is not 0.
 	TimeToRunning Duration `json:"time_to_running,omitempty"`
 }
 
@@ -103,7 +101,7 @@ func validStatus(status int) bool { return status >= 200 && status <= 599 }
 func validateCalls(field string, calls []string) error {
 	for _, call := range calls {
 		if !slices.Contains(callNames, call) {
-			return fmt.Errorf("%s: %q is none of %v", field, call, callNames)
+			return fmt.Errorf("%s: %q is not one of %v", field, call, callNames)
 		}
 	}
 	return nil
@@ -129,7 +127,7 @@ func (f Faults) concern(call string) bool {
 	return len(f.Calls) == 0 || slices.Contains(f.Calls, call)
 }
 
-// of returns what befalls a unit; zero when nothing does.
+// of returns the fault of a unit, or the zero value if it has none.
 func (f Faults) of(unit *model.DeploymentUnit) UnitFault {
 	for i := range f.Units {
 		if f.Units[i].matches(unit) {
@@ -158,12 +156,12 @@ func (u *UnitFault) matches(unit *model.DeploymentUnit) bool {
 	return false
 }
 
-// matches tells whether pattern, which is valid, matches value.
+// matches reports whether value matches pattern, which must be valid.
 func matches(pattern, value string) bool {
 	if pattern == "" {
 		return true
 	}
-	matched, _ := path.Match(pattern, value) // Its errors are found by validate.
+	matched, _ := path.Match(pattern, value) // validate has already checked the pattern.
 	return matched
 }
 

@@ -9,28 +9,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A simulator with a Config.Platform behaves as the platform does in the field, see
-// package field. Its CRM speaks gRPC only, and heeds no terms; where others speak
-// HTTP it serves the API server of its Kubernetes.
+// A simulator with a Config.Platform behaves like the real platform; see package field. Its CRM
+// speaks only gRPC and ignores terms. On the HTTP port it serves the API server of its Kubernetes.
 type (
 	// Platform is what the clusters of one platform share.
 	Platform = field.Platform
-	// PlatformConfig describes it.
+	// PlatformConfig describes a Platform.
 	PlatformConfig = field.Config
-	// PlatformDelays are how long things take there.
+	// PlatformDelays are the delays of a Platform.
 	PlatformDelays = field.Delays
 	// Gateway is how clients reach the objects of a cluster.
 	Gateway = field.Gateway
-	// VolumeFault is what is wrong with volumes in a cluster.
+	// VolumeFault is a fault of the volumes in a cluster.
 	VolumeFault = field.VolumeFault
 	// Losses are what the clients of a class have lost.
 	Losses = field.Losses
 )
 
-// NewPlatform makes a platform without clusters. It panics when cfg is not valid.
+// NewPlatform returns a platform without clusters. It panics if cfg is invalid.
 func NewPlatform(cfg PlatformConfig) *Platform { return field.New(cfg) }
 
-// Gateway returns the cluster's. It panics when the simulator has no platform.
+// Gateway returns the cluster's gateway. It panics if the simulator has no platform.
 func (s *Sim) Gateway() Gateway {
 	if s.field == nil {
 		panic("sim: a gateway needs a platform")
@@ -38,12 +37,12 @@ func (s *Sim) Gateway() Gateway {
 	return s.field.Gateway()
 }
 
-// ImageFault is how images fare that match a pattern (of path.Match), on a platform.
+// ImageFault is a fault of the images on a platform that match a pattern (see path.Match).
 type ImageFault struct {
 	Image string `json:"image"`
 	// Waiting is why their containers do not start: ImagePullBackOff, CrashLoopBackOff,
-	// Unschedulable (no node has room), FailedCreate (a quota), or another word of
-	// Kubernetes. Message are the words to it.
+	// Unschedulable (no node has room), FailedCreate (a quota), or another Kubernetes reason.
+	// Message is the accompanying message.
 	Waiting string `json:"waiting,omitempty"`
 	Message string `json:"message,omitempty"`
 	// Boot is the time from the start of a container until it answers, in the
@@ -77,7 +76,7 @@ func (s *Sim) fieldUnits() []Unit {
 	return units
 }
 
-// fieldDeploy puts a unit there, whatever the capacity.
+// fieldDeploy deploys a unit to the platform, regardless of capacity.
 func (s *Sim) fieldDeploy(unit model.DeploymentUnit) (Effect, error) {
 	created, err := s.field.Deploy(unit)
 	switch {
@@ -89,8 +88,8 @@ func (s *Sim) fieldDeploy(unit model.DeploymentUnit) (Effect, error) {
 	return EffectUnchanged, nil
 }
 
-// DeleteObject deletes an object of the cluster's Kubernetes behind the control
-// plane's back, as somebody with kubectl does: deployments, pods or classruntimes.
+// DeleteObject deletes an object in the cluster's Kubernetes behind the control plane's back, as a
+// kubectl user would. kind is deployments, pods or classruntimes.
 func (s *Sim) DeleteObject(kind, name string) error {
 	_, err := s.field.API(field.Request{Verb: "delete", Kind: kind, Name: name, Grace: -1})
 	return err

@@ -7,17 +7,17 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim/field"
 )
 
-// addFieldControl adds what a person or a test asks of a platform: its objects, as
-// clients reach them through the cluster's gateway, and what became of them.
+// addFieldControl adds the routes with which a user or a test accesses a platform's objects through
+// the cluster's gateway, and checks what was lost.
 //
 //	GET    /sim/objects/{class}                      the ids of the objects
-//	PUT    /sim/objects/{class}/{id}                 writes one; the body is its content
-//	PATCH  /sim/objects/{class}/{id}                 the same, where there is one
+//	PUT    /sim/objects/{class}/{id}                 writes an object; the body is its content
+//	PATCH  /sim/objects/{class}/{id}                 the same, but only if it exists
 //	GET    /sim/objects/{class}/{id}  DELETE
-//	POST   /sim/objects/{class}/{id}/invoke/{name}   calls a function: which image answered
-//	GET    /sim/losses                               what was lost, by class, and the data grids that ended
-//	POST   /sim/gateway/restart                      what the gateway had found is forgotten
-//	POST   /sim/units/{id}/crash                     the container of the data grid starts anew
+//	POST   /sim/objects/{class}/{id}/invoke/{name}   calls a function; returns the image that responded
+//	GET    /sim/losses                               losses by class, and the data grids that stopped
+//	POST   /sim/gateway/restart                      makes the gateway forget the data grids that it found
+//	POST   /sim/units/{id}/crash                     restarts the container of the data grid
 func addFieldControl(mux *http.ServeMux) {
 	control := func(pattern string, handle func(s *Sim, r *http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

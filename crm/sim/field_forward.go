@@ -19,11 +19,11 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim/field"
 )
 
-// forwardProtocol is that of port-forwards, as client-go speaks it.
+// forwardProtocol is the port-forward protocol that client-go uses.
 const forwardProtocol = "portforward.k8s.io"
 
-// serveForward forwards the port of a pod. Those of data grids answer questions about their
-// objects, over gRPC; no other port is open.
+// serveForward forwards the port of a pod. Only the gRPC port of a data grid is open; it answers
+// queries about objects.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
@@ -45,7 +45,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := httpstream.Handshake(r, w, []string{forwardProtocol}); err != nil {
-		return // it has answered
+		return // it has already sent a response
 	}
 	ports := make(chan httpstream.Stream, 1)
 	conn := spdy.NewResponseUpgrader().UpgradeResponse(w, r, func(stream httpstream.Stream, _ <-chan struct{}) error {
@@ -55,7 +55,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 		return nil
 	})
 	if conn == nil {
-		return // the same
+		return // it has already sent a response
 	}
 	defer conn.Close()
 	select {
@@ -65,7 +65,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveGrid answers as a data grid does until the stream ends.
+// serveGrid responds like a data grid until the stream closes.
 func serveGrid(cluster *field.Cluster, pod string, stream httpstream.Stream) {
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
@@ -85,11 +85,11 @@ func serveGrid(cluster *field.Cluster, pod string, stream httpstream.Stream) {
 		return status.Error(codes.Unimplemented, "the simulated data grid does not do this")
 	}))
 	listener := newOneConn(stream)
-	_ = server.Serve(listener) // it ends when the listener does
+	_ = server.Serve(listener) // it returns when the listener closes
 	server.Stop()
 }
 
-// gridStats is the answer of a data grid about its shards.
+// gridStats encodes a data grid's response about its shards.
 func gridStats(shards []field.ShardCount) []byte {
 	var answer []byte
 	for _, s := range shards {
@@ -155,7 +155,7 @@ func listObjects(cluster *field.Cluster, pod string, request []byte, call grpc.S
 	return nil
 }
 
-// bytesCodec takes and gives messages as they are on the wire.
+// bytesCodec passes messages through in their wire format.
 type bytesCodec struct{}
 
 // Name implements encoding.Codec.
@@ -170,7 +170,7 @@ func (bytesCodec) Unmarshal(data []byte, v any) error {
 	return nil
 }
 
-// oneConn is a listener with a single connection: a stream. It ends with that.
+// oneConn is a listener with a single connection, a stream. It closes when the stream does.
 type oneConn struct {
 	conns chan net.Conn
 	over  chan struct{}
@@ -201,7 +201,7 @@ func (l *oneConn) Close() error { l.end(); return nil }
 // Addr implements net.Listener.
 func (l *oneConn) Addr() net.Addr { return streamAddr{} }
 
-// streamConn makes a net.Conn of a stream.
+// streamConn adapts a stream to net.Conn.
 type streamConn struct {
 	httpstream.Stream
 	end func()

@@ -16,7 +16,7 @@ type fieldService struct {
 	sim *Sim
 }
 
-// fieldRefusal is an error of package field as the exchange knows it.
+// fieldRefusal converts an error of package field for the exchange.
 func fieldRefusal(err error) error {
 	var r *field.Refusal
 	if !errors.As(err, &r) {
@@ -106,7 +106,7 @@ func (d fieldService) summary(u field.Unit) *crmpb.ClassRuntimeSummary {
 	switch message {
 	case "Available":
 		condition, phase = crmpb.DeploymentCondition_RUNNING, crmpb.DeploymentPhase_PHASE_RUNNING
-	case "found": // it has not looked yet
+	case "found": // the CRM has not reconciled it yet
 		condition, message = crmpb.DeploymentCondition_PENDING, "Pending"
 	}
 	summary := &crmpb.ClassRuntimeSummary{

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// fieldListener is the port of a CRM in the field. It takes plain HTTP as well, and answers it as
-// the libraries do that it is made with: "ok" where its health is, and 200 with a grpc-status of
-// 12, UNIMPLEMENTED, for everything else.
+// fieldListener is the port of a platform CRM. It also accepts plain HTTP and responds like the
+// real CRM's libraries: "ok" on the health path, and 200 with grpc-status 12 (UNIMPLEMENTED) on all
+// other paths.
 type fieldListener struct{ net.Listener }
 
-// greetingTimeout bounds the wait for the first bytes of a connection. All wait for them: it is
-// the port of a simulator.
+// greetingTimeout limits the wait for the first bytes of a connection. Other connections are
+// blocked meanwhile, which is acceptable for a simulator.
 const greetingTimeout = time.Second
 
-// Accept returns the next connection on which gRPC is spoken.
+// Accept returns the next gRPC connection.
 func (l fieldListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
@@ -35,7 +35,7 @@ func (l fieldListener) Accept() (net.Conn, error) {
 	}
 }
 
-// isMethod tells plain HTTP from TLS.
+// isMethod distinguishes plain HTTP from TLS.
 func isMethod(first []byte) bool {
 	return !bytes.ContainsFunc(first, func(r rune) bool { return r < 'A' || r > 'Z' })
 }
@@ -55,10 +55,10 @@ func answerPlain(conn *greetedConn) {
 		answer.Header.Set("Content-Type", "application/grpc")
 		answer.Header.Set("Grpc-Status", "12")
 	}
-	_ = answer.Write(conn.Conn) // whoever has gone needs no answer
+	_ = answer.Write(conn.Conn) // a caller that disconnected needs no response
 }
 
-// greetedConn is a connection of which the first bytes were looked at.
+// greetedConn is a connection whose first bytes were peeked at.
 type greetedConn struct {
 	net.Conn
 	reader *bufio.Reader

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim/field"
 )
 
-// fieldRoutes are those of a simulator with a platform: the API server of its
-// cluster, and the control.
+// fieldRoutes are the routes of a simulator with a platform: the API server of its cluster, and the
+// control routes.
 var fieldRoutes = sync.OnceValue(func() http.Handler {
 	mux := http.NewServeMux()
 	for _, prefix := range []string{"/apis/oaas.io/v1alpha1", "/apis/apps/v1", "/api/v1"} {
@@ -30,7 +30,8 @@ var fieldRoutes = sync.OnceValue(func() http.Handler {
 	return mux
 })
 
-// serveRights tells whether a caller has a right: all, but in the cluster's own namespace only.
+// serveRights answers permission checks. A caller has all permissions, but only in the cluster's
+// own namespace.
 func serveRights(w http.ResponseWriter, r *http.Request) {
 	var review struct {
 		APIVersion string `json:"apiVersion"`
@@ -58,7 +59,8 @@ func serveRights(w http.ResponseWriter, r *http.Request) {
 	answerKube(w, r, s, x)
 }
 
-// serveSchema has only the field of ClassRuntimes in which the platform's releases differ.
+// serveSchema serves a ClassRuntime schema with only the field that differs between the platform's
+// releases.
 func serveSchema(w http.ResponseWriter, r *http.Request) {
 	properties := map[string]any{}
 	if simOf(r).faults.get().Volumes != field.OldRelease {
@@ -89,7 +91,7 @@ func serveLog(w http.ResponseWriter, r *http.Request) {
 		lines = lines[max(0, len(lines)-tail):]
 	}
 	w.Header().Set("Content-Type", "text/plain")
-	_, _ = io.WriteString(w, strings.Join(lines, "")) // the caller may have gone
+	_, _ = io.WriteString(w, strings.Join(lines, "")) // the caller may have disconnected
 }
 
 func noKubeRoute(w http.ResponseWriter, _ *http.Request) {
@@ -144,7 +146,7 @@ func serveKube(w http.ResponseWriter, r *http.Request) {
 	answerKube(w, r, s, x)
 }
 
-// answerKube makes a call and writes its answer, or what the faults make of it.
+// answerKube executes a call and writes its response, subject to the faults.
 func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 	reply, garbage, err := s.run(r.Context(), x)
 	switch {
@@ -154,7 +156,7 @@ func answerKube(w http.ResponseWriter, r *http.Request, s *Sim, x *exchange) {
 		kubeRefuse(w, asRefusal(err))
 	case garbage:
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"kind":<<<`) // the caller may have gone
+		_, _ = io.WriteString(w, `{"kind":<<<`) // the caller may have disconnected
 	default:
 		writeJSON(w, reply.status, reply.body)
 	}
@@ -183,7 +185,7 @@ func (s *Sim) callKube(call *Call, namespace string, request field.Request) (ans
 	return reply, err
 }
 
-// kubeReasons are what Kubernetes calls the refusals of the exchange.
+// kubeReasons maps the status of a refusal to the Kubernetes reason.
 var kubeReasons = map[int]string{
 	http.StatusUnauthorized: "Unauthorized", http.StatusForbidden: "Forbidden", http.StatusNotFound: "NotFound",
 	http.StatusConflict: "Conflict", http.StatusTooManyRequests: "TooManyRequests", http.StatusRequestEntityTooLarge: "RequestEntityTooLarge",

@@ -20,7 +20,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// newGRPCServer makes a server of the services that the CRMs of the field have.
+// newGRPCServer returns a server with the services of the platform's CRMs.
 func (s *Sim) newGRPCServer() *grpc.Server {
 	options := []grpc.ServerOption{grpc.MaxRecvMsgSize(maxBody), grpc.WaitForHandlers(true)}
 	if s.cfg.TLS != nil {
@@ -40,13 +40,12 @@ func (s *Sim) newGRPCServer() *grpc.Server {
 	return server
 }
 
-// callGRPC takes a call of gRPC through the exchange. do returns what is
-// answered.
+// callGRPC runs a gRPC call through the exchange. do returns the response.
 func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, do func(call *Call) (R, Effect, error)) (R, error) {
 	x := newExchange(protocolGRPC, name, unit, metadataOf(ctx))
 	x.shown.verified = verifiedPeer(ctx)
 	if x.call.CorrelationID != "" {
-		// It fails only when the answer has begun.
+		// This fails only if the response has already started.
 		_ = grpc.SetHeader(ctx, metadata.Pairs(headerCorrelation, x.call.CorrelationID))
 	}
 	var reply R
@@ -63,7 +62,7 @@ func callGRPC[R proto.Message](ctx context.Context, s *Sim, name, unit string, d
 			return none, status.FromContextError(ctx.Err()).Err()
 		}
 		if x.seen != 0 {
-			// It fails only when the answer has ended.
+			// This fails only if the response is already complete.
 			_ = grpc.SetTrailer(ctx, metadata.Pairs(headerTerm, strconv.FormatUint(x.seen, 10)))
 		}
 		return none, statusOf(err)
@@ -84,7 +83,7 @@ func metadataOf(ctx context.Context) func(header string) string {
 	}
 }
 
-// verifiedPeer tells whether the caller has shown a certificate that is trusted.
+// verifiedPeer reports whether the caller presented a trusted certificate.
 func verifiedPeer(ctx context.Context) bool {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -94,7 +93,7 @@ func verifiedPeer(ctx context.Context) bool {
 	return ok && len(info.State.VerifiedChains) > 0
 }
 
-// statusOf is a refusal as gRPC says it: the code of ours begins the message.
+// statusOf converts a refusal into a gRPC status whose message begins with our error code.
 func statusOf(err error) error {
 	if errors.Is(err, errCut) {
 		return status.Error(codes.Unavailable, "the connection is cut")
@@ -160,8 +159,8 @@ func (d deploymentService) GetDeploymentStatus(ctx context.Context, req *crmpb.G
 		}
 		message := d.sim.state(unit, d.sim.faults.get()).foundMessage()
 		return &crmpb.GetDeploymentStatusResponse{
-			// As in the field: the code says that the unit was found, and what
-			// is returned of it is not what was sent.
+			// As on the real platform, the code only means that the unit was found, and the
+			// returned unit differs from the one that was sent.
 			Status: crmpb.StatusCode_OK, Message: &message,
 			Deployment: &crmpb.DeploymentUnit{
 				Id: unit.Unit.ID, ClassKey: resourceName(unit.Unit.ID), TargetEnv: d.sim.cfg.Name,
@@ -179,8 +178,8 @@ func (d deploymentService) DeleteDeployment(ctx context.Context, req *crmpb.Dele
 	})
 }
 
-// ListClassRuntimes heeds no filter but the status, which it compares with the
-// message, as in the field.
+// ListClassRuntimes behaves like the real platform: it ignores every filter except the status,
+// which it compares with the message.
 func (d deploymentService) ListClassRuntimes(ctx context.Context, req *crmpb.ListClassRuntimesRequest) (*crmpb.ListClassRuntimesResponse, error) {
 	return callGRPC(ctx, d.sim, callRecords, "", func(*Call) (*crmpb.ListClassRuntimesResponse, Effect, error) {
 		f := d.sim.faults.get()
@@ -210,7 +209,7 @@ func (d deploymentService) GetClassRuntime(ctx context.Context, req *crmpb.GetCl
 	})
 }
 
-// healthService knows Check; nobody uses Watch, so it is left out.
+// healthService implements Check. Watch is unused and left out.
 type healthService struct {
 	crmpb.UnimplementedHealthServiceServer
 	sim *Sim

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// unitFromProto is a unit as far as the protocol tells it. The key of its
-// deployment and the generation come beside it, if at all.
+// unitFromProto converts a unit, as far as the protocol describes it. The deployment's key and the
+// generation come from the metadata, if present.
 func unitFromProto(u *crmpb.DeploymentUnit, call *Call) model.DeploymentUnit {
 	unit := model.DeploymentUnit{
 		ID: u.GetId(), DeploymentKey: call.Deployment, Generation: call.Generation,
@@ -104,8 +104,8 @@ func timeToProto(t time.Time) *crmpb.Timestamp {
 	return &crmpb.Timestamp{Seconds: t.Unix(), Nanos: int32(t.Nanosecond())}
 }
 
-// summary is a unit as the CRMs of the field list it: the class with its package,
-// the cluster in place of the environment, and only two phases.
+// summary describes a unit as the platform's CRMs list it: the class includes its package, the
+// cluster replaces the environment, and there are only two phases.
 func (s *Sim) summary(u Unit, f Faults) *crmpb.ClassRuntimeSummary {
 	record, now := s.record(u, f), s.state(u, f)
 	summary := &crmpb.ClassRuntimeSummary{
@@ -132,9 +132,9 @@ func (s *Sim) summary(u Unit, f Faults) *crmpb.ClassRuntimeSummary {
 	return summary
 }
 
-// foundMessage is how the CRMs of the field answer a status call: of a unit that
-// they have not begun with they say that they found it, which only its record
-// tells from one that runs.
+// foundMessage returns the message with which the platform's CRMs answer a status call. For a unit
+// that they have not started, they only say that they found it; only its record shows that it is
+// not running.
 func (s state) foundMessage() string {
 	if s.condition == conditionPending && s.message == messageOf(conditionPending) {
 		return "found"

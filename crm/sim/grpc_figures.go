@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/crmpb"
 )
 
-// runtimeService tells the figures of units, when there are any to tell. The CRMs of the field
-// do without it.
+// runtimeService reports the metrics of units, if there are any. The platform's CRMs do not
+// implement it.
 type runtimeService struct {
 	crmpb.UnimplementedRuntimeServiceServer
 	sim *Sim

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// holdPort takes the port of an address without listening there: connections are refused, and
-// the system gives it to nobody else, until release is called.
+// holdPort binds the port of an address without listening on it. Until release is called,
+// connections are refused and the system does not give the port to another process.
 func holdPort(addr net.Addr) (release func()) {
 	none := func() {}
 	tcp, ok := addr.(*net.TCPAddr)
@@ -21,13 +21,14 @@ func holdPort(addr net.Addr) (release func()) {
 	if err != nil {
 		return none
 	}
-	// As listeners do: the connections that were cut may linger, and who listens again must be let.
+	// Listeners set this too: connections that were cut may linger, and must not prevent listening
+	// again.
 	err = syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 	if err == nil {
 		err = syscall.Bind(socket, at)
 	}
 	if err != nil {
-		_ = syscall.Close(socket) // somebody else was given the port already
+		_ = syscall.Close(socket) // another process already has the port
 		return none
 	}
 	return func() { _ = syscall.Close(socket) }

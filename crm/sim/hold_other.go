@@ -4,5 +4,5 @@ package sim
 
 import "net"
 
-// holdPort does nothing: somebody else may be given the port.
+// holdPort does nothing, so another process may get the port.
 func holdPort(net.Addr) (release func()) { return func() {} }

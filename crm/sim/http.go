@@ -19,8 +19,8 @@ const maxBody = 4 << 20
 // callHandler serves one call of the contract.
 type callHandler func(s *Sim, r *http.Request, call *Call, body []byte) (answer, error)
 
-// routes are those of every simulator: there may be thousands of them in one
-// process, so the one that is asked comes with the request.
+// routes are shared by all simulators, because one process may have thousands. The request's
+// context carries the target simulator.
 var routes = sync.OnceValue(func() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /api/v1/health", contract(callHealth, serveHealth))
@@ -55,13 +55,12 @@ func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	routes().ServeHTTP(w, r)
 }
 
-// contract wraps a handler in what all calls share: the bounded body, the
-// exchange, the JSON.
+// contract wraps a handler with the steps that all calls share: the body limit, the exchange and
+// the JSON encoding.
 func contract(name string, handle callHandler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := simOf(r)
-		// The body is read first: only then does the server notice that a
-		// caller went away.
+		// Read the body first: only then can the server notice that the caller disconnected.
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			refuse(w, bodyRefusal(err))
@@ -81,7 +80,7 @@ func contract(name string, handle callHandler) http.Handler {
 			refuse(w, asRefusal(err))
 		case garbage:
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, `{"status":<<<`) // the caller may have gone
+			_, _ = io.WriteString(w, `{"status":<<<`) // the caller may have disconnected
 		default:
 			writeJSON(w, reply.status, reply.body)
 		}
@@ -172,7 +171,7 @@ func queryNumber(query url.Values, name string) (int, error) {
 	return int(value), nil
 }
 
-// validID accepts a DNS label: what a real CRM would name a resource.
+// validID accepts a DNS label, which a real CRM could use as a resource name.
 func validID(id string) bool {
 	for _, c := range id {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' {
@@ -189,5 +188,5 @@ func refuse(w http.ResponseWriter, r *refusal) {
 func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller may have gone
+	_ = json.NewEncoder(w).Encode(body) // the caller may have disconnected
 }

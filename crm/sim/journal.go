@@ -11,9 +11,9 @@ type Call struct {
 	// Seq numbers the calls from 1.
 	Seq uint64    `json:"seq"`
 	At  time.Time `json:"at"`
-	// Name is health, deploy, status, record, records or delete; over gRPC also
-	// check (HealthService) and topology; to the Kubernetes of a platform kube-get,
-	// kube-list, kube-patch or kube-delete.
+	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService)
+	// and topology. Calls to a platform's Kubernetes are kube-get, kube-list, kube-patch or
+	// kube-delete.
 	Name string `json:"name"`
 	// Protocol is http, grpc or kubernetes.
 	Protocol string `json:"protocol"`
@@ -27,15 +27,14 @@ type Call struct {
 	CorrelationID  string `json:"correlation_id,omitempty"`
 	IdempotencyKey string `json:"idempotency_key,omitempty"`
 	Traceparent    string `json:"traceparent,omitempty"`
-	// Status is the HTTP status that was answered, or would have been: the
-	// caller of a hung call never saw it. A call of gRPC has the status that
-	// means the same.
+	// Status is the HTTP status of the response, even if the call hung and the caller never saw it.
+	// A gRPC call has the equivalent HTTP status.
 	Status int    `json:"status"`
 	Effect Effect `json:"effect,omitempty"`
 }
 
-// journal remembers the newest calls, in the order in which they took effect, and
-// counts all.
+// journal keeps the most recent calls, in the order in which they took effect, and counts all
+// calls.
 type journal struct {
 	size int
 
@@ -73,8 +72,7 @@ func (j *journal) since(seq uint64) []Call {
 // Calls returns the calls after seq that are still remembered, oldest first.
 func (s *Sim) Calls(seq uint64) []Call { return s.journal.since(seq) }
 
-// Counts returns how many calls of each name there have been, also those that
-// the journal has forgotten.
+// Counts returns the number of calls by name, including calls that the journal has dropped.
 func (s *Sim) Counts() map[string]uint64 {
 	s.journal.mu.Lock()
 	defer s.journal.mu.Unlock()

@@ -9,19 +9,19 @@ import (
 	"github.com/oprc/oprc-pm/internal/namedfile"
 )
 
-// KubeAccess is how the API server of a simulated cluster is reached.
+// KubeAccess describes how to reach the API server of a simulated cluster.
 type KubeAccess struct {
-	// Name is that of the cluster, its context and its namespace.
+	// Name is the name of the cluster, its context and its namespace.
 	Name string
 	// Server is its URL.
 	Server string
 	Auth   Auth
-	// Authorities are PEM certificates that the server's is checked with.
+	// Authorities are the PEM certificates that verify the server's certificate.
 	Authorities []byte
 }
 
-// WriteKubeconfig writes a file that kubectl and client-go read, with a context for
-// each cluster; the first is the current one. It is JSON, and so YAML.
+// WriteKubeconfig writes a kubeconfig for kubectl and client-go, with a context for each cluster.
+// The first context is the current one. The file is JSON, which is also valid YAML.
 func WriteKubeconfig(path string, all ...KubeAccess) error {
 	type named map[string]any
 	config := named{"apiVersion": "v1", "kind": "Config", "current-context": ""}
@@ -57,7 +57,7 @@ func WriteKubeconfig(path string, all ...KubeAccess) error {
 	return nil
 }
 
-// KubeAccess tells how the API server of a cluster is reached that is served at a URL.
+// KubeAccess returns the access to the cluster's API server, given the URL where it is served.
 func (s *Sim) KubeAccess(server string) KubeAccess {
 	access := KubeAccess{Name: s.cfg.Name, Server: server, Auth: s.cfg.Auth}
 	if s.cfg.TLS != nil {
@@ -70,7 +70,7 @@ func (s *Sim) KubeAccess(server string) KubeAccess {
 	return access
 }
 
-// WriteKubeconfig writes one for the cluster, see the function of that name.
+// WriteKubeconfig writes a kubeconfig for the cluster; see the function of the same name.
 func (v *Server) WriteKubeconfig(path string) error {
 	return WriteKubeconfig(path, v.KubeAccess(v.URL()))
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What the calls of both protocols do; the protocols only translate. They are
-// called with commitMu held.
+// The operations behind the calls of both protocols; the protocols only translate. The caller holds
+// commitMu.
 
 // deploy accepts a unit.
 func (s *Sim) deploy(call *Call, unit model.DeploymentUnit) (Effect, error) {

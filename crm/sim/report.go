@@ -18,7 +18,7 @@ const (
 	conditionFailed    = "Failed"
 )
 
-// state is what is said of a unit.
+// state is the reported state of a unit.
 type state struct {
 	condition string
 	message   string
@@ -26,8 +26,8 @@ type state struct {
 	since time.Time
 }
 
-// state computes a unit's state under faults f: pending for the first quarter of
-// its way, then deploying, then running.
+// state computes a unit's state under faults f: pending for the first quarter of its startup time,
+// then deploying, then running.
 func (s *Sim) state(u Unit, f Faults) state {
 	fault := f.of(&u.Unit)
 	switch {
@@ -51,7 +51,8 @@ func (s *Sim) state(u Unit, f Faults) state {
 	return state{conditionPending, messageOf(conditionPending), u.AcceptedAt}
 }
 
-// messageOf is how the CRMs of the field put a condition. Pending is put as it is.
+// messageOf returns the message that the platform's CRMs use for a condition. Pending is returned
+// unchanged.
 func messageOf(condition string) string {
 	switch condition {
 	case conditionRunning:
@@ -84,7 +85,7 @@ func (s *Sim) status(u Unit, f Faults) model.CRMStatus {
 	}
 }
 
-// text is the message where there is something to say.
+// text returns the message, or nil if there is none.
 func (s state) text() *string {
 	if s.condition == conditionRunning {
 		return nil

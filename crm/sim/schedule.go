@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// Step is a part of a schedule: faults that last for a time. For 0 lasts for
-// ever.
+// Step is a part of a schedule: faults that last for some time. If For is 0, they last forever.
 type Step struct {
 	For    Duration `json:"for,omitempty"`
 	Faults Faults   `json:"faults"`
@@ -29,8 +28,8 @@ func validateSteps(steps []Step) error {
 	return errors.Join(errs...)
 }
 
-// faultBox holds the present faults, which may follow a schedule, and wakes those
-// who wait for a change.
+// faultBox holds the current faults, which may follow a schedule, and wakes goroutines that wait
+// for a change.
 type faultBox struct {
 	now func() time.Time
 
@@ -38,11 +37,11 @@ type faultBox struct {
 	mu    sync.Mutex
 	steps []Step // never empty
 	began time.Time
-	// version counts the changes; changed is closed by the next.
+	// version counts the changes. The next change closes changed.
 	version uint64
 	changed chan struct{}
-	// played is the newest version that the ports follow, followers how many
-	// follow it; both move under mu, and followed is closed when either does.
+	// played is the latest version that the ports have applied, and followers is the number of
+	// servers that apply versions. Both change under mu, and a change of either closes followed.
 	played    uint64
 	followers int
 	followed  chan struct{}
@@ -69,12 +68,12 @@ func (b *faultBox) get() Faults {
 	return f
 }
 
-// moment is the faults of one moment and how to wait for others.
+// moment holds the faults at one moment and the means to wait for a change.
 type moment struct {
 	Faults
 	version uint64
 	changed <-chan struct{}
-	// left is how long they last by schedule; 0 is for ever.
+	// left is how much longer the schedule keeps these faults; 0 means forever.
 	left time.Duration
 }
 
@@ -85,7 +84,8 @@ func (b *faultBox) watch() moment {
 	return moment{Faults: f, version: b.version, changed: b.changed, left: left}
 }
 
-// at finds the step of a moment and how much of it is left. The caller holds mu.
+// at returns the faults of the step that is active at now, and its remaining time. The caller holds
+// mu.
 func (b *faultBox) at(now time.Time) (f Faults, left time.Duration) {
 	var round time.Duration
 	repeats := true
@@ -106,13 +106,14 @@ func (b *faultBox) at(now time.Time) (f Faults, left time.Duration) {
 	return b.steps[len(b.steps)-1].Faults, 0
 }
 
-// wait waits until other faults than those of m may have come.
+// wait blocks until the faults may have changed since m.
 func (m moment) wait(ctx context.Context) error {
 	_ = m.waitOr(ctx, nil) // Nothing can fail.
 	return ctx.Err()
 }
 
-// waitOr is wait that returns what comes from failed; the end of ctx is no error.
+// waitOr is like wait, but also returns an error received from failed. It returns nil when ctx is
+// done.
 func (m moment) waitOr(ctx context.Context, failed <-chan error) error {
 	var due <-chan time.Time
 	if m.left > 0 {
@@ -130,8 +131,8 @@ func (m moment) waitOr(ctx context.Context, failed <-chan error) error {
 	return nil
 }
 
-// hang blocks as long as the faults make the call hang, and fails when ctx ends
-// or connections are cut.
+// hang blocks as long as the faults make the call hang. It fails if ctx is done or connections are
+// cut.
 func (b *faultBox) hang(ctx context.Context, call string, hangs func(Faults) bool) error {
 	for {
 		m := b.watch()
@@ -147,7 +148,7 @@ func (b *faultBox) hang(ctx context.Context, call string, hangs func(Faults) boo
 	}
 }
 
-// follow counts those whose ports follow the faults.
+// follow adjusts the number of servers whose ports follow the faults.
 func (b *faultBox) follow(change int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -155,7 +156,7 @@ func (b *faultBox) follow(change int) {
 	b.tell()
 }
 
-// playedAs says that the ports are as the faults of a version want them.
+// playedAs records that the ports match the faults of a version.
 func (b *faultBox) playedAs(version uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -168,7 +169,7 @@ func (b *faultBox) tell() {
 	b.followed = make(chan struct{})
 }
 
-// await waits until the ports, if there are any, follow a version.
+// await waits until the ports, if there are any, match a version.
 func (b *faultBox) await(version uint64) {
 	for {
 		b.mu.Lock()
@@ -181,14 +182,13 @@ func (b *faultBox) await(version uint64) {
 	}
 }
 
-// SetFaults replaces the faults, also for calls that hang now, and any schedule.
-// When it returns, ports are closed or open as the faults want them. It panics on
-// invalid ones; what comes over HTTP is checked there.
+// SetFaults replaces the faults and any schedule, also for calls that are hanging. When it returns,
+// the ports are open or closed as the faults require. It panics on invalid faults; the HTTP handler
+// validates its input first.
 func (s *Sim) SetFaults(f Faults) { s.SetSchedule(Step{Faults: f}) }
 
-// SetSchedule makes the faults follow steps, from now on and again and again,
-// unless the last step lasts for ever. No steps are good behaviour. As SetFaults,
-// it panics on invalid ones.
+// SetSchedule makes the faults follow steps, starting now. The schedule repeats unless the last
+// step lasts forever. No steps means no faults. Like SetFaults, it panics on invalid faults.
 func (s *Sim) SetSchedule(steps ...Step) {
 	if err := validateSteps(steps); err != nil {
 		panic(fmt.Sprintf("sim: %v", err))
@@ -196,16 +196,16 @@ func (s *Sim) SetSchedule(steps ...Step) {
 	s.faults.await(s.setSteps(steps))
 }
 
-// setSteps does not wait for the ports: a call that comes through one must not.
+// setSteps does not wait for the ports, because a call that arrives through one of them must not.
 func (s *Sim) setSteps(steps []Step) (version uint64) {
 	if len(steps) == 0 {
 		steps = []Step{{}}
 	}
 	if s.field != nil {
-		s.cfg.Platform.Settle() // what is due happened under the former ones
+		s.cfg.Platform.Settle() // events that are due happen under the previous faults
 	}
 	return s.faults.set(steps...)
 }
 
-// Faults returns the present faults.
+// Faults returns the current faults.
 func (s *Sim) Faults() Faults { return s.faults.get() }

@@ -18,14 +18,14 @@ import (
 type Endpoints struct {
 	HTTP net.Listener
 	GRPC net.Listener
-	// Control is where what is below /sim/ can be said while the others refuse.
+	// Control serves the routes below /sim/, even while the other ports refuse connections.
 	Control net.Listener
 }
 
 const (
-	// endGrace is what calls under way have at the end.
+	// endGrace is how long calls in flight may take at shutdown.
 	endGrace = 2 * time.Second
-	// reopenInterval is how often a port is tried that somebody else has taken.
+	// reopenInterval is the retry interval for a port that another process has taken.
 	reopenInterval = 20 * time.Millisecond
 )
 
@@ -34,9 +34,9 @@ func (s *Sim) Run(ctx context.Context, l net.Listener) error {
 	return s.Serve(ctx, Endpoints{HTTP: l})
 }
 
-// Serve serves the endpoints until ctx ends, and returns nil then. It closes them
-// and waits for their connections; calls that still hang are cut off. While the
-// faults refuse, the ports of HTTP and gRPC are closed, and opened again after.
+// Serve serves the endpoints until ctx is done, and then returns nil. It closes them and waits for
+// their connections; calls that still hang are cut off. While Faults.Refuse is set, the HTTP and
+// gRPC ports are closed; they reopen afterwards.
 func (s *Sim) Serve(ctx context.Context, e Endpoints) error {
 	ports := s.ports(e)
 	if err := s.open(); err != nil {
@@ -47,7 +47,7 @@ func (s *Sim) Serve(ctx context.Context, e Endpoints) error {
 	}
 	s.faults.follow(1)
 	defer s.faults.follow(-1)
-	failed := make(chan error, 1) // the first failure ends all
+	failed := make(chan error, 1) // the first failure stops all ports
 	for _, p := range ports {
 		p.start(failed)
 		s.cfg.Logger.Info("simulated crm serves", "cluster", s.cfg.Name, "protocol", p.name, "addr", p.addr.String())
@@ -64,7 +64,7 @@ func (s *Sim) Serve(ctx context.Context, e Endpoints) error {
 	return nil
 }
 
-// play opens and closes the ports as the faults want them, until ctx ends.
+// play opens and closes the ports as the faults require, until ctx is done.
 func (s *Sim) play(ctx context.Context, ports []*port, failed chan error) error {
 	for {
 		m := s.faults.watch()
@@ -81,8 +81,8 @@ func (s *Sim) play(ctx context.Context, ports []*port, failed chan error) error 
 // server is one run of a protocol on a port.
 type server interface {
 	serve(l net.Listener) error
-	// stop ends serve. Calls under way have grace to end; after it they are cut
-	// off. It returns when all are gone.
+	// stop makes serve return. Calls in flight get grace to finish and are then cut off. It returns
+	// when all calls are gone.
 	stop(grace time.Duration)
 }
 
@@ -97,7 +97,8 @@ type port struct {
 	listener net.Listener
 	running  server
 	done     chan struct{}
-	// release gives the port up that is held while it refuses; nil: it is not.
+	// release frees the port that is held while it refuses connections. It is nil if the port is
+	// not held.
 	release func()
 }
 
@@ -118,7 +119,7 @@ func (s *Sim) ports(e Endpoints) []*port {
 func (p *port) start(failed chan<- error) {
 	running, listener, done := p.newServer(), p.listener, make(chan struct{})
 	p.running, p.done = running, done
-	go func() { // Ends with stop, which waits for it.
+	go func() { // stop ends this goroutine and waits for it.
 		defer close(done)
 		if err := running.serve(listener); err != nil {
 			select {
@@ -145,8 +146,8 @@ func (p *port) unhold() {
 	}
 }
 
-// follow closes or opens the port. It is held while it is closed. Where that cannot be,
-// somebody else may have taken it: it is tried until it opens, or ctx ends.
+// follow closes or opens the port. A closed port is held if possible. Otherwise another process may
+// have taken it, so follow retries until the port opens or ctx is done.
 func (p *port) follow(ctx context.Context, refuse bool, failed chan<- error) {
 	if refuse && !p.constant {
 		p.stop(0)
@@ -183,7 +184,7 @@ type httpServer struct {
 func newHTTPServer(handler http.Handler, secured *tls.Config, logger *slog.Logger) *httpServer {
 	base, cancel := context.WithCancel(context.Background())
 	if secured != nil {
-		secured = secured.Clone() // the server adds to it
+		secured = secured.Clone() // the server modifies it
 	}
 	return &httpServer{cancel: cancel, server: http.Server{
 		Handler:           handler,
@@ -212,18 +213,18 @@ func (h *httpServer) serve(l net.Listener) error {
 }
 
 func (h *httpServer) stop(grace time.Duration) {
-	h.cancel() // what hangs on purpose must not hold up the end
+	h.cancel() // calls that hang on purpose must not delay the shutdown
 	limit, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
 	if h.server.Shutdown(limit) != nil {
-		_ = h.server.Close() // out of patience; its error is the listener's, closed already
+		_ = h.server.Close() // the grace is over; the error only concerns the closed listener
 	}
 }
 
 // grpcServer serves gRPC.
 type grpcServer struct {
 	server *grpc.Server
-	// asInField: it answers plain HTTP, too.
+	// asInField: like a platform CRM, it also answers plain HTTP.
 	asInField bool
 }
 
@@ -238,6 +239,6 @@ func (g *grpcServer) serve(l net.Listener) error {
 	return err
 }
 
-// stop cuts off what is under way: what hangs on purpose must not hold up the
-// end, and the rest takes no time.
+// stop cuts off calls in flight. Calls that hang on purpose must not delay the shutdown, and all
+// others are instant.
 func (g *grpcServer) stop(time.Duration) { g.server.Stop() }

@@ -7,11 +7,11 @@ import (
 	"net"
 )
 
-// Addrs are where a Server listens, HOST:PORT with port 0 for any; empty: it does
-// not.
+// Addrs are the addresses that a Server listens on, as HOST:PORT. Port 0 picks any free port; an
+// empty address is not served.
 type Addrs struct{ HTTP, GRPC, Control string }
 
-// Server is a simulator that is served.
+// Server is a running server for a simulator.
 type Server struct {
 	*Sim
 	scheme string
@@ -19,7 +19,7 @@ type Server struct {
 
 	cancel context.CancelFunc
 	done   chan struct{}
-	// err is how it ended, once done is closed.
+	// err is the server's result. It is valid once done is closed.
 	err error
 }
 
@@ -37,7 +37,7 @@ func Start(s *Sim, addrs Addrs) (*Server, error) {
 	if s.cfg.TLS != nil {
 		v.scheme = "https://"
 	}
-	// Whoever sets faults from now on waits until the ports are like that.
+	// From now on, setting faults waits until the ports match them.
 	s.faults.follow(1)
 	go func() { // Close waits for it.
 		defer close(v.done)
@@ -74,24 +74,23 @@ func openEndpoints(addrs Addrs) (e Endpoints, opened Addrs, err error) {
 	return e, opened, err
 }
 
-// URL is where HTTP is spoken, GRPCURL where gRPC is, ControlURL where /sim/ is
-// served that no fault refuses.
+// URL returns the HTTP address.
 func (v *Server) URL() string { return v.scheme + v.addrs.HTTP }
 
-// GRPCURL is where gRPC is spoken.
+// GRPCURL returns the gRPC address.
 func (v *Server) GRPCURL() string { return v.scheme + v.addrs.GRPC }
 
-// ControlURL is where what is below /sim/ can be said whatever the faults.
+// ControlURL returns the address that serves /sim/ regardless of faults.
 func (v *Server) ControlURL() string { return "http://" + v.addrs.Control }
 
-// Close ends the server and waits for it. It may be called more than once.
+// Close stops the server and waits for it. It may be called more than once.
 func (v *Server) Close() error {
 	v.cancel()
 	<-v.done
 	return v.err
 }
 
-// StartFor is Start for tests: any free ports for both protocols, closed by the
+// StartFor is Start for tests. It uses free ports for both protocols and closes the server in the
 // cleanup of t, which is a *testing.T.
 func StartFor(t interface {
 	Helper()

@@ -24,31 +24,30 @@ type Config struct {
 	Nodes int
 	// Availability that health reports; default 0.99.
 	Availability float64
-	// Latency is added to every call, ErrorRate is the share of calls, 0 to 1,
-	// that are answered 503. Both can be changed at run time, see Faults.
+	// Latency is added to every call. ErrorRate is the fraction of calls, 0 to 1, that fail with
+	// 503. Both can be changed at run time; see Faults.
 	Latency   time.Duration
 	ErrorRate float64
 	// Seed of the error rate's random source.
 	Seed uint64
-	// Capacity is the number of units that fit; 0 means any.
+	// Capacity is the maximum number of units; 0 means no limit.
 	Capacity int
 	// InPlace: see Vitals.
 	InPlace bool
 	// TimeToRunning is the time from acceptance until a unit runs.
 	TimeToRunning time.Duration
-	// StateDir keeps the units across restarts; empty: they die with the
-	// process.
+	// StateDir keeps the units across restarts. If it is empty, they are kept only in memory.
 	StateDir string
-	// Unimplemented are calls (see Call.Name) that the CRM does not know, until
-	// the faults are changed.
+	// Unimplemented lists calls (see Call.Name) that the CRM does not implement, until the faults
+	// are changed.
 	Unimplemented []string
-	// Auth is what callers must show. TLS, when not nil, is how the ports are
-	// secured; it must ask for client certificates if they are to be judged.
+	// Auth is the required authentication. TLS, if not nil, secures the ports; it must request
+	// client certificates if they are to be checked.
 	Auth Auth
 	TLS  *tls.Config
-	// Platform makes the simulator behave as the platform does in the field; nil: as
-	// a CRM that keeps its promises. Capacity, TimeToRunning, StateDir and the
-	// conditions of Faults mean nothing there.
+	// Platform makes the simulator behave like the real platform. If it is nil, the simulator is a
+	// CRM that keeps its contract. With a platform, Capacity, TimeToRunning, StateDir and the
+	// conditions in Faults have no effect.
 	Platform *Platform
 	// JournalSize is the number of calls remembered; default 10000.
 	JournalSize int
@@ -78,7 +77,7 @@ func (c Config) Validate() error {
 	}
 	errs = append(errs, validateCalls("unimplemented", c.Unimplemented))
 	if c.Auth.Certificate && (c.TLS == nil || c.TLS.ClientCAs == nil) {
-		errs = append(errs, errors.New("certificates of callers need TLS and the authorities that sign them"))
+		errs = append(errs, errors.New("client certificates require TLS and the authorities that sign them"))
 	}
 	if c.Platform != nil && c.StateDir != "" {
 		errs = append(errs, errors.New("a platform keeps nothing on disk"))
@@ -108,8 +107,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Sim is a simulated CRM and the http.Handler of its API. All methods may be
-// called from many goroutines.
+// Sim is a simulated CRM and the http.Handler of its API. All methods are safe for concurrent use.
 type Sim struct {
 	cfg     Config
 	faults  *faultBox
@@ -121,8 +119,8 @@ type Sim struct {
 	openOnce sync.Once
 	openErr  error
 
-	// commitMu serialises changes of units and term, including their way to
-	// disk. It is taken before mu.
+	// commitMu serializes changes of units and term, including writing them to disk. It is taken
+	// before mu.
 	commitMu sync.Mutex
 	store    stateDir
 
@@ -135,8 +133,8 @@ type Sim struct {
 	rng    *rand.Rand
 }
 
-// New makes a simulated CRM. It does no I/O: the state directory is read by the
-// first request or by Run.
+// New returns a simulated CRM. It does no I/O: the first request, or Run, reads the state
+// directory.
 func New(cfg Config) *Sim {
 	cfg = cfg.withDefaults()
 	s := &Sim{

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Effect says what a call changed.
+// Effect describes what a call changed.
 type Effect string
 
 const (
@@ -31,8 +31,8 @@ type Unit struct {
 	AcceptedAt time.Time            `json:"accepted_at"`
 }
 
-// resourceName is the name under which a cluster keeps a unit, as real CRMs work
-// it out: ids that differ in other characters only are one resource.
+// resourceName returns the name under which a cluster stores a unit, computed as real CRMs do. Ids
+// that differ only in special characters map to the same resource.
 func resourceName(id string) string {
 	name := strings.Map(func(c rune) rune {
 		switch {
@@ -46,8 +46,8 @@ func resourceName(id string) string {
 	return strings.Trim(name, "-")
 }
 
-// advance refuses a term that is older than the highest seen, and remembers a
-// newer one before anything is done in its name. The caller holds commitMu.
+// advance rejects a term that is older than the highest seen, and records a newer one before the
+// call takes effect. The caller holds commitMu.
 func (s *Sim) advance(term uint64) error {
 	if term == 0 {
 		return nil
@@ -72,7 +72,7 @@ func (s *Sim) putTerm(term uint64) error {
 	return nil
 }
 
-// create adds a unit, unless it is there. The caller holds commitMu.
+// create adds a unit, unless it exists. The caller holds commitMu.
 func (s *Sim) create(unit model.DeploymentUnit) (Effect, error) {
 	name := resourceName(unit.ID)
 	s.mu.Lock()
@@ -154,14 +154,14 @@ func (s *Sim) Term() uint64 {
 	return s.term
 }
 
-// SetTerm makes the simulator believe that term is the highest it has seen, as a
-// CRM does that another control plane has called, or that forgot.
+// SetTerm sets the highest term that the simulator has seen. This simulates a CRM that another
+// control plane has called, or that lost its state.
 func (s *Sim) SetTerm(term uint64) error {
 	return s.behindTheBack(func() error { return s.putTerm(term) })
 }
 
-// Inject puts a unit there behind the control plane's back. It fails when the id
-// is taken or unusable; capacity is ignored.
+// Inject adds a unit behind the control plane's back. It fails if the id is taken or unusable. It
+// ignores the capacity.
 func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	return s.behindTheBack(func() error {
 		if s.field != nil {
@@ -179,8 +179,8 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	})
 }
 
-// Lose drops a unit behind the control plane's back, as a cluster that was
-// rebuilt would. It tells whether the unit was there.
+// Lose drops a unit behind the control plane's back, as a rebuilt cluster would. It reports whether
+// the unit existed.
 func (s *Sim) Lose(id string) (lost bool, err error) {
 	err = s.behindTheBack(func() error {
 		if s.field != nil {
@@ -194,7 +194,7 @@ func (s *Sim) Lose(id string) (lost bool, err error) {
 	return lost, err
 }
 
-// behindTheBack makes a change that is no call.
+// behindTheBack applies a change that does not come from a call.
 func (s *Sim) behindTheBack(change func() error) error {
 	if err := s.open(); err != nil {
 		return err

@@ -33,7 +33,7 @@ func (d stateDir) load() (units map[string]Unit, term uint64, err error) {
 		return units, 0, nil
 	}
 	if err := os.MkdirAll(d.unitsDir(), 0o750); err != nil {
-		return nil, 0, fmt.Errorf("make state directory: %w", err)
+		return nil, 0, fmt.Errorf("create state directory: %w", err)
 	}
 	entries, err := os.ReadDir(d.unitsDir())
 	if err != nil {
@@ -102,7 +102,7 @@ func (d stateDir) putTerm(term uint64) error {
 func replaceFile(path string, data []byte) (err error) {
 	temporary, err := os.CreateTemp(filepath.Dir(path), ".tmp-*")
 	if err != nil {
-		return fmt.Errorf("make temporary file: %w", err)
+		return fmt.Errorf("create temporary file: %w", err)
 	}
 	defer func() {
 		if err != nil {

@@ -8,24 +8,24 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Vitals are what a simulated cluster says of itself, and what it has room for.
+// Vitals are what a simulated cluster reports about itself, including its capacity.
 type Vitals struct {
 	Version string `json:"version"`
 	// Status is Healthy, Degraded, Unhealthy or Unknown.
 	Status string `json:"status"`
-	// Nodes and ReadyNodes; negative: not told.
+	// Nodes and ReadyNodes are not reported if negative.
 	Nodes      int `json:"nodes"`
 	ReadyNodes int `json:"ready_nodes"`
-	// Availability, 0 to 1; nil: not told.
+	// Availability is from 0 to 1. It is not reported if nil.
 	Availability *float64 `json:"availability"`
-	// Capacity is the number of units that fit; 0 means any.
+	// Capacity is the maximum number of units; 0 means no limit.
 	Capacity int `json:"capacity"`
-	// CPU and Memory are the shares in use, 0 to 1; nil: not told.
+	// CPU and Memory are the fractions in use, 0 to 1. They are not reported if nil.
 	CPU    *float64 `json:"cpu"`
 	Memory *float64 `json:"memory"`
-	// InPlace: a unit that is deployed again runs what it is given then, and says so.
+	// InPlace: deploying an existing unit again updates it, and the CRM advertises this.
 	InPlace bool `json:"in_place,omitempty"`
-	// UnitMetrics are told of each unit; nil: none.
+	// UnitMetrics are reported for each unit, unless nil.
 	UnitMetrics *model.RuntimeMetrics `json:"unit_metrics,omitempty"`
 }
 
@@ -36,7 +36,7 @@ var clusterStatuses = []string{model.ClusterHealthy, model.ClusterDegraded, mode
 func (v Vitals) Validate() error {
 	var errs []error
 	if !slices.Contains(clusterStatuses, v.Status) {
-		errs = append(errs, fmt.Errorf("status: %q is none of %v", v.Status, clusterStatuses))
+		errs = append(errs, fmt.Errorf("status: %q is not one of %v", v.Status, clusterStatuses))
 	}
 	if v.Capacity < 0 {
 		errs = append(errs, errors.New("capacity must not be negative"))
@@ -60,15 +60,15 @@ func vitalsOf(c Config) Vitals {
 	}
 }
 
-// Vitals returns what the cluster says of itself.
+// Vitals returns what the cluster reports about itself.
 func (s *Sim) Vitals() Vitals {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.vitals
 }
 
-// SetVitals replaces what the cluster says of itself; units that are there stay,
-// whatever the capacity. It panics on invalid ones.
+// SetVitals replaces what the cluster reports about itself. Existing units stay, even if they
+// exceed the capacity. It panics on invalid vitals.
 func (s *Sim) SetVitals(v Vitals) {
 	if err := v.Validate(); err != nil {
 		panic(fmt.Sprintf("sim: %v", err))
@@ -78,7 +78,7 @@ func (s *Sim) SetVitals(v Vitals) {
 	s.vitals = v
 }
 
-// health is the answer to a health call.
+// health returns the response to a health call.
 func (s *Sim) health() model.ClusterHealth {
 	s.mu.Lock()
 	v, units := s.vitals, uint32(len(s.units))
@@ -99,7 +99,7 @@ func (s *Sim) health() model.ClusterHealth {
 	return health
 }
 
-// counted is a number to report; nil when it is negative.
+// counted returns n for a report, or nil if n is negative.
 func counted(n int) *uint32 {
 	if n < 0 {
 		return nil
