@@ -16,21 +16,21 @@ type Request struct {
 	Verb, Kind, Name string
 	// Selector of labels, for a list.
 	Selector string
-	// ContentType says what kind of patch Body is; Manager and Force go with it.
+	// ContentType is the kind of patch in Body. Manager and Force also apply to patches.
 	ContentType, Manager string
 	Force                bool
 	DryRun               bool
-	// Grace of a deletion in seconds, when Body doesn't say it; negative: none given.
+	// Grace is a deletion's grace period in seconds, unless Body sets one. Negative means unset.
 	Grace int
 	Body  []byte
 }
 
-// Result is what the API server answers, and what came of the call.
+// Result is the API server's response and the effect of the call.
 type Result struct {
 	Body any
 	// Unit is the class that the object belongs to.
 	Unit string
-	// Created, Changed and Deleted say what was done; at most one is true.
+	// Created, Changed and Deleted report the effect; at most one is true.
 	Created, Changed, Deleted bool
 }
 
@@ -176,7 +176,7 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 		if r.ContentType != patchApply {
 			return Result{}, absent(k, r.Name)
 		}
-		if seen != "" { // whoever saw it does not want another one
+		if seen != "" { // the caller expects the object that it saw, not a new one
 			return Result{}, conflict("Operation cannot be fulfilled on %s %q: uid mismatch: the provided object specified uid %s, "+
 				"and no existing object was found", k.full(), r.Name, seen)
 		}
@@ -207,8 +207,8 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 	return Result{Body: c.show(k, r.Name), Unit: c.unitOf(k, r.Name), Changed: err == nil && present.version != before}, err
 }
 
-// edits is what a patch does to an object's body. Who patches without an apply owns
-// nothing.
+// edits returns a function that applies a patch to an object's body. Only an apply takes ownership
+// of fields.
 func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, error) {
 	writable := tree{}
 	if spec, given := patch["spec"]; given {
@@ -237,7 +237,7 @@ func edits(k kind, r Request, patch tree) (func(body tree, o owners) error, erro
 		fmt.Sprintf("the body of the request was in an unknown format - accepted media types include: %s, %s", patchMerge, patchApply)}
 }
 
-// createApplied makes what somebody applies that isn't there.
+// createApplied creates an object that is applied but does not exist yet.
 func (c *Cluster) createApplied(k kind, name, manager string, config tree) error {
 	metadata := tree{}
 	for _, name := range []string{"labels", "annotations"} {
@@ -261,7 +261,7 @@ func (c *Cluster) createApplied(k kind, name, manager string, config tree) error
 	return nil
 }
 
-// read takes over what the body says, unless the API server would refuse it.
+// read loads the body, unless the API server would reject it.
 func (r *classRuntime) read(body tree) error {
 	var spec runtimeSpec
 	if body["spec"] == nil {
@@ -319,10 +319,10 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 		result.Body = c.show(k, r.Name)
 		p := c.pods[r.Name]
 		if p.forced = grace == 0 && p.claim != nil; p.forced {
-			grace = 2 * time.Second // the least that a kubelet gives
+			grace = 2 * time.Second // the kubelet's minimum
 		}
 		c.endPod(p, grace)
-		// Its ReplicaSet makes another one at once.
+		// Its ReplicaSet creates a replacement at once.
 		c.roll(p.set.owner)
 	}
 	return result, nil

@@ -16,8 +16,8 @@ import (
 // crmManager is the field manager of CRMs.
 const crmManager = "oprc-crm"
 
-// carryOut writes the Deployments of a class: functions, then the data grid. It ends
-// with the first that Kubernetes refuses.
+// carryOut writes the Deployments of a class: the functions, then the data grid. It stops at the
+// first one that Kubernetes rejects.
 func (c *Cluster) carryOut(r *classRuntime) error {
 	total := len(r.spec.Functions)
 	for i, f := range r.spec.Functions {
@@ -128,7 +128,7 @@ func membersOf(grid *gridSpec) []string {
 	return members
 }
 
-// collection is what a data grid is told of a collection, in its environment.
+// collection describes a collection in a data grid's environment variables.
 type collection struct {
 	Name           string                  `json:"name"`
 	PartitionCount uint32                  `json:"partition_count"`
@@ -144,8 +144,8 @@ type collection struct {
 // route is where a data grid finds the function of a binding.
 type route struct{ binding, url string }
 
-// routes are written in the order that they have: CRMs write theirs in random order,
-// and another order is another environment.
+// routes are encoded in slice order. CRMs write them in random order, and a different order changes
+// the pod's environment.
 type routes []route
 
 // MarshalJSON implements json.Marshaler.
@@ -174,7 +174,7 @@ func (r *routes) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// collections are those of a class for the environment of its data grid.
+// collections encodes the collections of a class for the environment of its data grid.
 func (c *Cluster) collections(r *classRuntime) string {
 	grid := r.spec.ODGM
 	list := make([]collection, len(grid.Collections))
@@ -197,13 +197,13 @@ func (c *Cluster) collections(r *classRuntime) string {
 	}
 	encoded, err := json.Marshal(list)
 	if err != nil {
-		panic(fmt.Sprintf("field: encode collections: %v", err)) // numbers and text
+		panic(fmt.Sprintf("field: encode collections: %v", err)) // only numbers and strings
 	}
 	return string(encoded)
 }
 
-// fits tells whether a CRM takes an assignment; others it drops, and the data grid
-// makes its own.
+// fits reports whether a CRM accepts an assignment. The CRM drops other assignments, and the data
+// grid then creates its own.
 func fits(list []model.ShardAssignment, partitions, replicas uint32) bool {
 	if len(list) != int(partitions) {
 		return false
@@ -223,8 +223,8 @@ func fits(list []model.ShardAssignment, partitions, replicas uint32) bool {
 	return true
 }
 
-// routes are those that were asked for and one for each function under the last part
-// of its key, in random order.
+// routes returns the requested routes, plus one for each function under the last part of its key,
+// in random order.
 func (c *Cluster) routes(r *classRuntime) routes {
 	urls, byBinding := map[string]string{}, map[string]string{}
 	for i, f := range r.spec.Functions {

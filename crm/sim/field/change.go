@@ -2,8 +2,8 @@ package field
 
 import "reflect"
 
-// change edits the body of a resource: edit works on copies, read refuses what may
-// not be, and then is called when anything has changed.
+// change edits the body of a resource. edit works on copies, read rejects invalid results, and then
+// is called if anything changed.
 func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read func(body tree) error, then func()) error {
 	body := clone(r.body).(tree)
 	managers := make(owners, len(r.owners))

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// VolumeFault is what is wrong with volumes in a cluster; empty: nothing.
+// VolumeFault is a fault of the volumes in a cluster; empty means none.
 type VolumeFault string
 
 const (
 	// OldRelease is the platform of 12 March 2026: its CRD has no zenoh_mode, and its data grids
-	// ignore the options for disks. OldDataGrid has only these data grids.
+	// ignore the disk options. With OldDataGrid, only the data grids are that old.
 	OldRelease  VolumeFault = "old-release"
 	OldDataGrid VolumeFault = "old-data-grid"
 	// OldRole has no rights for claims and logs.
@@ -32,13 +32,13 @@ func (f VolumeFault) Validate() error {
 	return nil
 }
 
-// storageClass is the only one, and the default. It binds on first use.
+// storageClass is the only storage class, and the default. It binds on first use.
 const storageClass = "standard"
 
 // claim is a PersistentVolumeClaim with the content of its volume.
 type claim struct {
 	resource
-	// deleted is when it was told to go; it stays while a pod uses it.
+	// deleted is when its deletion was requested. It remains while a pod uses it.
 	deleted time.Time
 	folders map[string]*folder
 }
@@ -67,7 +67,7 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 	return Result{Body: v.render(c.name), Created: !r.DryRun}, nil
 }
 
-// inUse tells whether a pod with the claim is on a machine.
+// inUse reports whether a scheduled pod uses the claim.
 func (c *Cluster) inUse(v *claim) bool {
 	for _, p := range c.pods {
 		if p.claim == v && !p.ended && !p.forced {
@@ -77,7 +77,7 @@ func (c *Cluster) inUse(v *claim) bool {
 	return false
 }
 
-// schedule gives a pod its volume, or returns why it cannot, in the words of the scheduler.
+// schedule gives a pod its volume, or returns the scheduler's message about why it cannot.
 func (c *Cluster) schedule(p *pod) string {
 	if p.claim != nil || len(p.set.spec.Volumes) == 0 {
 		return ""

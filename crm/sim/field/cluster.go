@@ -8,42 +8,41 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Image is how an image fares in a cluster. The zero value starts at once.
+// Image describes how an image behaves in a cluster. The zero value starts at once.
 type Image struct {
-	// Waiting is why no container of it starts, as ImagePullBackOff or CrashLoopBackOff;
-	// Message are the words to it. Two are about its pods: with Unschedulable no node
-	// has room for them, with FailedCreate none is made, for a quota.
+	// Waiting is why the image's containers do not start, such as ImagePullBackOff or
+	// CrashLoopBackOff, and Message is the accompanying message. Two reasons concern pods: with
+	// Unschedulable no node has room, and with FailedCreate a quota prevents their creation.
 	Waiting, Message string
 	// Boot is the time from the start of a container until it answers.
 	Boot time.Duration
 }
 
-// Cluster is one of a platform: a namespace of Kubernetes with a CRM, data grids and
-// a gateway.
+// Cluster is one cluster of a platform: a Kubernetes namespace with a CRM, data grids and a
+// gateway.
 type Cluster struct {
 	platform *Platform
-	// name is that of the namespace too.
+	// name is also the name of the namespace.
 	name    string
 	images  func(image string) Image
 	volumes func() VolumeFault
 
-	// What follows is the platform's mutex's.
+	// The platform's mutex guards the following fields.
 	runtimes    map[string]*classRuntime
 	deployments map[string]*deployment
 	pods        map[string]*pod
 	claims      map[string]*claim
-	// owned are the Deployments of each class, callable the pods of each service.
+	// owned holds the Deployments of each class, and callable the pods of each service.
 	owned    map[string]map[string]*deployment
 	callable map[string]map[string]*pod
-	// blind are the classes whose queries the gateway sends to a data grid that is
-	// gone.
+	// blind holds the classes whose queries the gateway sends to a data grid that is gone.
 	blind map[string]bool
 	// turn chooses among the pods of a function.
 	turn int
 }
 
-// Join adds a cluster, or returns the one that has the name, as when its CRM
-// starts again. images and volumes tell how these fare; they are asked with the platform locked.
+// Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images
+// and volumes return the current faults; they are called with the platform locked.
 func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()
@@ -60,17 +59,17 @@ func (p *Platform) Join(name string, images func(image string) Image, volumes fu
 	return c
 }
 
-// Unit is a unit as the CRM of a cluster has it.
+// Unit is a unit as the CRM of a cluster sees it.
 type Unit struct {
-	// Unit is what was deployed, with the functions that are wanted now.
+	// Unit is the deployed unit, with the currently desired functions.
 	Unit     model.DeploymentUnit
 	Accepted time.Time
-	// Message is what the CRM says of it.
+	// Message is the CRM's status message.
 	Message   string
 	Functions []FunctionStatus
 }
 
-// FunctionStatus is what a CRM says of a function.
+// FunctionStatus is a function's status as a CRM reports it.
 type FunctionStatus struct {
 	FunctionKey  string `json:"function_key"`
 	Service      string `json:"service"`
@@ -107,7 +106,7 @@ func (c *Cluster) unit(r *classRuntime) Unit {
 	return u
 }
 
-// Deploy accepts a unit, and changes nothing when it has one of the id.
+// Deploy accepts a unit. It changes nothing if a unit with that id exists.
 func (c *Cluster) Deploy(unit model.DeploymentUnit) (created bool, err error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -127,7 +126,7 @@ func (c *Cluster) Deploy(unit model.DeploymentUnit) (created bool, err error) {
 // maxName is the longest name that a resource may have.
 const maxName = 253
 
-// Delete ends a unit. What runs of it ends in its own time.
+// Delete deletes a unit. Its pods stop asynchronously.
 func (c *Cluster) Delete(id string) error {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -139,8 +138,8 @@ func (c *Cluster) Delete(id string) error {
 	return nil
 }
 
-// Lose drops a unit with all that runs of it at once, as a cluster that was rebuilt
-// would. It tells whether the unit was there.
+// Lose drops a unit and all its pods at once, as a rebuilt cluster would. It reports whether the
+// unit existed.
 func (c *Cluster) Lose(id string) bool {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

@@ -34,9 +34,9 @@ type ObjectVersion struct {
 	Version int
 }
 
-// Objects returns the objects of a data grid's partition whose ids begin with prefix and come
-// after another one, at most so many. more tells that there are others, known that it has the
-// partition.
+// Objects returns up to limit objects of a data grid's partition whose ids begin with prefix and
+// sort after the id after. more reports whether further objects exist, and known whether the data
+// grid has the partition.
 func (c *Cluster) Objects(pod, collection string, partition uint32, prefix, after string, limit int) (page []ObjectVersion, more, known bool) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()
@@ -59,7 +59,7 @@ func (c *Cluster) Objects(pod, collection string, partition uint32, prefix, afte
 	return page[:min(limit, len(page))], len(page) > limit, known
 }
 
-// Shards counts what a data grid's pod holds, as it does itself.
+// Shards returns the object counts that a data grid's pod would report.
 func (c *Cluster) Shards(pod string) []ShardCount {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// deployment is a Deployment and its controller's memory.
+// deployment is a Deployment and its controller's state.
 type deployment struct {
 	resource
 	spec deploymentSpec
 	// sets are the ReplicaSets by the hash of their template.
 	sets     map[string]*replicaSet
 	revision int
-	// pods are those that were not told to end.
+	// pods holds the pods that are not terminating.
 	pods map[string]*pod
 	// class is the ClassRuntime that it belongs to.
 	class string
-	// failure is why a pod could not be made.
+	// failure is why a pod could not be created.
 	failure string
 }
 
-// deploymentSpec is the part of a Deployment's spec that the simulator heeds.
+// deploymentSpec is the part of a Deployment's spec that the simulator uses.
 type deploymentSpec struct {
 	Replicas        *int
 	Paused          bool
@@ -54,8 +54,7 @@ type replicaSet struct {
 // keptSets is how many ReplicaSets without pods a Deployment keeps.
 const keptSets = 10
 
-// applyDeployment is a server-side apply to a Deployment, which it makes where there
-// is none.
+// applyDeployment is a server-side apply to a Deployment. It creates the Deployment if needed.
 func (c *Cluster) applyDeployment(name string, config tree, manager string, force bool) error {
 	d := c.deployments[name]
 	if d == nil {
@@ -82,7 +81,7 @@ func (c *Cluster) applyDeployment(name string, config tree, manager string, forc
 	return err
 }
 
-// read takes over what the body says, unless the API server would refuse it.
+// read loads the body, unless the API server would reject it.
 func (d *deployment) read(body tree) error {
 	var spec deploymentSpec
 	if err := decode(body["spec"], &spec); err != nil {
@@ -111,8 +110,8 @@ func (d *deployment) read(body tree) error {
 	return nil
 }
 
-// roll brings the pods of a Deployment closer to what its spec says, as its
-// controller does: the next step comes when a pod is available, or gone.
+// roll moves the pods of a Deployment one step toward its spec, as its controller does. The next
+// step follows when a pod becomes available or is gone.
 func (c *Cluster) roll(d *deployment) {
 	if c.deployments[d.name] != d {
 		return
@@ -120,7 +119,7 @@ func (c *Cluster) roll(d *deployment) {
 	want := d.replicas()
 	current := c.currentSet(d)
 	if current == nil {
-		return // paused before it had any
+		return // paused before it had a ReplicaSet
 	}
 	var fresh, old []*pod
 	for _, p := range podsOf(d) {
@@ -130,7 +129,7 @@ func (c *Cluster) roll(d *deployment) {
 			old = append(old, p)
 		}
 	}
-	if d.spec.Paused { // a change of size is carried out all the same
+	if d.spec.Paused { // scaling still happens while paused
 		all := append(old, fresh...)
 		for range want - len(all) {
 			c.startPod(current)
@@ -151,7 +150,7 @@ func (c *Cluster) roll(d *deployment) {
 	availableFresh := c.countAvailable(fresh)
 	spare := len(fresh) + len(old) - (want - away) - (len(fresh) - availableFresh)
 	kept := old[:0:0]
-	for _, p := range old { // first those that do not serve anyway
+	for _, p := range old { // first the pods that are not serving anyway
 		if spare > 0 && !c.isAvailable(p) {
 			c.endPod(p, -1)
 			spare--
@@ -166,8 +165,8 @@ func (c *Cluster) roll(d *deployment) {
 	c.endSurplus(fresh, len(fresh)-want)
 }
 
-// currentSet is the ReplicaSet of the present template; of a paused Deployment it is
-// the newest there is, or nil.
+// currentSet returns the ReplicaSet of the current template. For a paused Deployment it returns the
+// newest one, or nil.
 func (c *Cluster) currentSet(d *deployment) *replicaSet {
 	template := at(d.body, "spec", "template")
 	hash := shortHash(template)
@@ -212,7 +211,7 @@ func (d *deployment) forgetSets() {
 	}
 }
 
-// endSurplus ends the n pods that are the least use.
+// endSurplus stops the n least useful pods.
 func (c *Cluster) endSurplus(list []*pod, n int) {
 	if n <= 0 {
 		return
@@ -233,7 +232,7 @@ func (c *Cluster) endSurplus(list []*pod, n int) {
 	}
 }
 
-// podsOf are the pods of a Deployment that were not told to end, the oldest first.
+// podsOf returns the pods of a Deployment that are not terminating, oldest first.
 func podsOf(d *deployment) []*pod {
 	return slices.SortedFunc(maps.Values(d.pods), func(a, b *pod) int { return cmp.Compare(a.number, b.number) })
 }
@@ -254,7 +253,7 @@ func (c *Cluster) isAvailable(p *pod) bool {
 
 func (d *deployment) available(c *Cluster) int { return c.countAvailable(podsOf(d)) }
 
-// deleteSet drops a ReplicaSet. Its pods end, or belong to nobody any more.
+// deleteSet deletes a ReplicaSet. Its pods are stopped or orphaned.
 func (c *Cluster) deleteSet(set *replicaSet, orphan bool) {
 	d := set.owner
 	delete(d.sets, set.hash)
@@ -281,8 +280,8 @@ func (c *Cluster) children(r *classRuntime) []*deployment {
 	return list
 }
 
-// deleteDeployment drops a Deployment; its pods have grace to end, or theirs when it
-// is negative.
+// deleteDeployment deletes a Deployment. Its pods get grace to stop, or their own grace period if
+// grace is negative.
 func (c *Cluster) deleteDeployment(d *deployment, grace time.Duration) {
 	delete(c.deployments, d.name)
 	unindex(c.owned, d.class, d.name)

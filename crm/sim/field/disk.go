@@ -13,13 +13,13 @@ type folder struct {
 	locked     bool
 }
 
-// openDisk reads the shards of a starting data grid from its volume. A shard whose folder is
-// locked by another data grid stays closed for good.
+// openDisk reads the shards of a starting data grid from its volume. If another data grid has
+// locked a shard's folder, the shard never opens.
 func (c *Cluster) openDisk(s *share) {
 	p, path := s.pod, cmp.Or(s.Options["storage_path"], "/data/odgm/default")
 	mounts := p.set.spec.Containers[0].VolumeMounts
 	if p.old || p.claim == nil || s.Options["storage_backend"] != "fjall" || len(mounts) == 0 || !strings.HasPrefix(path+"/", mounts[0].MountPath+"/") {
-		return // its files, if any, go with the container
+		return // its files, if any, are lost with the container
 	}
 	s.folders = map[uint32]*folder{}
 	for partition, ids := range s.shards {
@@ -39,7 +39,7 @@ func (c *Cluster) openDisk(s *share) {
 	}
 }
 
-// closeDisk leaves the objects of an ending data grid on its volume.
+// closeDisk leaves the objects of a stopping data grid on its volume.
 func (c *Cluster) closeDisk(s *share) {
 	for id, state := range s.objects {
 		if f := s.folders[s.partition(id)]; f != nil {
@@ -54,7 +54,7 @@ func (c *Cluster) closeDisk(s *share) {
 	}
 }
 
-// ReportsPipeline is the capability event_pipeline_v2 of a data grid's pod.
+// ReportsPipeline reports whether a data grid's pod has the capability event_pipeline_v2.
 func (c *Cluster) ReportsPipeline(pod string) bool {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Bounds of what data grids hold, over all clusters.
+// Limits on what data grids hold, across all clusters.
 const (
 	maxObjects = 500_000
 	maxData    = 4 << 10
@@ -14,18 +14,18 @@ const (
 // Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS).
 type Gateway struct{ cluster *Cluster }
 
-// Gateway returns that of the cluster.
+// Gateway returns the cluster's gateway.
 func (c *Cluster) Gateway() Gateway { return Gateway{c} }
 
-// Answer is what a function has answered: which one it was.
+// Answer is a function's response. It identifies the function that responded.
 type Answer struct {
 	Cluster string `json:"cluster"`
 	Unit    string `json:"unit"`
 	Image   string `json:"image"`
 }
 
-// route finds the data grid that a query for an object goes to: one of the cluster
-// where there is one, though it may have begun just now and know no objects; the oldest first.
+// route picks the data grid for a query about an object. It prefers a data grid in this cluster,
+// even one that has just started and has no objects yet, and then the oldest.
 func (g Gateway) route(class, id string) (*share, error) {
 	if g.cluster.blind[class] {
 		return nil, unreachable("%s: the gateway asks a data grid that is gone", class)
@@ -91,8 +91,8 @@ func (g Gateway) Get(class, id string) ([]byte, error) {
 	return slices.Clone(state.data), nil
 }
 
-// List returns the ids of a class's objects, sorted. A data grid that made its own
-// shards lists each as often as it has shards of the partition.
+// List returns the ids of a class's objects, sorted. A data grid that assigned its own shards lists
+// each object once for every shard that it has of the partition.
 func (g Gateway) List(class string) ([]string, error) {
 	p := g.cluster.platform
 	p.enter()
@@ -149,7 +149,7 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 	return Answer{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image}, nil
 }
 
-// Restart restarts the gateway, which then finds the data grids anew.
+// Restart restarts the gateway, which then rediscovers the data grids.
 func (g Gateway) Restart() {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Types of shards. Others, and none at all, never copy.
+// Shard types. Shards of any other type, or without a type, never replicate.
 const (
 	typeMST  = "mst"
 	typeRaft = "raft"
@@ -24,30 +24,31 @@ type share struct {
 	pod     *pod
 	// shards are the ids of its own shards, by partition.
 	shards map[uint32][]uint64
-	// copies: it may exchange objects with others. joined: it has had some of theirs, or was
-	// the first.
+	// copies: it may exchange objects with other data grids. joined: it has received objects from
+	// them, or was the first.
 	copies, joined bool
 	objects        map[string]object
-	// number is that of the newest write it holds, sent what it and others held when it last
-	// copied to them.
+	// number is the number of its latest write. sent records what it and the others held when it
+	// last copied to them.
 	number uint64
 	sent   map[*share][2]uint64
-	// began is when it did; it copies at a fixed interval from then on. copying: that is due.
+	// began is when it started; from then on it copies at a fixed interval. copying means that a
+	// copy is scheduled.
 	began   time.Time
 	copying bool
-	// folders are those of its partitions on a volume; nil: it has none.
+	// folders holds the folders of its partitions on a volume, or nil if it has no volume.
 	folders map[uint32]*folder
 }
 
-// object is a state of an object. Deleted ones are remembered while another data grid
-// may bring them back.
+// object is one state of an object. Deleted objects are remembered as long as another data grid
+// could bring them back.
 type object struct {
 	data []byte
-	// writes is how many have led to this state, last the number of the newest.
+	// writes counts the writes that led to this state, and last is the number of the latest.
 	writes  int
 	last    uint64
 	deleted bool
-	// fromDisk: it was read at a start and not exchanged since.
+	// fromDisk: it was read at startup and has not been exchanged since.
 	fromDisk bool
 }
 
@@ -57,7 +58,7 @@ type member struct {
 	node       uint64
 }
 
-// startGrid makes a data grid of what stands in a pod's environment.
+// startGrid starts a data grid from a pod's environment variables.
 func (c *Cluster) startGrid(p *pod) {
 	p.old = c.volumes() == OldRelease || c.volumes() == OldDataGrid
 	var collections []collection
@@ -67,7 +68,7 @@ func (c *Cluster) startGrid(p *pod) {
 	platform := c.platform
 	node, err := strconv.ParseUint(p.set.spec.env("ODGM_NODE_ID"), 10, 64)
 	if err != nil {
-		node = 1<<40 + p.number // it makes one up
+		node = 1<<40 + p.number // it invents a node id
 	}
 	var members []uint64
 	for text := range strings.SplitSeq(p.set.spec.env("ODGM_MEMBERS"), ",") {
@@ -97,7 +98,7 @@ func (c *Cluster) startGrid(p *pod) {
 		known := member{one.Name, node}
 		s.copies = one.ShardType == typeMST || one.ShardType == typeRaft && !platform.members[known]
 		if one.ShardType == typeRaft {
-			platform.members[known] = true // one that comes back never gets in again
+			platform.members[known] = true // a returning node can never rejoin
 		}
 		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *share) bool { return other.joined && s.meets(other) })
 		platform.grids[one.Name] = append(platform.grids[one.Name], s)
@@ -108,8 +109,8 @@ func (c *Cluster) startGrid(p *pod) {
 	}
 }
 
-// ownAssignments are those that a data grid makes when it is given none. A node may
-// get several shards of a partition, and then lists each object as often.
+// ownAssignments returns the assignments that a data grid creates if it is given none. A node may
+// get several shards of a partition, and then lists each object once per shard.
 func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardAssignment {
 	list := make([]model.ShardAssignment, c.PartitionCount)
 	for i := range list {
@@ -122,8 +123,8 @@ func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardA
 	return list
 }
 
-// pairs tells whether two data grids exchange the objects of a partition: a shard
-// takes what comes under its own id for what it has sent itself.
+// pairs reports whether two data grids exchange the objects of a partition. A shard mistakes
+// messages that carry its own id for messages that it sent itself.
 func (s *share) pairs(other *share, partition uint32) bool {
 	if !s.copies || !other.copies || s.ShardType != other.ShardType {
 		return false
@@ -136,7 +137,7 @@ func (s *share) pairs(other *share, partition uint32) bool {
 	return false
 }
 
-// meets tells whether they exchange any.
+// meets reports whether two data grids exchange the objects of any partition.
 func (s *share) meets(other *share) bool {
 	for partition := range s.shards {
 		if s.pairs(other, partition) {
@@ -152,7 +153,7 @@ func (s *share) partition(id string) uint32 {
 	return hash.Sum32() % max(1, s.PartitionCount)
 }
 
-// copyLater has a data grid copy when its time comes, if there is another one for it.
+// copyLater schedules a data grid's next copy, if it has a peer.
 func (p *Platform) copyLater(s *share) {
 	if s.copying || !slices.ContainsFunc(p.grids[s.Name], func(other *share) bool { return other != s && s.meets(other) }) {
 		return
@@ -186,8 +187,8 @@ func (p *Platform) copyOut(s *share) {
 	p.copyLater(s)
 }
 
-// settle gives two data grids the same state of an object. New objects are kept; of
-// two states the older one survives in one case of three, and always if it comes from a disk.
+// settle gives two data grids the same state of an object. New objects are kept. If the states
+// differ, the older one wins one time in three, and always if it comes from a disk.
 func (p *Platform) settle(a, b *share, id string) {
 	if !a.pairs(b, a.partition(id)) {
 		return
@@ -239,8 +240,8 @@ func (p *Platform) forgetDeleted(name string) {
 	}
 }
 
-// write puts a state into a data grid. Raft has it in all at once; others get it when the data
-// grid copies next.
+// write stores a state in a data grid. With Raft, all replicas get it at once; otherwise they get
+// it with the next copy.
 func (p *Platform) write(s *share, id string, data []byte, deleted bool) {
 	p.number++
 	state := object{data: data, writes: s.objects[id].writes + 1, last: p.number, deleted: deleted}

@@ -1,6 +1,6 @@
 package field
 
-// index puts something into a group by its name.
+// index adds an item to a group under its name.
 func index[T any](groups map[string]map[string]T, group, name string, item T) {
 	if groups[group] == nil {
 		groups[group] = map[string]T{}
@@ -8,7 +8,7 @@ func index[T any](groups map[string]map[string]T, group, name string, item T) {
 	groups[group][name] = item
 }
 
-// unindex takes it out again.
+// unindex removes an item from a group.
 func unindex[T any](groups map[string]map[string]T, group, name string) {
 	delete(groups[group], name)
 	if len(groups[group]) == 0 {

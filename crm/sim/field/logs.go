@@ -15,14 +15,14 @@ func (c *Cluster) log(p *pod, format string, args ...any) {
 	p.log = append(p.log[max(0, len(p.log)+1-keptLines):], line)
 }
 
-// crash notes the end of a pod's container.
+// crash records that a pod's container has exited.
 func (c *Cluster) crash(p *pod, reason string) {
 	c.log(p, "simulated container of %s ends: %s", p.image, reason)
 	p.restarts++
 	p.crashed, p.lastLog, p.log = reason, p.log, nil
 }
 
-// Log returns the lines of a pod's container, or of the one before it.
+// Log returns the log of a pod's current or previous container.
 func (c *Cluster) Log(pod string, previous bool) ([]string, error) {
 	c.platform.enter()
 	defer c.platform.mu.Unlock()

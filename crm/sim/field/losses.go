@@ -10,27 +10,27 @@ import (
 type Losses struct {
 	// Objects that no data grid holds any more.
 	Objects int `json:"objects"`
-	// Writes that were acknowledged, and went with a data grid.
+	// Writes that were acknowledged and then lost with a data grid.
 	Writes int `json:"writes"`
-	// Reverted are objects that came back in an older state, since two data grids
-	// held different ones when they began to exchange them.
+	// Reverted counts objects that went back to an older state, because two data grids held
+	// different states when they began to exchange objects.
 	Reverted int `json:"reverted"`
 }
 
-// EndedGrid is a data grid that has ended with objects in it.
+// EndedGrid is a data grid that stopped while it held objects.
 type EndedGrid struct {
 	At      time.Time `json:"at"`
 	Cluster string    `json:"cluster"`
 	Unit    string    `json:"unit"`
 	Pod     string    `json:"pod"`
-	// Class is the collection, as PACKAGE.CLASS. Objects is how many it held, Lost
-	// how many of these nobody else did.
+	// Class is the collection, as PACKAGE.CLASS. Objects is how many objects it held, and Lost is
+	// how many of them no other data grid held.
 	Class   string `json:"class"`
 	Objects int    `json:"objects"`
 	Lost    int    `json:"lost"`
 }
 
-// keptEnded is how many ended data grids are remembered.
+// keptEnded is how many stopped data grids are remembered.
 const keptEnded = 1000
 
 // Lost returns what a class (PACKAGE.CLASS) has lost in all clusters.
@@ -47,14 +47,14 @@ func (p *Platform) AllLost() map[string]Losses {
 	return maps.Clone(p.lost)
 }
 
-// Ended returns the newest data grids that have ended with objects in them.
+// Ended returns the most recent data grids that stopped while they held objects.
 func (p *Platform) Ended() []EndedGrid {
 	p.enter()
 	defer p.mu.Unlock()
 	return append([]EndedGrid{}, p.ended...)
 }
 
-// endGrid ends the data grid of a pod, and counts what goes with it.
+// endGrid stops the data grid of a pod and counts what is lost with it.
 func (c *Cluster) endGrid(ending *pod) {
 	p := c.platform
 	for _, s := range ending.grid {
@@ -81,7 +81,8 @@ func (c *Cluster) endGrid(ending *pod) {
 			p.ended = append(p.ended, ended)
 			p.ended = p.ended[max(0, len(p.ended)-keptEnded):]
 		}
-		// Of two in one cluster, the gateway goes on asking the one that is gone, if that was a peer.
+		// If a cluster had two data grids and the stopped one was a peer, the gateway keeps
+		// querying it.
 		if !ending.early && ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
 			c.blind[s.Name] = true
 		}
@@ -89,7 +90,8 @@ func (c *Cluster) endGrid(ending *pod) {
 	ending.grid = nil
 }
 
-// lostWith counts what goes with a state of an object when only the rest is left.
+// lostWith counts the objects and writes that are lost with a state of an object if only rest
+// remains.
 func lostWith(state object, id string, rest []*share) (objects, writes int) {
 	var best object
 	for _, other := range rest {
@@ -104,7 +106,7 @@ func lostWith(state object, id string, rest []*share) (objects, writes int) {
 		objects = 1
 	}
 	if best.last == 0 && state.deleted {
-		return 0, 0 // gone, as it should be
+		return 0, 0 // it was deleted, so nothing is lost
 	}
 	return objects, max(1, state.writes-best.writes)
 }

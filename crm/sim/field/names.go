@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// Labels that CRMs put on what they make.
+// Labels that CRMs put on the objects that they create.
 const (
 	idLabel    = "oaas.io/deployment-id"
 	ownerLabel = "oaas.io/owner"
 	classLabel = "oaas.io/class"
 )
 
-// resourceName is the name of the ClassRuntime that a CRM makes for an id.
+// resourceName returns the name of the ClassRuntime that a CRM creates for an id.
 func resourceName(id string) string { return strings.Trim(dashed(id), "-") }
 
 func dashed(id string) string {
@@ -27,8 +27,8 @@ func dashed(id string) string {
 	}, id)
 }
 
-// serviceBase is what the names of a class's services begin with: at most 63
-// letters, the first of them not a digit.
+// serviceBase returns the name prefix of a class's services: at most 63 characters, not starting
+// with a digit.
 func serviceBase(name string) string {
 	base := resourceName(name)
 	if base != "" && base[0] >= '0' && base[0] <= '9' {
@@ -41,8 +41,8 @@ func serviceBase(name string) string {
 	return base
 }
 
-// functionService is the name of a function's Deployment and service. It hangs on
-// how many functions the class has.
+// functionService returns the name of a function's Deployment and service. It depends on how many
+// functions the class has.
 func functionService(class string, index, total int) string {
 	if total == 1 {
 		return serviceBase(class)
@@ -56,7 +56,7 @@ func serviceURL(service, namespace string) string {
 	return "http://" + service + "." + namespace + ".svc.cluster.local/"
 }
 
-// serviceOf is the service that a URL leads to.
+// serviceOf returns the service that a URL points to.
 func serviceOf(url string) string {
 	host, _, _ := strings.Cut(strings.TrimPrefix(url, "http://"), "/")
 	name, _, _ := strings.Cut(host, ".")

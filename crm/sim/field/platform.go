@@ -8,39 +8,39 @@ import (
 	"time"
 )
 
-// Config describes a platform. The zero value is one as it was measured.
+// Config describes a platform. The zero value matches measurements of the real platform.
 type Config struct {
-	// Second is how long a second of the platform lasts; default time.Second. All
-	// delays are in the platform's time, so tests make just this one short.
+	// Second is the real duration of one platform second; default time.Second. All delays are in
+	// platform time, so tests only need to shorten this.
 	Second time.Duration
 	Delays Delays
-	// FSMOff: CRMs run without OPRC_CRM_FEATURES_FSM. Then they carry out each class
-	// again and again, and none gets past Progressing.
+	// FSMOff: CRMs run without OPRC_CRM_FEATURES_FSM. They then apply each class over and over, and
+	// no class gets past Progressing.
 	FSMOff bool
-	// Surplus: CRMs carry out a class twice when it is made, so that with two routes
-	// or more every second class begins with two data grids.
+	// Surplus: CRMs apply a new class twice. With two or more routes, every second class then
+	// starts with two data grids.
 	Surplus bool
-	// Seed of what is left to chance: the order of routes, which of two states of an
-	// object survives.
+	// Seed is the seed for random choices: the order of routes, and which of two states of an
+	// object wins.
 	Seed uint64
 	// Now is the clock; default time.Now.
 	Now func() time.Time
 }
 
-// Delays are how long things take, in the platform's time. 0 is as measured.
+// Delays are how long things take, in platform time. 0 selects the measured value.
 type Delays struct {
-	// Look is when a CRM sees a change; default 200ms. It looks again after Again
-	// while something is under way; default 5s.
+	// Look is the delay until a CRM sees a change; default 200ms. Again is its reconcile interval
+	// while work is in progress; default 5s.
 	Look, Again time.Duration
 	// Start is the time until the container of a new pod runs; default 1.5s.
 	Start time.Duration
-	// Grace is what a pod has to end, unless it or its deletion says otherwise;
-	// default 30s. Data grids take all of it.
+	// Grace is a pod's grace period, unless the pod or its deletion sets another; default 30s. Data
+	// grids use all of it.
 	Grace time.Duration
-	// Endpoints is how long callers of a function do not know that its pods have
-	// changed; default 500ms.
+	// Endpoints is the delay until the callers of a function learn that its pods have changed;
+	// default 500ms.
 	Endpoints time.Duration
-	// Copy is how often a data grid copies what is new in it to the others; default 5s.
+	// Copy is the interval at which a data grid copies new writes to the others; default 5s.
 	Copy time.Duration
 }
 
@@ -75,21 +75,21 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Platform is what clusters share: data grids of one collection find each other in
-// all of them. All methods may be called from many goroutines.
+// Platform is the state that clusters share: the data grids of one collection find each other
+// across all clusters. All methods are safe for concurrent use.
 type Platform struct {
 	cfg Config
 
-	// mu guards what follows, and all that belongs to the clusters.
+	// mu guards the following fields and all state of the clusters.
 	mu sync.Mutex
-	// time is how far the platform has come, now is where it is going.
+	// time is how far the simulation has advanced, and now is the time that it is advancing to.
 	time, now time.Time
 	due       queue
-	// number is the newest of those that order events, versions and writes.
+	// number is the latest value of the counter that orders events, versions and writes.
 	number   uint64
 	rng      *rand.Rand
 	clusters map[string]*Cluster
-	// grids are the shares of data grids that run, by collection, the oldest first.
+	// grids holds the shares of running data grids by collection, oldest first.
 	grids map[string][]*share
 	// members are the nodes that ever held a raft collection.
 	members map[member]bool
@@ -98,7 +98,7 @@ type Platform struct {
 	objects int
 }
 
-// New makes a platform. It panics when cfg is not valid.
+// New returns a platform. It panics if cfg is invalid.
 func New(cfg Config) *Platform {
 	if err := cfg.Validate(); err != nil {
 		panic("field: " + err.Error())
@@ -110,7 +110,7 @@ func New(cfg Config) *Platform {
 	}
 }
 
-// enter takes the lock and lets happen what was due by now. The caller unlocks.
+// enter takes the lock and runs all events that are due. The caller unlocks.
 func (p *Platform) enter() {
 	p.mu.Lock()
 	p.now = p.cfg.Now()
@@ -124,18 +124,18 @@ func (p *Platform) enter() {
 	}
 }
 
-// Settle lets happen what was due by now.
+// Settle runs all events that are due.
 func (p *Platform) Settle() {
 	p.enter()
 	p.mu.Unlock()
 }
 
-// real is a duration of the platform as the clock measures it.
+// real converts a duration from platform time to clock time.
 func (p *Platform) real(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / float64(time.Second) * float64(p.cfg.Second))
 }
 
-// in has something happen after a time of the platform.
+// in schedules do after a delay in platform time.
 func (p *Platform) in(d time.Duration, do func()) { p.at(p.time.Add(p.real(d)), do) }
 
 func (p *Platform) at(at time.Time, do func()) {
@@ -143,11 +143,10 @@ func (p *Platform) at(at time.Time, do func()) {
 	heap.Push(&p.due, event{at: at, number: p.number, do: do})
 }
 
-// maxRepeats bounds how often something that repeats is caught up with when nobody
-// has asked for long.
+// maxRepeats limits how many missed runs of a recurring event are made up after a long idle time.
 const maxRepeats = 100
 
-// again is when something is to happen that repeats at this interval.
+// again returns the next time for an event that recurs at this interval.
 func (p *Platform) again(interval time.Duration) time.Time {
 	every := max(p.real(interval), time.Microsecond)
 	next := p.time.Add(every)
@@ -157,14 +156,14 @@ func (p *Platform) again(interval time.Duration) time.Time {
 	return next
 }
 
-// event is something that is to happen.
+// event is a scheduled action.
 type event struct {
 	at     time.Time
 	number uint64
 	do     func()
 }
 
-// queue is a heap of events: by time, then in the order in which they were made.
+// queue is a heap of events, ordered by time and then by creation.
 type queue []event
 
 func (q queue) Len() int      { return len(q) }

@@ -12,34 +12,35 @@ type pod struct {
 	resource
 	set    *replicaSet
 	number uint64
-	// image is that of its container. waiting and message are why that doesn't run.
+	// image is the image of its container. waiting and message explain why the container is not
+	// running.
 	image, waiting, message string
-	// restarts counts how often the container has ended; crashed is the reason of the
-	// last time.
+	// restarts counts how often the container has exited; crashed is the reason for the last exit.
 	restarts int
 	crashed  string
-	// started is when its container began to run, answers when it has booted, ready
-	// when Kubernetes takes it for ready; zero: not.
+	// started is when its container started, answers is when it finished booting, and ready is when
+	// Kubernetes considers it ready. Zero means not yet.
 	started, answers, ready time.Time
-	// deleted is when the pod was told to end, ends when it will have; zero: not.
+	// deleted is when the pod was told to stop, and ends is when it will have stopped. Both are
+	// zero until it is deleted.
 	deleted, ends time.Time
 	ended         bool
 	// orphan: its ReplicaSet was deleted without it.
 	orphan bool
 	// grid is what a data grid's pod holds, while it runs.
 	grid []*share
-	// early: the class was not available yet when it was told to end.
+	// early: the class was not available yet when the pod was told to stop.
 	early bool
-	// claim is the volume that it was given; old: it is a data grid that knows no disks.
+	// claim is the volume that it was given. old marks a data grid without disk support.
 	claim *claim
 	old   bool
 	// forced: it was deleted without grace, so its volume counts as free while it still runs.
 	forced bool
-	// log is that of its container, lastLog that of the one before.
+	// log is the log of its current container, and lastLog the log of the previous one.
 	log, lastLog []string
 }
 
-// crashLoop is why a container waits that has ended before.
+// crashLoop is the waiting reason of a container that has exited before.
 const crashLoop = "CrashLoopBackOff"
 
 // Reasons that are about pods, not containers, see Image.Waiting.
@@ -48,7 +49,7 @@ const (
 	failedCreate  = "FailedCreate"
 )
 
-// podSpec is the part of a pod's spec that the simulator heeds.
+// podSpec is the part of a pod's spec that the simulator uses.
 type podSpec struct {
 	Containers []struct {
 		Name, Image    string
@@ -72,19 +73,19 @@ func (s *podSpec) env(name string) string {
 	return ""
 }
 
-// isGrid tells a data grid from a function.
+// isGrid reports whether the pod is a data grid rather than a function.
 func (s *podSpec) isGrid() bool { return s.Containers[0].Name == "odgm" }
 
 func (p *pod) isReady(now time.Time) bool {
 	return !p.ended && !p.ready.IsZero() && !p.ready.After(now)
 }
 
-// isUp tells whether its container answers.
+// isUp reports whether its container responds.
 func (p *pod) isUp(now time.Time) bool {
 	return !p.ended && !p.answers.IsZero() && !p.answers.After(now)
 }
 
-// startPod makes a pod of a ReplicaSet.
+// startPod creates a pod for a ReplicaSet.
 func (c *Cluster) startPod(set *replicaSet) {
 	platform, owner := c.platform, set.owner
 	owner.failure = ""
@@ -152,8 +153,8 @@ func (c *Cluster) startContainer(p *pod) {
 	})
 }
 
-// endPod tells a pod to end within grace, or within its own when that is negative.
-// Told again, it can only end sooner.
+// endPod tells a pod to stop within grace, or within its own grace period if grace is negative. A
+// second call can only shorten the time.
 func (c *Cluster) endPod(p *pod, grace time.Duration) {
 	platform := c.platform
 	if grace < 0 {
@@ -166,7 +167,7 @@ func (c *Cluster) endPod(p *pod, grace time.Duration) {
 		p.deleted, p.early = platform.time, !c.wasAvailable(p)
 		delete(p.set.owner.pods, p.name)
 	}
-	lasts := grace // a data grid ignores that it is to end
+	lasts := grace // a data grid ignores the request to stop
 	switch {
 	case p.started.IsZero():
 		lasts = 0
@@ -190,7 +191,7 @@ func (c *Cluster) endPod(p *pod, grace time.Duration) {
 	})
 }
 
-// wasAvailable tells whether the class of a pod has ever been.
+// wasAvailable reports whether the class of a pod has ever been available.
 func (c *Cluster) wasAvailable(p *pod) bool {
 	r := c.runtimes[text(p.labels(), ownerLabel)]
 	return r == nil || r.available
@@ -203,7 +204,7 @@ func (c *Cluster) podEnded(p *pod) {
 	p.ended = true
 	c.endGrid(p)
 	c.collect(p.claim)
-	// Callers go on trying it for a while.
+	// Callers keep trying it for a while.
 	c.platform.in(c.platform.cfg.Delays.Endpoints, func() {
 		delete(c.pods, p.name)
 		unindex(c.callable, text(p.labels(), "app"), p.name)
@@ -211,9 +212,9 @@ func (c *Cluster) podEnded(p *pod) {
 	c.platform.in(0, func() { c.roll(p.set.owner) })
 }
 
-// answering is a pod that answers for a service now, chosen among those that callers
-// take for ready, which is what Kubernetes thought a moment ago; nil: the one that
-// was chosen doesn't answer, or there is none.
+// answering picks a pod to serve a call to a service. It chooses among the pods that callers
+// consider ready, which lags slightly behind Kubernetes. It returns nil if there is no such pod or
+// the chosen one does not respond.
 func (c *Cluster) answering(service string) *pod {
 	now := c.platform.time
 	then := now.Add(-c.platform.real(c.platform.cfg.Delays.Endpoints))

@@ -5,16 +5,16 @@ import (
 	"net/http"
 )
 
-// Refusal is an answer that is not a success.
+// Refusal is an error response.
 type Refusal struct {
-	// Status is the HTTP status, Reason the word that Kubernetes has for it.
+	// Status is the HTTP status, and Reason is the Kubernetes reason.
 	Status  int
 	Reason  string
 	Message string
 }
 
-// FieldManagerConflict is the reason of a refused apply: somebody else owns a field.
-// Kubernetes says Conflict, and this as the cause of it.
+// FieldManagerConflict is the reason for an apply that fails because another manager owns a field.
+// Kubernetes reports Conflict, with this as the cause.
 const FieldManagerConflict = "FieldManagerConflict"
 
 func (r *Refusal) Error() string { return r.Message }
@@ -35,7 +35,7 @@ func badRequest(format string, args ...any) *Refusal {
 	return &Refusal{http.StatusBadRequest, "BadRequest", fmt.Sprintf(format, args...)}
 }
 
-// unreachable is what a gateway answers that gets no answer itself.
+// unreachable returns the error of a gateway that gets no response itself.
 func unreachable(format string, args ...any) *Refusal {
 	return &Refusal{http.StatusBadGateway, "BadGateway", fmt.Sprintf(format, args...)}
 }

@@ -30,7 +30,7 @@ func (k kind) full() string {
 	return k.plural
 }
 
-// resource is an object that the API server keeps: what others may write of it.
+// resource is the part of an API server object that clients may write.
 type resource struct {
 	kind kind
 	name string
@@ -51,7 +51,7 @@ func (p *Platform) newResource(k kind, name string, body tree) resource {
 	}
 }
 
-// uid makes one that looks like a UUID and is never the same.
+// uid returns a unique id that looks like a UUID.
 func uid(number uint64) string {
 	sum := sha256.Sum256(strconv.AppendUint(nil, number, 10))
 	text := hex.EncodeToString(sum[:16])

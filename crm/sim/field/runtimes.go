@@ -8,28 +8,28 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// classRuntime is a ClassRuntime, the resource that a unit is in Kubernetes, and
-// what the CRM thinks of it.
+// classRuntime is a ClassRuntime, the Kubernetes resource of a unit, together with the CRM's view
+// of it.
 type classRuntime struct {
 	resource
 	// unit is what was deployed.
 	unit model.DeploymentUnit
 	spec runtimeSpec
-	// deleted is when it was told to end; zero: not.
+	// deleted is when its deletion was requested, or zero.
 	deleted time.Time
 
-	// look is when the CRM looks at it next; zero: when it changes.
+	// look is when the CRM reconciles it next. Zero means on its next change.
 	look time.Time
-	// phase and observed, a generation, are what the CRM found when it looked last.
+	// phase and observed (a generation) are the results of the CRM's last reconcile.
 	phase    string
 	observed uint64
-	// available: the CRM has once said so, and never takes that back.
+	// available: the CRM has reported it as available, which it never retracts.
 	available bool
 	functions []FunctionStatus
 	looked    time.Time
 }
 
-// runtimeSpec is the part of a ClassRuntime's spec that the simulated CRM heeds.
+// runtimeSpec is the part of a ClassRuntime's spec that the simulated CRM uses.
 type runtimeSpec struct {
 	PackageClassKey  string                         `json:"package_class_key,omitempty"`
 	SelectedTemplate string                         `json:"selected_template,omitempty"`
@@ -64,7 +64,7 @@ type routeSpec struct {
 	FunctionKey string `json:"function_key,omitempty"`
 }
 
-// create makes the ClassRuntime of a unit.
+// create creates the ClassRuntime of a unit.
 func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	spec := specOf(name, unit)
 	if spec.ODGM != nil && c.volumes() == OldRelease {
@@ -76,7 +76,7 @@ func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	}
 	body := tree{"metadata": tree{"labels": labels, "finalizers": []any{"oaas.io/finalizer"}}, "spec": mustTree(spec)}
 	r := &classRuntime{resource: c.platform.newResource(classRuntimes, name, body), unit: unit}
-	r.owners["unknown"] = clone(body).(tree) // whoever creates names no manager
+	r.owners["unknown"] = clone(body).(tree) // the create call names no manager
 	if err := decode(body["spec"], &r.spec); err != nil {
 		return invalid("ClassRuntime.oaas.io %q is invalid: %v", name, err)
 	}
@@ -85,7 +85,7 @@ func (c *Cluster) create(name string, unit model.DeploymentUnit) error {
 	return nil
 }
 
-// specOf is what a CRM makes of a unit that it is sent.
+// specOf returns the spec that a CRM derives from a unit.
 func specOf(name string, unit model.DeploymentUnit) runtimeSpec {
 	spec := runtimeSpec{
 		PackageClassKey: unit.PackageName + "." + unit.ClassKey, SelectedTemplate: unit.SelectedTemplate, Telemetry: unit.Telemetry,
@@ -123,7 +123,7 @@ func specOf(name string, unit model.DeploymentUnit) runtimeSpec {
 	return spec
 }
 
-// message is how the CRM sums up what it found.
+// message returns the CRM's summary of the state.
 func (r *classRuntime) message() string {
 	switch {
 	case r.available:
@@ -148,7 +148,7 @@ func (p *Platform) touch(r *resource) {
 	r.version = p.number
 }
 
-// notice has the CRM look at a class that was changed.
+// notice schedules a reconcile of a changed class.
 func (c *Cluster) notice(r *classRuntime) {
 	c.lookAt(r, c.platform.time.Add(c.platform.real(c.platform.cfg.Delays.Look)))
 }
@@ -173,8 +173,7 @@ const (
 	phaseAvailable   = "available"
 )
 
-// reconcile is the CRM looking at a class. It decides by what Deployments there are;
-// pods it never sees.
+// reconcile is the CRM's reconcile of a class. It considers only Deployments, never pods.
 func (c *Cluster) reconcile(r *classRuntime) {
 	p := c.platform
 	if !r.deleted.IsZero() {
@@ -193,7 +192,7 @@ func (c *Cluster) reconcile(r *classRuntime) {
 			err = c.carryOut(r)
 		}
 		if err != nil {
-			again() // and what it says of the class stays as it was
+			again() // the reported state of the class does not change
 			return
 		}
 	}
@@ -206,7 +205,7 @@ func (c *Cluster) reconcile(r *classRuntime) {
 	}
 }
 
-// evaluate finds the phase of a class, and whether it is to be carried out.
+// evaluate returns the phase of a class and whether it must be applied.
 func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	children := c.children(r)
 	switch {
@@ -215,7 +214,7 @@ func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	case r.observed != 0 && r.observed != r.generation:
 		return phaseApplying, true
 	case len(children) == 0:
-		// What was asked for once is not asked for again on the way.
+		// It is applied once, and not again while in progress.
 		return phaseApplying, r.phase != phaseApplying && r.phase != phaseProgressing
 	}
 	phase = phaseAvailable
@@ -236,8 +235,8 @@ func (c *Cluster) evaluate(r *classRuntime) (phase string, apply bool) {
 	return phase, false
 }
 
-// functionStatus: a function is ready when its Deployment has any pod that is
-// available, be it an old one.
+// functionStatus reports a function as ready if its Deployment has any available pod, even an old
+// one.
 func (c *Cluster) functionStatus(r *classRuntime) []FunctionStatus {
 	var list []FunctionStatus
 	for i, f := range r.spec.Functions {

@@ -36,10 +36,10 @@ func (c *Cluster) show(k kind, name string) tree {
 	return shown
 }
 
-// defaultGrace is how many seconds a pod has to end in that doesn't say.
+// defaultGrace is the grace period, in seconds, of a pod that sets none.
 const defaultGrace = 30
 
-// setDefault fills in what the API server does where nobody said anything.
+// setDefault fills in an unset field, as the API server does.
 func setDefault(shown tree, value any, path ...string) {
 	last := len(path) - 1
 	if parent, _ := at(shown, path[:last]...).(tree); parent != nil && parent[path[last]] == nil {
@@ -69,7 +69,7 @@ func (c *Cluster) showRuntime(r *classRuntime, shown, metadata tree) {
 		conditions = append(conditions, tree{"type": "Available", "status": "True", "reason": "Ready",
 			"message": "All readiness rules satisfied", "lastTransitionTime": looked})
 	}
-	// It stays, also beside Available.
+	// It stays, even next to Available.
 	conditions = append(conditions, tree{"type": "Progressing", "status": "True", "reason": "Progressing",
 		"message": "Waiting for readiness", "lastTransitionTime": looked})
 	shown["status"] = tree{
@@ -124,7 +124,7 @@ func (c *Cluster) deploymentStatus(d *deployment) tree {
 	return status
 }
 
-// progressDeadline is Kubernetes' own, for Deployments that name none.
+// progressDeadline is the Kubernetes default, for Deployments that set none.
 const progressDeadline = 10 * time.Minute
 
 func (c *Cluster) showSet(set *replicaSet, shown, metadata tree) {

@@ -9,18 +9,17 @@ import (
 	"slices"
 )
 
-// tree is an object of Kubernetes, or a part of it, as JSON. Lists whose items
-// have a key that the API server merges by are maps by that key in it.
+// tree is a Kubernetes object, or a part of one, as JSON. Lists that the API server merges by a key
+// are stored as maps by that key.
 type tree = map[string]any
 
-// listKeys are those lists, by the name of their field.
+// listKeys holds the merge keys of those lists, by field name.
 var listKeys = map[string]string{
 	"containers": "name", "initContainers": "name", "env": "name", "volumes": "name", "volumeMounts": "mountPath",
 	"ownerReferences": "uid",
 }
 
-// treeOf makes a tree of anything that becomes a JSON object. What is null is left
-// out.
+// treeOf converts any value that encodes as a JSON object into a tree. It omits nulls.
 func treeOf(value any) (tree, error) {
 	encoded, err := json.Marshal(value)
 	if err != nil {
@@ -33,7 +32,7 @@ func treeOf(value any) (tree, error) {
 	return unlist("", decoded, false).(tree), nil
 }
 
-// unlist turns the lists that have a key into maps; with nulls it keeps what is null.
+// unlist turns the lists that have a merge key into maps. If nulls is set, it keeps null values.
 func unlist(field string, value any, nulls bool) any {
 	switch v := value.(type) {
 	case tree:
@@ -133,10 +132,10 @@ func clone(value any) any {
 	return value
 }
 
-// mergePatch is that of RFC 7386: null removes, lists are replaced.
+// mergePatch applies an RFC 7386 merge patch: null removes a field, and lists are replaced.
 func mergePatch(target, patch tree) { merge(target, patch, false) }
 
-// merge puts patch into target; with items, lists that have a key are merged by it.
+// merge merges patch into target. If items is set, lists that have a merge key are merged by it.
 func merge(target, patch tree, items bool) {
 	for name, change := range patch {
 		fields, isTree := change.(tree)
@@ -160,8 +159,8 @@ func merge(target, patch tree, items bool) {
 // owners are the fields that each manager has applied.
 type owners map[string]tree
 
-// apply is a server-side apply: the manager's fields become those of config. What
-// it applied before and has left out goes, unless another one applies it too.
+// apply is a server-side apply: the manager's fields become those of config. Fields that it applied
+// before and now omits are removed, unless another manager also applies them.
 func (o owners) apply(target tree, manager string, config tree, force bool) error {
 	for other, theirs := range o {
 		if other == manager {
@@ -233,7 +232,7 @@ func differs(a, b tree, path string) string {
 	return ""
 }
 
-// yield takes from theirs the fields that config has with other values.
+// yield removes from theirs the fields that config sets to different values.
 func yield(theirs, config tree) {
 	for name, value := range config {
 		x, isTree := theirs[name].(tree)
@@ -246,7 +245,7 @@ func yield(theirs, config tree) {
 	}
 }
 
-// mustTree is treeOf for what the simulator makes itself.
+// mustTree is treeOf for values that the simulator creates itself.
 func mustTree(value any) tree {
 	t, err := treeOf(value)
 	if err != nil {
