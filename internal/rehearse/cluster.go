@@ -16,27 +16,28 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// cluster is a simulated one, with its CRM: it takes every unit, and each runs some time
-// later.
+// cluster is a simulated cluster with its CRM. It accepts every unit and reports it as running some
+// time later.
 type cluster struct {
 	name string
-	// toRunning is how long units take to come up, in nanoseconds: the fleet's.
+	// toRunning is the fleet's startup time for units, in nanoseconds.
 	toRunning *atomic.Int64
 
 	// mu guards what follows.
 	mu sync.Mutex
-	// health is what it says of itself.
+	// health is what the cluster reports about itself.
 	health model.ClusterHealth
-	// silent: nobody answers. refusing: it does not let us in.
+	// silent: the cluster does not respond. refusing: it rejects our credentials.
 	silent, refusing bool
 	units            map[string]*unit
 }
 
-// unit is one that a cluster runs.
+// unit is a unit that a cluster runs.
 type unit struct {
-	// asked is the id under which it was asked for.
+	// asked is the id with which the unit was requested.
 	asked, pkg, class string
-	// runsFrom is when it is up; down: it never is, and why says the reason.
+	// runsFrom is when the unit starts running. down means that it never does, and why gives the
+	// reason.
 	runsFrom time.Time
 	down     bool
 	why      string
@@ -44,8 +45,8 @@ type unit struct {
 	grid string
 }
 
-// newCluster makes a cluster that stays as its health is recorded; nil: nobody has looked at
-// it yet, and it is well.
+// newCluster returns a cluster that keeps its recorded health. If health is nil, the cluster was
+// never probed and is assumed to be healthy.
 func newCluster(name string, health *model.ClusterHealth, toRunning *atomic.Int64) *cluster {
 	c := &cluster{name: name, toRunning: toRunning, units: map[string]*unit{}}
 	c.health = model.ClusterHealth{ClusterName: name, Status: model.ClusterHealthy}
@@ -66,10 +67,10 @@ func newCluster(name string, health *model.ClusterHealth, toRunning *atomic.Int6
 	return c
 }
 
-// seed puts a unit there as it is recorded.
+// seed adds a unit in its recorded state.
 func (c *cluster) seed(record model.UnitStatus, pkg, class string) {
 	if record.CRMID == "" {
-		return // the cluster has not taken it yet
+		return // the cluster has not accepted it yet
 	}
 	u := &unit{asked: record.ID, pkg: pkg, class: class, grid: record.GridPod}
 	switch record.Phase {
@@ -84,21 +85,21 @@ func (c *cluster) seed(record model.UnitStatus, pkg, class string) {
 
 func (c *cluster) start() time.Duration { return time.Duration(c.toRunning.Load()) }
 
-// lose has nobody answer any more.
+// lose makes the cluster stop responding.
 func (c *cluster) lose() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.silent = true
 }
 
-// lost tells whether nobody answers.
+// lost reports whether the cluster has stopped responding.
 func (c *cluster) lost() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.silent
 }
 
-// enter begins a call: it takes the lock, which the caller gives back unless the call fails.
+// enter begins a call and takes the lock. The caller must release it, unless enter fails.
 func (c *cluster) enter(ctx context.Context, call string) error {
 	failed := &crm.CallError{Cluster: c.name, Call: call}
 	c.mu.Lock()
@@ -125,7 +126,7 @@ func (c *cluster) find(call, id string) (*unit, error) {
 	return u, nil
 }
 
-// condition is what is said of a unit now.
+// condition returns the unit's current condition.
 func (u *unit) condition() (condition string, message *string) {
 	switch {
 	case u.down:
@@ -223,8 +224,7 @@ func (u *unit) record(id string) model.DeploymentRecord {
 	return record
 }
 
-// Records implements crm.Client. Nobody here asks for a part of them by anything but their
-// number.
+// Records implements crm.Client. In a rehearsal, callers only page and never filter.
 func (c *cluster) Records(ctx context.Context, _ crm.Origin, filter crm.RecordFilter) ([]model.DeploymentRecord, error) {
 	if err := c.enter(ctx, crm.CallRecords); err != nil {
 		return nil, err
@@ -255,7 +255,7 @@ func (c *cluster) Topology(context.Context) (model.TopologySnapshot, error) {
 	return model.TopologySnapshot{}, &crm.CallError{Cluster: c.name, Call: crm.CallTopology, Class: crm.ClassNotSupported, NotSent: true}
 }
 
-// Notes implements crm.Watcher. All units that run are recorded, so nobody needs them.
+// Notes implements crm.Watcher. All running units are recorded, so notes are not needed.
 func (c *cluster) Notes(ctx context.Context, _ crm.Origin, _ string) ([]crm.Note, error) {
 	if err := c.enter(ctx, crm.CallRecords); err != nil {
 		return nil, err
@@ -288,7 +288,7 @@ func (c *cluster) StandBy(ctx context.Context, from crm.Origin, id string, _ *mo
 	return c.StatusOf(ctx, from, id, model.DeploymentUnit{}, crm.Note{})
 }
 
-// copied is a data grid whose objects the others have.
+// copied is a data grid whose objects are replicated to the others.
 type copied struct{}
 
 func (copied) Shards(context.Context) (map[kube.Shard]uint64, error) { return nil, nil }

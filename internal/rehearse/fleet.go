@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// fleet is the way to the simulated clusters. A cluster that is registered while it is in use
-// is there from then on, and well.
+// fleet gives access to the simulated clusters. A cluster that is registered during a rehearsal is
+// added as a healthy one.
 type fleet struct {
 	// toRunning is how long units take to come up, in nanoseconds.
 	toRunning atomic.Int64
@@ -27,7 +27,7 @@ func newFleet(toRunning time.Duration) *fleet {
 	return f
 }
 
-// add puts a cluster there as it was recorded.
+// add adds a cluster in its recorded state.
 func (f *fleet) add(name string, health *model.ClusterHealth) {
 	f.clusters[name] = newCluster(name, health, &f.toRunning)
 }
@@ -39,7 +39,7 @@ func (f *fleet) get(name string) *cluster {
 	return f.clusters[name]
 }
 
-// lost tells whether a cluster does not answer, or is not there.
+// lost reports whether a cluster does not respond or does not exist.
 func (f *fleet) lost(name string) bool {
 	c := f.get(name)
 	return c == nil || c.lost()
@@ -59,8 +59,8 @@ func (f *fleet) Sync(clusters []model.Cluster) error {
 	return nil
 }
 
-// Client implements control.Fleet. What a client can do depends on how its cluster is spoken
-// to, and so does what the control plane tries.
+// Client implements control.Fleet. The cluster's protocol determines what its client can do, and
+// therefore what the control plane tries.
 func (f *fleet) Client(name string) (crm.Client, bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()

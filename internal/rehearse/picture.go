@@ -8,21 +8,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// picture is how things are at a moment.
+// picture is a snapshot of the fleet at one moment.
 type picture struct {
 	// deployments are sorted by key, units are by deployment.
 	deployments []*model.Deployment
 	units       map[string][]model.UnitStatus
 	health      map[string]model.ClusterHealth
-	// silent are clusters that cannot be asked.
+	// silent holds the unreachable clusters.
 	silent map[string]bool
-	// platform are those whose data grids hold objects in memory.
+	// platform holds the clusters whose data grids keep objects in memory.
 	platform map[string]bool
 }
 
 func (p picture) answers(cluster string) bool { return !p.silent[cluster] }
 
-// look takes a picture.
+// look takes a snapshot.
 func (r *rehearsal) look() (picture, error) {
 	p := picture{
 		units: map[string][]model.UnitStatus{}, health: map[string]model.ClusterHealth{},
@@ -49,7 +49,7 @@ func (r *rehearsal) look() (picture, error) {
 	return p, err
 }
 
-// byKey gives the deployments by their keys.
+// byKey returns the deployments by key.
 func (p picture) byKey() map[string]*model.Deployment {
 	all := make(map[string]*model.Deployment, len(p.deployments))
 	for _, d := range p.deployments {

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// Records are a state piece by piece, as somebody can read it who may not have a backup. It
-// lacks the revisions of deployments: nothing can return to one.
+// Records is a state read piece by piece, for users who may not read a backup. It lacks the
+// revisions of deployments, so rollbacks are not possible.
 type Records struct {
 	At          time.Time
 	Clusters    []model.Cluster
@@ -23,10 +23,10 @@ type Records struct {
 	Units       []model.UnitStatus
 }
 
-// FromRecords puts a state together.
+// FromRecords assembles a state from records.
 func FromRecords(r Records) (*State, error) {
 	b := builder{state: &State{tree: memory.NewTree(), at: r.At}}
-	// All nodes are taken to run a release as new as this one.
+	// Assume that all nodes run a release as new as this one.
 	b.put(storage.FormatKey, fmt.Append(nil, storage.ContentFormat), nil)
 	for _, c := range r.Clusters {
 		user, err := model.EncodeCluster(c)
@@ -69,7 +69,7 @@ func (b *builder) put(key, value []byte, err error) {
 		err = b.state.tree.Put(key, value)
 	}
 	if err != nil && b.err == nil {
-		b.err = fmt.Errorf("take in %s: %w", key, err)
+		b.err = fmt.Errorf("load %s: %w", key, err)
 	}
 }
 

@@ -8,36 +8,36 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Report is what came of a rehearsal.
+// Report is the result of a rehearsal.
 type Report struct {
-	// At is of when the state was that it began with.
+	// At is the time of the initial state.
 	At    time.Time `json:"at"`
 	Steps []Step    `json:"steps"`
-	// Short are deployments that run in fewer places than they want in the end.
+	// Short lists the deployments that end up running in too few clusters.
 	Short []Shortage `json:"short"`
-	// Unfinished are deployments that do not get where they should by themselves.
+	// Unfinished lists the deployments that do not reach their desired state without help.
 	Unfinished []Unfinished `json:"unfinished"`
-	// Harm: objects are lost, or something is short or unfinished that was not before, or a step
-	// had not come to rest.
+	// Harm means that objects are lost, a deployment is newly short or unfinished, or a step did
+	// not settle.
 	Harm bool `json:"harm"`
 }
 
-// Step is what came of one step.
+// Step is the result of one step.
 type Step struct {
 	Step string `json:"step"`
-	// Seconds from its beginning until nothing moved any more, with the delays of production.
+	// Seconds is the time from the start of the step until it settled, with production delays.
 	Seconds float64 `json:"seconds"`
-	// Rested: nothing moves any more.
+	// Rested means that the step settled: nothing changes any more.
 	Rested bool `json:"rested"`
-	// Units are those that begin, end, move or change.
+	// Units lists the units that start, stop, move or change.
 	Units []UnitChange `json:"units"`
-	// Objects are data grids that end with objects that only they hold.
+	// Objects lists the data grids that stop while they hold the only copy of some objects.
 	Objects []LostObjects `json:"objects_lost"`
-	// Brake tells what became of the failover brake.
+	// Brake reports what happened to the failover brake.
 	Brake Brake `json:"brake"`
 }
 
-// Brake is what became of the brake that holds failover back while most clusters look lost.
+// Brake is what happened to the brake that suspends failover while most clusters appear lost.
 type Brake string
 
 const (
@@ -50,16 +50,16 @@ const (
 type Action string
 
 const (
-	// UnitStarts and UnitEnds: in a place that the deployment comes to, or leaves.
+	// UnitStarts and UnitEnds: the deployment enters or leaves a cluster.
 	UnitStarts Action = "starts"
 	UnitEnds   Action = "ends"
-	// UnitMoves: it ends in From, and one starts in Cluster.
+	// UnitMoves: the unit stops in From, and a new one starts in Cluster.
 	UnitMoves Action = "moves"
-	// UnitReplaced: another one starts in its cluster.
+	// UnitReplaced: a new unit replaces it in the same cluster.
 	UnitReplaced Action = "replaced"
-	// UnitChanges: it runs something else, and its data grid stays.
+	// UnitChanges: it is changed in place and keeps its data grid.
 	UnitChanges Action = "changes"
-	// UnitLost: its cluster does not answer any more, and nothing takes its place.
+	// UnitLost: its cluster no longer responds, and nothing replaces it.
 	UnitLost Action = "lost"
 )
 
@@ -69,13 +69,14 @@ type UnitChange struct {
 	Action     Action `json:"action"`
 	Cluster    string `json:"cluster"`
 	From       string `json:"from,omitempty"`
-	// Unit is the new one, or else the one that ends; Replaces the one whose place it takes.
+	// Unit is the new unit or, if there is none, the one that stops. Replaces is the unit that it
+	// replaces.
 	Unit     string `json:"unit"`
 	Replaces string `json:"replaces,omitempty"`
 	Reason   string `json:"reason,omitempty"`
 }
 
-// LostObjects is a data grid that ends.
+// LostObjects is a data grid that stops and loses objects.
 type LostObjects struct {
 	Deployment string `json:"deployment"`
 	Cluster    string `json:"cluster"`
@@ -83,28 +84,28 @@ type LostObjects struct {
 	Reason     string `json:"reason"`
 }
 
-// Shortage is a deployment that runs in Running of Wanted places.
+// Shortage is a deployment that runs in only Running of the Wanted clusters.
 type Shortage struct {
 	Deployment string `json:"deployment"`
 	Running    int    `json:"running"`
 	Wanted     int    `json:"wanted"`
 	Reason     string `json:"reason,omitempty"`
-	// Before: it was as short before the rehearsal.
+	// Before means that the shortage already existed before the rehearsal.
 	Before bool `json:"before,omitempty"`
 }
 
-// Unfinished is a deployment whose newest revision does not run everywhere, or that cannot leave
-// a cluster, and will not by itself.
+// Unfinished is a deployment that is stuck until a user acts: its latest revision does not run
+// everywhere, or it cannot leave a cluster.
 type Unfinished struct {
 	Deployment string `json:"deployment"`
-	// Reason is that of its condition Progressing (ObjectsAtStake, Failed, RolledBack, Paused) or
-	// Planned (Stranded).
+	// Reason is the reason of its Progressing condition (ObjectsAtStake, Failed, RolledBack,
+	// Paused) or its Planned condition (Stranded).
 	Reason  string `json:"reason"`
 	Message string `json:"message,omitempty"`
 	Before  bool   `json:"before,omitempty"`
 }
 
-// judge says how things are in the end, compared with the beginning.
+// judge compares the final state with the initial one and records the result.
 func (r *Report) judge(first, last picture) {
 	r.Short, r.Unfinished = []Shortage{}, []Unfinished{}
 	before := first.byKey()
@@ -138,7 +139,7 @@ func (r *Report) judge(first, last picture) {
 	}
 }
 
-// stuck tells whether a condition says that a person has to do something.
+// stuck reports whether a condition requires a user to act.
 func stuck(c model.Condition) bool {
 	switch c.Reason {
 	case dispatch.ReasonObjectsAtStake, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack), string(model.RolloutPaused):
@@ -147,7 +148,7 @@ func stuck(c model.Condition) bool {
 	return false
 }
 
-// shortage tells whether a deployment runs in fewer places than it wants.
+// shortage reports whether a deployment runs in too few clusters.
 func (p picture) shortage(d *model.Deployment) (short Shortage, is bool) {
 	running := map[string]bool{}
 	for _, u := range p.units[d.Key] {
@@ -158,7 +159,7 @@ func (p picture) shortage(d *model.Deployment) (short Shortage, is bool) {
 	short = Shortage{Deployment: d.Key, Running: len(running), Wanted: len(d.PlacedOn)}
 	planned := conditionOf(d, dispatch.ConditionPlanned)
 	if planned.Status == model.ConditionFalse {
-		// One place more than there are is wanted at least.
+		// It needs at least one more cluster than it has.
 		short.Wanted, short.Reason = max(short.Wanted, short.Running+1), planned.Message
 		return short, true
 	}

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// quiet is how long nothing must have changed before a fleet may be at rest: longer than
-	// the pauses after which a leader tries something again.
+	// quiet is how long nothing must change before a fleet counts as settled. It is longer than the
+	// leader's retry delays.
 	quiet = 90 * time.Second
-	// lookEvery is the time between two looks whether it is.
+	// lookEvery is the interval between checks for whether the fleet has settled.
 	lookEvery = 15 * time.Second
 )
 
-// rest waits until nothing moves any more, or as far ahead as is to be looked; it tells which.
+// rest waits until the fleet settles or Config.Ahead has passed. It reports whether the fleet
+// settled.
 func (r *rehearsal) rest(ctx context.Context, name string, began time.Time) (finished bool, err error) {
 	for time.Since(began) < r.cfg.Ahead {
 		if r.cfg.Tell != nil {
@@ -41,7 +42,7 @@ func (r *rehearsal) rest(ctx context.Context, name string, began time.Time) (fin
 	return false, nil
 }
 
-// underWay tells whether something is still to come by itself.
+// underWay reports whether more changes will happen without user action.
 func (r *rehearsal) underWay(now picture) bool {
 	for _, d := range now.deployments {
 		if d.DeletionRequestedAt == nil && (d.ObservedGeneration != d.Generation || rolls(d) || r.willLeave(now, d)) {
@@ -57,13 +58,13 @@ func (r *rehearsal) underWay(now picture) bool {
 	return false
 }
 
-// rolls tells whether a rollout gets on, or will fail for want of progress.
+// rolls reports whether a rollout is progressing, or will fail at its progress deadline.
 func rolls(d *model.Deployment) bool {
 	c := conditionOf(d, dispatch.ConditionProgressing)
 	return c.Status == model.ConditionTrue && d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutProgressing
 }
 
-// willLeave tells whether a deployment only waits for its toleration to leave a lost cluster.
+// willLeave reports whether a deployment will leave a lost cluster once its toleration expires.
 func (r *rehearsal) willLeave(now picture, d *model.Deployment) bool {
 	if d.Failover == nil || !d.Failover.Enabled {
 		return false
@@ -78,7 +79,7 @@ func (r *rehearsal) willLeave(now picture, d *model.Deployment) bool {
 	return false
 }
 
-// conditionOf returns a condition of a deployment, empty where it has none of the type.
+// conditionOf returns a deployment's condition of the given type, or an empty one.
 func conditionOf(d *model.Deployment, kind string) model.Condition {
 	for _, c := range d.Conditions {
 		if c.Type == kind {

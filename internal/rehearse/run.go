@@ -24,14 +24,14 @@ import (
 
 // Config is what a rehearsal assumes.
 type Config struct {
-	// Control are the settings of the control plane; its clusters are those of the state, and
-	// those of Local that this lacks.
+	// Control holds the control plane's settings. Its clusters are those in the state, plus those
+	// in Local that the state lacks.
 	Control control.Config
 	// ToRunning is how long a unit takes from its acceptance until it runs.
 	ToRunning time.Duration
-	// Ahead bounds how far each step looks into the future.
+	// Ahead limits the simulated time of each step.
 	Ahead time.Duration
-	// Tell hears of the progress, a few times for each step; may be nil.
+	// Tell is called with the progress, a few times per step. It may be nil.
 	Tell func(step string, passed time.Duration)
 }
 
@@ -40,20 +40,20 @@ func DefaultConfig() Config {
 	return Config{Control: control.DefaultConfig(), ToRunning: 10 * time.Second, Ahead: 2 * time.Hour}
 }
 
-// Plan is what is to be rehearsed: one step after the other, each when nothing moves any more.
+// Plan is what to rehearse. The steps run in order, each after the previous one has settled.
 type Plan struct {
-	// Apply is stored first, if there is anything in it.
+	// Apply is stored first, unless it is empty.
 	Apply Documents
-	// Drain are clusters that are to be emptied then, all at once, and Lose those that then
-	// stop answering, all at once.
+	// Drain lists the clusters to drain next, all at once. Lose lists the clusters that then stop
+	// responding, all at once.
 	Drain, Lose []string
 }
 
-// term is that of the leader, as storage/memory has it.
+// term is the leader's term, as in storage/memory.
 const term = 1
 
-// Run rehearses a plan and reports what came of it. When ctx ends it returns its error soon.
-// What the rules of the store refuse is a *model.Error.
+// Run rehearses a plan and returns the report. If ctx is done, it soon returns the context's error.
+// If the store's rules reject a change, the error is a *model.Error.
 func Run(ctx context.Context, state *State, cfg Config, p Plan) (report Report, err error) {
 	if err := p.check(state, cfg.Control.Local); err != nil {
 		return report, err
@@ -78,7 +78,7 @@ func Run(ctx context.Context, state *State, cfg Config, p Plan) (report Report, 
 	return report, err
 }
 
-// check refuses clusters that are not there, nor come with the change or the settings.
+// check rejects clusters that are not in the state, the change or the settings.
 func (p Plan) check(state *State, local []model.Cluster) error {
 	var problems []model.Problem
 	for _, name := range slices.Concat(p.Drain, p.Lose) {
@@ -95,7 +95,7 @@ type rehearsal struct {
 	cfg   Config
 	store *tap
 	fleet *fleet
-	// settled: what the state says runs, does.
+	// settled: the state records running units, not only the desired state.
 	settled bool
 	report  Report
 }
@@ -106,11 +106,11 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 		return nil, err
 	}
 	r := &rehearsal{cfg: cfg, store: &tap{Store: store, outside: ctx, cancel: cancel}, fleet: newFleet(cfg.ToRunning), settled: !state.wishes}
-	// Looking at all deployments now and then is for what got lost, which nothing does here.
+	// The periodic resync catches lost events, and a rehearsal loses none.
 	r.cfg.Control.Dispatch.ResyncInterval = max(r.cfg.Control.Dispatch.ResyncInterval, 10*cfg.Ahead)
 	r.report.At, r.report.Steps = state.at.UTC(), []Step{}
 	if !r.settled {
-		r.fleet.toRunning.Store(0) // how long the beginning takes is nobody's question
+		r.fleet.toRunning.Store(0) // the duration of the warm-up does not matter
 	}
 	if err := r.introduce(ctx, state); err != nil {
 		return nil, err
@@ -118,9 +118,9 @@ func begin(ctx context.Context, cancel context.CancelCauseFunc, state *State, cf
 	return r, r.populate()
 }
 
-// introduce registers the clusters that only the settings name, and has all that nobody ever
-// looked at recorded as well: else what is only wished for would be placed in those few that
-// are looked at first.
+// introduce registers the clusters that appear only in the settings, and records all clusters that
+// were never probed as healthy. Otherwise unplaced deployments would all land in the few clusters
+// that are probed first.
 func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	var added Documents
 	for _, c := range r.cfg.Control.Local {
@@ -147,7 +147,7 @@ func (r *rehearsal) introduce(ctx context.Context, state *State) error {
 	return err
 }
 
-// populate makes the clusters with what runs there, and the settings that speak for them.
+// populate creates the clusters with their units, and the settings for them.
 func (r *rehearsal) populate() error {
 	health, classes := map[string]*model.ClusterHealth{}, map[string][2]string{}
 	r.cfg.Control.Local, r.cfg.Control.Guessed = nil, nil
@@ -174,7 +174,7 @@ func (r *rehearsal) populate() error {
 	return err
 }
 
-// lead begins the work of a leader, which ends with ctx.
+// lead starts the leader's work, which stops when ctx is done.
 func (r *rehearsal) lead(ctx context.Context, wg *sync.WaitGroup) {
 	set, logger := metrics.NewSet(), slog.New(slog.DiscardHandler)
 	clusters := inventory.New(r.store, logger, set)
@@ -185,12 +185,12 @@ func (r *rehearsal) lead(ctx context.Context, wg *sync.WaitGroup) {
 		r.store.cancel(err)
 		return
 	}
-	wg.Go(func() { _ = clusters.Run(ctx) }) // it ends with ctx alone
+	wg.Go(func() { _ = clusters.Run(ctx) }) // it returns only when ctx is done
 	wg.Go(func() { leader.Follow(ctx) })
 	wg.Go(func() { leader.Run(ctx, term) })
 }
 
-// play takes the steps of a plan.
+// play runs the steps of a plan.
 func (r *rehearsal) play(ctx context.Context, p Plan) error {
 	if err := r.warmUp(ctx); err != nil {
 		return err
@@ -225,7 +225,7 @@ func (r *rehearsal) play(ctx context.Context, p Plan) error {
 // step is something that happens to the fleet.
 type step struct {
 	name string
-	// lost are clusters that end with it.
+	// lost lists the clusters that the step takes down.
 	lost []string
 	do   func(ctx context.Context) error
 }
@@ -249,7 +249,7 @@ func (p Plan) steps(r *rehearsal) []step {
 	return steps
 }
 
-// drain has clusters emptied, as oprc-pm drain does.
+// drain drains clusters, as oprc-pm drain does.
 func (r *rehearsal) drain(ctx context.Context, names []string) error {
 	for _, name := range names {
 		var put storage.PutCluster
@@ -272,8 +272,8 @@ func (r *rehearsal) drain(ctx context.Context, names []string) error {
 	return nil
 }
 
-// warmUp lets a leader look at all clusters, so that it knows as much as one that leads for
-// long. What is only wished for is brought up first.
+// warmUp lets the leader probe all clusters, so that it knows as much as a long-running leader.
+// Deployments that exist only as desired state are started first.
 func (r *rehearsal) warmUp(ctx context.Context) error {
 	if !r.settled {
 		_, err := r.rest(ctx, "begin", time.Now())

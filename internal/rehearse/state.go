@@ -16,22 +16,22 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// State is what a rehearsal begins with: a copy that nobody else sees. It may be used for
-// several, one after the other.
+// State is the initial state of a rehearsal: a private copy. It may be reused for several
+// rehearsals, one at a time.
 type State struct {
 	tree  *memory.Tree
 	index uint64
-	// at is of when it is.
+	// at is the time of the state.
 	at time.Time
-	// wishes: it says only what people want, not what runs.
+	// wishes: it holds only the desired state, not what is running.
 	wishes bool
 }
 
-// unneeded are the keys that no rehearsal looks at: requests that were answered, and who may
-// do what, and sources.
+// unneeded lists the key prefixes that no rehearsal reads: answered requests, access control, and
+// script sources.
 var unneeded = []string{storage.RequestPrefix, storage.RestorePrefix, storage.AccessPrefix, storage.ScriptPrefix}
 
-// ReadBackup takes the state out of a backup, which it checks.
+// ReadBackup verifies a backup and extracts its state.
 func ReadBackup(source io.Reader) (*State, error) {
 	s := &State{tree: memory.NewTree()}
 	h, err := backup.Read(source, func(key, value []byte) error {
@@ -44,16 +44,16 @@ func ReadBackup(source io.Reader) (*State, error) {
 	return s, err
 }
 
-// Documents are what people ask for.
+// Documents are the desired state that users write.
 type Documents struct {
 	Clusters    []model.Cluster
 	Packages    []model.Package
 	Deployments []model.Deployment
-	// Force stores packages although classes vanish that are deployed.
+	// Force stores packages even if that removes deployed classes.
 	Force bool
 }
 
-// FromDocuments makes a state in which nothing runs yet.
+// FromDocuments creates a state in which nothing is running yet.
 func FromDocuments(ctx context.Context, d Documents) (*State, error) {
 	store := memory.New(fsm.NewMachine())
 	defer func() { _ = store.Close() }() // it has nothing to lose
@@ -74,8 +74,8 @@ type applier interface {
 	Apply(ctx context.Context, req storage.Request) (storage.Result, error)
 }
 
-// apply stores the documents: each cluster by itself, and all others at once, so that they are
-// judged by what they lead to together.
+// apply stores the documents: each cluster separately, then all other documents at once, so that
+// only their combined result is validated.
 func (d Documents) apply(ctx context.Context, store applier) error {
 	for _, c := range d.Clusters {
 		put, err := storage.NewPutCluster(c, storage.Upsert, 0)
@@ -111,10 +111,10 @@ func (d Documents) apply(ctx context.Context, store applier) error {
 	return nil
 }
 
-// At is of when the state is.
+// At returns the time of the state.
 func (s *State) At() time.Time { return s.at }
 
-// GetCluster returns a cluster as it is stored; not_found where there is none.
+// GetCluster returns a stored cluster, or a not_found error.
 func (s *State) GetCluster(_ context.Context, name string) (model.Cluster, error) {
 	return stored(s.tree, storage.ClusterKey(name), model.ParseCluster)
 }
@@ -125,12 +125,12 @@ func (s *State) Clusters() (found []model.Cluster, err error) {
 	return found, err
 }
 
-// GetPackage returns a package like GetCluster does a cluster.
+// GetPackage is GetCluster for a package.
 func (s *State) GetPackage(_ context.Context, name string) (model.Package, error) {
 	return stored(s.tree, storage.PackageKey(name), model.ParsePackage)
 }
 
-// GetDeployment returns a deployment like GetCluster does a cluster.
+// GetDeployment is GetCluster for a deployment.
 func (s *State) GetDeployment(_ context.Context, key string) (model.Deployment, error) {
 	return stored(s.tree, storage.DeploymentKey(key), model.ParseDeployment)
 }

@@ -41,12 +41,12 @@ func newStep(s step, before, after picture, told []model.Event, took time.Durati
 	slices.SortStableFunc(out.Objects, func(a, b LostObjects) int {
 		return cmp.Or(cmp.Compare(a.Deployment, b.Deployment), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Unit, b.Unit))
 	})
-	// A unit may end with its cluster, and be given up later.
+	// A unit may be listed twice: lost with its cluster, and abandoned later.
 	out.Objects = slices.CompactFunc(out.Objects, func(a, b LostObjects) bool { return a.Cluster == b.Cluster && a.Unit == b.Unit })
 	return out
 }
 
-// comparison finds what became of the units of deployments.
+// comparison determines what happened to the units of deployments.
 type comparison struct {
 	step          step
 	before, after picture
@@ -54,15 +54,15 @@ type comparison struct {
 	reasons map[[2]string]string
 }
 
-// serving are the units of a deployment that are there, and can be reached.
+// serving returns the units of a deployment that exist and are reachable.
 func (p picture) serving(key string) []model.UnitStatus {
 	return slices.DeleteFunc(slices.Clone(p.units[key]), func(u model.UnitStatus) bool {
 		return u.Phase == model.UnitDeleting || !p.answers(u.Cluster)
 	})
 }
 
-// units tells what became of a deployment's units; before or after is nil where it does not
-// exist.
+// units returns the changes to a deployment's units. before or after is nil if the deployment does
+// not exist at that time.
 func (c comparison) units(key string, before, after *model.Deployment) []UnitChange {
 	was, is := c.before.serving(key), c.after.serving(key)
 	var changes []UnitChange
@@ -127,7 +127,7 @@ func (c comparison) units(key string, before, after *model.Deployment) []UnitCha
 	return changes
 }
 
-// replacedBy is the cluster whose place another one took, as far as that is recorded.
+// replacedBy returns the cluster that the given cluster replaced, if that is recorded.
 func replacedBy(d *model.Deployment, cluster string) string {
 	if d != nil {
 		for _, p := range d.PlacedOn {
@@ -139,7 +139,7 @@ func replacedBy(d *model.Deployment, cluster string) string {
 	return ""
 }
 
-// why a deployment left a cluster.
+// why returns the reason that a deployment left a cluster.
 func (c comparison) why(key, cluster string) string {
 	if reason := c.reasons[[2]string{key, cluster}]; reason != "" {
 		return reason
@@ -150,8 +150,8 @@ func (c comparison) why(key, cluster string) string {
 	return "not wanted there any more"
 }
 
-// lostWithClusters are the data grids in clusters that end with the step, as far as no other
-// cluster has what they hold.
+// lostWithClusters returns the data grids in the clusters that the step takes down, unless another
+// cluster has their objects.
 func (c comparison) lostWithClusters(key string) []LostObjects {
 	var lost []LostObjects
 	for _, u := range c.before.units[key] {

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// tap is the store, and notes what happens there. It also ends the rehearsal with the context
-// of who asked for it: nobody can wait for that in synthetic time.
+// tap wraps the store and records what happens in it. It also stops the rehearsal when the caller's
+// context is done, because nothing in synthetic time can wait on that context.
 type tap struct {
 	*memory.Store
 	outside context.Context
@@ -19,7 +19,7 @@ type tap struct {
 
 	// mu guards what follows.
 	mu sync.Mutex
-	// events since it was last told to forget, and when something last changed.
+	// events holds the events since forget was called, and last is the time of the last change.
 	events []model.Event
 	last   time.Time
 }
@@ -46,8 +46,8 @@ func (s *tap) heed() {
 	}
 }
 
-// note keeps the events of a command. Of the health of clusters, only what is worth an event
-// counts as a change.
+// note records the events of a command. A change of cluster health counts as a change only if it
+// causes an event.
 func (s *tap) note(command storage.Command) {
 	var events []model.Event
 	switch c := command.(type) {
@@ -65,14 +65,14 @@ func (s *tap) note(command storage.Command) {
 	s.events, s.last = append(s.events, events...), time.Now()
 }
 
-// forget begins a step.
+// forget resets the tap at the start of a step.
 func (s *tap) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events, s.last = nil, time.Now()
 }
 
-// told returns the events since then, and when something last changed.
+// told returns the events since forget, and the time of the last change.
 func (s *tap) told() ([]model.Event, time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
