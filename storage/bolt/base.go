@@ -8,20 +8,19 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// base is a read transaction of the file that all views share until the next flush:
-// beginning one for each view would cost as much as looking up a document. bbolt's
-// read transactions may be used by many goroutines as long as nobody ends them, so
-// those who use it are counted and the last one ends it.
+// base is a read transaction of the file that all views share until the next flush. Beginning one
+// for each view would cost as much as looking up a document. Many goroutines may use a bbolt read
+// transaction as long as none ends it, so users are counted and the last one ends it.
 type base struct {
 	file   *file
 	tx     *bbolt.Tx
 	bucket *bbolt.Bucket
-	// meta is what the file says. Its Configuration outlives the transaction.
+	// meta is the file's metadata. Its Configuration outlives the transaction.
 	meta  FileMeta
 	users atomic.Int64
 }
 
-// newBase begins one, with its maker as the first user.
+// newBase begins a base, with the caller as its first user.
 func newBase(f *file) (*base, error) {
 	f.views.Add(1)
 	tx, err := f.Begin(false)
@@ -39,7 +38,7 @@ func newBase(f *file) (*base, error) {
 	return b, nil
 }
 
-// retain counts a user more. It reports false when the last one has gone.
+// retain adds a user. It reports false if the last user has already released the base.
 func (b *base) retain() bool {
 	for {
 		n := b.users.Load()
@@ -52,7 +51,7 @@ func (b *base) retain() bool {
 	}
 }
 
-// release counts a user less, and ends the transaction after the last.
+// release removes a user, and ends the transaction after the last one.
 func (b *base) release() {
 	if b.users.Add(-1) == 0 {
 		_ = b.tx.Rollback() // A read transaction has nothing to lose.

@@ -6,15 +6,15 @@ import (
 	"os"
 )
 
-// Close flushes, syncs and closes the file. It waits for open views, of replaced files
-// too, and may be called more than once.
+// Close flushes, syncs and closes the file. It waits for open views, including those of replaced
+// files, and may be called more than once.
 func (db *DB) Close() error {
 	_, err := db.CloseWithin(context.Background())
 	return err
 }
 
-// CloseWithin is Close, but flushes and syncs only until ctx ends. It reports whether
-// the file is durable: if not, it is like that of a process that was killed.
+// CloseWithin is like Close, but gives up flushing and syncing when ctx is done. It reports whether
+// the file is durable. If not, the file is in the same state as after a killed process.
 func (db *DB) CloseWithin(ctx context.Context) (synced bool, err error) {
 	db.closeOnce.Do(func() {
 		db.flusher.end()
@@ -52,14 +52,14 @@ func (db *DB) close(ctx context.Context) (synced bool, err error) {
 	return synced, errors.Join(err, f.Close())
 }
 
-// syncPart is how many bytes are written to the disk between two looks at the time.
+// syncPart is how many bytes are written to the disk between two deadline checks.
 const syncPart = 8 << 20
 
-// syncWithin makes the file durable unless ctx ends before, and reports whether it did.
+// syncWithin makes the file durable unless ctx is done first, and reports whether it did.
 //
-// One sync of a large file can take minutes on a busy disk, and a process that is in it
-// does not end, not even when it is killed. So what the system has kept in memory is
-// written out in parts first, and little is left to the sync.
+// One sync of a large file can take minutes on a busy disk, and a process cannot exit during a
+// sync, even if it is killed. So the dirty pages are first written out in parts, which leaves
+// little for the sync.
 func (db *DB) syncWithin(ctx context.Context, f *file) (synced bool, err error) {
 	if !db.writeOutParts(ctx) {
 		return false, nil
@@ -68,8 +68,8 @@ func (db *DB) syncWithin(ctx context.Context, f *file) (synced bool, err error) 
 	return err == nil, Refused("sync", db.cfg.Path, err)
 }
 
-// writeOutParts reports whether there was time for all of them. What goes wrong with one
-// the sync tells.
+// writeOutParts reports whether there was time for all parts. Errors are left for the sync to
+// report.
 func (db *DB) writeOutParts(ctx context.Context) bool {
 	file, err := os.Open(db.cfg.Path)
 	if err != nil {

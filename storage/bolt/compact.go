@@ -12,13 +12,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ErrReplaced tells that another file came in place of the one that was being compacted.
+// ErrReplaced means that the file was replaced while it was being compacted.
 var ErrReplaced = errors.New("the state file was replaced meanwhile")
 
 // compactStep is how many bytes one transaction of a compaction copies.
 const compactStep = 4 << 20
 
-// notes are what was flushed since the copy began that a compaction makes.
+// notes collect what was flushed since a compaction began its copy.
 type notes struct {
 	writes *layer
 	meta   FileMeta
@@ -34,9 +34,8 @@ func (n *notes) add(flushed *layer, m FileMeta) {
 	n.meta, n.any = m, true
 }
 
-// Compact rewrites the file without the room that deleted data left in it. Reads
-// go on, and so do writes but for a moment at the end: what they change while the
-// copy is made is done to the copy then.
+// Compact rewrites the file without the space left by deleted data. Reads continue, and writes
+// pause only briefly at the end, when the changes made during the copy are applied to it.
 func (db *DB) Compact() (before, after int64, err error) {
 	before = db.Size()
 	path := db.cfg.Path + ".compact"
@@ -63,7 +62,7 @@ func (db *DB) Compact() (before, after int64, err error) {
 	err = copied.copyTo(fresh.DB, db.cfg.Fault)
 	copied.Close()
 	if err == nil {
-		err = Refused("sync", path, fresh.Sync()) // now, while writes go on, and not only at the end
+		err = Refused("sync", path, fresh.Sync()) // sync now, while writes continue, and not only at the end
 	}
 	if err != nil {
 		return before, before, errors.Join(fmt.Errorf("compact state file: %w", err), fresh.Close())
@@ -74,7 +73,7 @@ func (db *DB) Compact() (before, after int64, err error) {
 	return before, db.Size(), nil
 }
 
-// startNotes takes a snapshot, and notes what is flushed from then on.
+// startNotes takes a snapshot, and records what is flushed from then on.
 func (db *DB) startNotes() (s *Snapshot, err error) {
 	err = db.settled(func() error {
 		if db.noted != nil {
@@ -94,8 +93,7 @@ func (db *DB) stopNotes() {
 	db.flushing.Unlock()
 }
 
-// finishCompaction brings the copy up to date and puts it in place. Nobody writes
-// meanwhile.
+// finishCompaction brings the copy up to date and puts it in place. Writes are blocked meanwhile.
 func (db *DB) finishCompaction(fresh *file, path string) error {
 	return db.settled(func() error {
 		err := db.noted.apply(fresh.DB)
@@ -147,13 +145,13 @@ func (s *Snapshot) copyTo(fresh *bbolt.DB, fault Fault) error {
 	return nil
 }
 
-// Stats tell how big the file is and how much of it is in use.
+// Stats are the file's size and how much of it is in use.
 type Stats struct {
-	// Bytes is the file's size, FreeBytes what of it waits to be used again.
+	// Bytes is the file's size; FreeBytes is the part that is free for reuse.
 	Bytes, FreeBytes int64
 }
 
-// Stats of the present file.
+// Stats returns the stats of the current file.
 func (db *DB) Stats() Stats {
 	s := db.acquire()
 	if s == nil {
@@ -164,8 +162,8 @@ func (db *DB) Stats() Stats {
 	return Stats{Bytes: db.Size(), FreeBytes: int64(stats.FreeAlloc)}
 }
 
-// CheckFile verifies a state file that nobody has open: its pages, its format, and
-// that its content has the digest that it says. It returns what the file says.
+// CheckFile verifies a state file that is not open: its pages, its format, and that its content
+// matches the stored digest. It returns the file's metadata.
 func CheckFile(path string) (m FileMeta, err error) {
 	if err := VerifyFile(path); err != nil {
 		return m, err
@@ -182,11 +180,11 @@ func CheckFile(path string) (m FileMeta, err error) {
 	return db.state.Load().base.meta, nil
 }
 
-// ErrContent tells that the content is not what its digest says.
+// ErrContent means that the content does not match its digest.
 var ErrContent = errors.New("the content of the state file is not what was written")
 
-// VerifyContent reads the whole of the present state and compares it with its digest,
-// which goes back to what the file says.
+// VerifyContent reads the whole current state and compares it with its digest, which is derived
+// from the digest stored in the file.
 func (db *DB) VerifyContent(ctx context.Context) (err error) {
 	defer guard(&err)()
 	s := db.acquire()
@@ -209,8 +207,8 @@ func (db *DB) VerifyContent(ctx context.Context) (err error) {
 	return err
 }
 
-// guard makes an error of a page that cannot be read, which shows as a fault of the
-// mapped file. Defer what it returns.
+// guard turns an unreadable page, which causes a fault in the mapped file, into an error. Defer the
+// function that it returns.
 func guard(err *error) func() {
 	before := debug.SetPanicOnFault(true)
 	return func() {

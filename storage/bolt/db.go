@@ -29,93 +29,91 @@ var (
 )
 
 const (
-	// pageSize is that of new files; older ones keep theirs. A page holds two pairs at
-	// least, and is written anew when one of them changes: with 4 KiB, two packages of
-	// 2 KiB take two pages that are half empty, with 8 KiB three take one.
+	// pageSize is the page size of new files; older files keep theirs. A page holds at least two
+	// pairs, and is rewritten when one of them changes. With 4 KiB pages, two packages of 2 KiB use
+	// two half-empty pages; with 8 KiB, three fit into one page.
 	pageSize = 8 << 10
-	// fillPercent is how full a page is left that is split. Most keys are written in
-	// order, and what replaces a document is about as long.
+	// fillPercent is how full a page is after a split. Most keys are written in order, and a
+	// document's new version is about as long as the old one.
 	fillPercent = 0.9
 )
 
-// Meta is what there is to say about the data.
+// Meta is the metadata of the data.
 type Meta struct {
 	// Index and Term of the log entry applied last.
 	Index, Term uint64
-	// Configuration is the cluster configuration applied last, encoded by its
-	// writer, and ConfiguredAt the index of its entry; nil leaves both as they are.
-	// The index is 0 when a release wrote the file last that did not record it.
+	// Configuration is the last applied cluster configuration, as encoded by its writer, and
+	// ConfiguredAt is the index of its entry. A nil Configuration leaves both unchanged. The index
+	// is 0 if the file was last written by a release that did not record it.
 	Configuration []byte
 	ConfiguredAt  uint64
 	// Format of the state; 0 leaves it as it is.
 	Format int
 }
 
-// FileMeta is what a file says about its data.
+// FileMeta is the metadata stored in a file.
 type FileMeta struct {
 	Meta
-	// Digest of all keys. That of data which is not in the file yet is told by DB.Digest.
+	// Digest of all keys. DB.Digest also covers data that is not in the file yet.
 	Digest storage.Digest
 }
 
 // Config of a DB.
 type Config struct {
 	Path string
-	// InitialMmapSize is how many bytes of address space to map at once. As long
-	// as the file is smaller, writers never wait for readers to let go of a
-	// mapping. It costs no memory.
+	// InitialMmapSize is how many bytes of address space to map at once. As long as the file is
+	// smaller, writers never wait for readers to release a mapping. It costs no memory.
 	InitialMmapSize int
 	// ReadOnly opens an existing file without changing it.
 	ReadOnly bool
-	// FlushBytes is how many bytes of changes make a flush begin; with twice as many
-	// waiting, writers wait. FlushInterval is when it begins at the latest. 0: the
-	// defaults.
+	// FlushBytes is how many bytes of changes trigger a flush; at twice that, writers wait.
+	// FlushInterval is the longest time until a flush begins. 0 selects the defaults.
 	FlushBytes    int64
 	FlushInterval time.Duration
-	// OnFailure is told when a flush failed: nothing can be written any more. It must
-	// not block.
+	// OnFailure is called when a flush has failed, after which nothing can be written. It must not
+	// block.
 	OnFailure func(error)
 	// Fault is for tests.
 	Fault Fault
 }
 
-// DefaultInitialMmapSize is enough for some million documents.
+// DefaultInitialMmapSize is enough for a few million documents.
 const DefaultInitialMmapSize = 64 << 30
 
-// DB is an open file, and what was written since its last transaction. View, Stats
-// and Compact may be called from any goroutine, everything else from one at a time.
+// DB is an open file, plus the writes since its last flush. View, Stats and Compact may be called
+// from any goroutine, everything else from one at a time.
 //
-// A transaction of this package (Update) changes a layer in memory, which readers see
-// at once; a flush takes what has gathered there into the file, in key order, in one
-// transaction of bbolt together with the index up to which it goes. So a document that
-// is written often is written to the file once for each flush, and no write waits for
-// the file. What a process that is killed had not flushed is in the log.
+// A transaction of this package (Update) changes a layer in memory, which readers see at once. A
+// flush writes the accumulated changes to the file, in key order, in one bbolt transaction together
+// with their last index. So a frequently written document is written to the file once per flush,
+// and no write waits for the file. If the process is killed, the unflushed changes are still in the
+// log.
 type DB struct {
 	cfg Config
 
 	// state is what views see; nil after Close.
 	state atomic.Pointer[state]
 
-	// flushing is held by whoever writes or replaces the file. It guards file and
-	// noted, and is taken before writing.
+	// flushing is held while the file is written or replaced. It guards file and noted, and is
+	// locked before writing.
 	flushing sync.Mutex
 	file     *file
-	// postponed is what a flush was to write that found the disk full; nil without one.
+	// postponed is the state that a flush could not write because the disk was full, or nil.
 	postponed *state
 	// noted collects what is flushed while the file is compacted.
 	noted *notes
 	// retired counts the files that were replaced and still have views.
 	retired sync.WaitGroup
 
-	// writing is held by whoever changes state, and guards failed and short.
+	// writing is held while state is changed, and guards failed and short.
 	writing sync.Mutex
-	// room is told when a flush has ended.
+	// room is signaled when a flush has finished.
 	room *sync.Cond
-	// failed is why nothing can be written any more, short why the file is written later.
+	// failed is why nothing can be written anymore; short is why flushing is postponed.
 	failed, short error
 
 	flusher flusher
-	// underway is the write of whoever holds flushing.
+	// underway tracks the write of the goroutine that holds flushing.
 	underway Underway
 
 	closeOnce sync.Once
@@ -126,13 +124,13 @@ type DB struct {
 
 // state is what a view sees. It is never modified.
 type state struct {
-	// base is the file; frozen lies over it and is being flushed, active over both.
+	// base is the file. frozen lies on top of it and is being flushed; active lies on top of both.
 	base           *base
 	frozen, active *layer
-	// layers are those of the two that hold something, newest first.
+	// layers are those of the two that are not empty, newest first.
 	layers []*layer
 	meta   Meta
-	// ready, when there is no base, is closed when there is one again.
+	// ready is set while there is no base, and is closed when there is one again.
 	ready chan struct{}
 }
 
@@ -149,9 +147,8 @@ func newState(b *base, frozen, active *layer, m Meta) *state {
 // dirty reports whether there is something to flush.
 func (s *state) dirty() bool { return !s.active.empty() || s.meta.Index != s.base.meta.Index }
 
-// file is one generation of the state file. bbolt's own Close would make those
-// who begin a view wait for the views that are open, so they are counted here and
-// a file is closed when nobody uses it any more.
+// file is one generation of the state file. bbolt's own Close would make new views wait for the
+// open ones. So views are counted here, and a file is closed when it is no longer used.
 type file struct {
 	*bbolt.DB
 	views sync.WaitGroup
@@ -187,8 +184,8 @@ func Open(cfg Config) (*DB, error) {
 	return db, nil
 }
 
-// create makes the file where there is none. It gets its name when it is whole: half of one,
-// left by a process that ended meanwhile, would be taken for a damaged state.
+// create creates the file if it does not exist. The file gets its name only when it is complete,
+// because a partial file left by a crash would look like a damaged state.
 func create(cfg Config) error {
 	fresh := cfg
 	fresh.Path, fresh.InitialMmapSize = cfg.Path+".fresh", 0
@@ -196,7 +193,7 @@ func create(cfg Config) error {
 		return fmt.Errorf("create state file: %w", Refused("remove", fresh.Path, err))
 	}
 	if _, err := os.Stat(cfg.Path); !errors.Is(err, os.ErrNotExist) {
-		return nil // It is there, or opening it tells what is wrong.
+		return nil // The file exists, or opening it will report the problem.
 	}
 	f, err := openBolt(fresh)
 	if err == nil {
@@ -254,11 +251,11 @@ func initialize(tx *bbolt.Tx) error {
 	return checkFormat(tx)
 }
 
-// checkFormat checks that a file is one of these, and not of a newer program.
+// checkFormat checks that a file is a state file, and not from a newer release.
 func checkFormat(tx *bbolt.Tx) error {
 	meta := tx.Bucket(metaBucket)
 	if meta == nil || tx.Bucket(dataBucket) == nil {
-		return errors.New("it is no state file")
+		return errors.New("it is not a state file")
 	}
 	format := meta.Get(formatKey)
 	if len(format) != 1 || format[0] == 0 {
@@ -270,7 +267,7 @@ func checkFormat(tx *bbolt.Tx) error {
 	return nil
 }
 
-// ErrNewerFormat tells that a newer release of the program wrote the file.
+// ErrNewerFormat means that a newer release wrote the file.
 var ErrNewerFormat = errors.New("start the release that wrote it, or a later one")
 
 // View calls fn with a consistent view of the data and its meta.
@@ -283,7 +280,7 @@ func (db *DB) View(fn func(r storage.Reader, m Meta) error) error {
 	return fn(&view{layers: s.layers, bucket: s.base.bucket}, s.meta)
 }
 
-// acquire returns the present state, whose base must be released; nil after Close.
+// acquire returns the current state, whose base must be released; nil after Close.
 func (db *DB) acquire() *state {
 	for {
 		s := db.state.Load()
@@ -295,14 +292,14 @@ func (db *DB) acquire() *state {
 		case s.base.retain():
 			return s
 		}
-		// It was replaced meanwhile: its successor is there to be loaded.
+		// The state was replaced meanwhile, so load its successor.
 	}
 }
 
-// Update calls fn in a transaction and keeps what it wrote together with m as fn left
-// it: views see it when Update returns, and the next flush takes it into the file.
-// When fn fails, nothing is written. It waits when the flush does not keep up. While the
-// disk is full the file is left as it is, and memory takes some more.
+// Update calls fn in a transaction, and keeps its writes together with m as fn left it. Views see
+// them when Update returns, and the next flush writes them to the file. If fn fails, nothing is
+// written. Update waits if flushing does not keep up. While the disk is full, the file stays
+// unchanged and more changes are held in memory.
 func (db *DB) Update(fn func(tx storage.Tx, m *Meta) error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
@@ -326,7 +323,7 @@ func (db *DB) Update(fn func(tx storage.Tx, m *Meta) error) error {
 	return nil
 }
 
-// awaitRoom returns the present state when it can take more. The caller holds writing.
+// awaitRoom returns the current state once it can accept more writes. The caller holds writing.
 func (db *DB) awaitRoom() (*state, error) {
 	for {
 		s := db.state.Load()
@@ -339,15 +336,15 @@ func (db *DB) awaitRoom() (*state, error) {
 			return nil, fmt.Errorf("write state file %s: it is open for reading only", db.cfg.Path)
 		case s.frozen == nil || !db.full(s.active, db.patience()):
 			return s, nil
-		case db.short != nil: // nobody waits for a disk that is full
+		case db.short != nil: // do not wait for a full disk
 			return nil, db.short
 		}
 		db.room.Wait()
 	}
 }
 
-// patience is how many flushes may gather in memory while one is under way. The caller
-// holds writing.
+// patience returns how many flushes' worth of changes may accumulate in memory during a flush. The
+// caller holds writing.
 func (db *DB) patience() int64 {
 	if db.short != nil {
 		return fullFlushes
@@ -355,8 +352,8 @@ func (db *DB) patience() int64 {
 	return 2
 }
 
-// WriteAge is how long the write to the state file has taken that is going on; 0
-// without one. What is computed before it is written does not count.
+// WriteAge returns how long the current write to the state file has taken, or 0 if there is none.
+// Computation before the write does not count.
 func (db *DB) WriteAge() time.Duration { return db.underway.Age() }
 
 // Size of the file in bytes.
@@ -368,15 +365,14 @@ func (db *DB) Size() int64 {
 	return info.Size()
 }
 
-// ErrLost tells that the state file was replaced and the new one is of no use: the DB
-// is closed then.
+// ErrLost means that the state file was replaced and the new one is unusable. The DB is then
+// closed.
 var ErrLost = errors.New("replace state")
 
-// Replace puts the file at path in the place of this one, and of what was not flushed
-// yet. Views that are open keep the old one, which is closed in the background after
-// the last of them: Replace must not wait for them, since a snapshot that is being
-// written may in turn be waiting for whoever called Replace. When Replace fails before
-// the rename the old file stays in use; when after, the DB is closed.
+// Replace replaces this file, and all unflushed changes, with the file at path. Open views keep the
+// old file, which is closed in the background after the last of them. Replace must not wait for
+// them, because a snapshot in progress may in turn be waiting for Replace's caller. If Replace
+// fails before the rename, the old file stays in use; if it fails after, the DB is closed.
 func (db *DB) Replace(path string) error {
 	db.flushing.Lock()
 	defer db.flushing.Unlock()
@@ -388,7 +384,7 @@ func (db *DB) Replace(path string) error {
 	return db.replace(path)
 }
 
-// replace is Replace for whoever holds flushing and writing.
+// replace is Replace for a caller that holds flushing and writing.
 func (db *DB) replace(path string) error {
 	db.underway.Begin()
 	defer db.underway.Done()
@@ -428,7 +424,7 @@ func (db *DB) replace(path string) error {
 	if old != nil {
 		db.retired.Go(func() {
 			old.views.Wait()
-			_ = old.Close() // The file has no name any more: nothing is lost with it.
+			_ = old.Close() // The file is already unlinked, so an error loses nothing.
 		})
 	}
 	return err
@@ -451,7 +447,7 @@ func readMeta(tx *bbolt.Tx) (FileMeta, error) {
 	m.Term = binary.BigEndian.Uint64(applied[8:])
 	m.Digest[0] = binary.BigEndian.Uint64(applied[16:])
 	m.Digest[1] = binary.BigEndian.Uint64(applied[24:])
-	// A release that does not know the key writes the rest, and leaves it as it was.
+	// A release that does not know this key updates the other keys, and leaves this one stale.
 	if at := bucket.Get(configuredKey); len(at) == 16 && binary.BigEndian.Uint64(at[8:]) == m.Index {
 		m.ConfiguredAt = binary.BigEndian.Uint64(at)
 	}

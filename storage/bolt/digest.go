@@ -8,23 +8,23 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// The file says the digest of its content. What the layers change of it is only counted
-// when somebody asks, and when they go into the file: a write costs nothing for it, and a
-// document that is written a hundred times in between is hashed once.
+// The file stores the digest of its content. The layers' effect on the digest is computed only on
+// request, and when they are flushed. So a write pays nothing for the digest, and a document that
+// is written a hundred times in between is hashed once.
 
-// tally is shared by the versions of a layer. What lies under a layer stays the same for
-// all of them: a flush moves it into the file, and changes nothing of it.
+// tally is shared by all versions of a layer. The data under a layer is the same for all of them,
+// because a flush only moves it into the file.
 type tally struct{ last atomic.Pointer[counted] }
 
-// counted is a version of a layer, and what it makes of the digest of what lies under it.
-// It keeps the values that were replaced since, until the layer is in the file.
+// counted is a version of a layer, and its effect on the digest of the data under it. It keeps
+// values that were replaced since then alive, until the layer is flushed.
 type counted struct {
 	layer *layer
 	made  storage.Digest
 }
 
-// made is what the layer makes of the digest of what lies under it. It is counted from the
-// version that was asked for last, which can be a newer one.
+// made returns the layer's effect on the digest of the data under it. It is computed from the
+// version that was requested last, which may be a newer one.
 func (l *layer) made(under storage.Reader) (storage.Digest, error) {
 	last := l.tally.last.Load()
 	older, newer := last.layer, l
@@ -43,8 +43,8 @@ func (l *layer) made(under storage.Reader) (storage.Digest, error) {
 	return made, nil
 }
 
-// since is what changed of the digest after an older version of the layer, which has no key
-// that l has not.
+// since returns the change of the digest since an older version of the layer. Every key of older is
+// also in l.
 func (l *layer) since(older *layer, under storage.Reader) (change storage.Digest, err error) {
 	if l.written == older.written {
 		return change, nil
@@ -61,7 +61,7 @@ func (l *layer) since(older *layer, under storage.Reader) (change storage.Digest
 			before, err = under.Get(key)
 		}
 		if len(before) == len(value) && unsafe.SliceData(before) == unsafe.SliceData(value) {
-			return err == nil // Values are never modified: it is the same one.
+			return err == nil // Values are never modified, so this is the same value.
 		}
 		if before != nil {
 			change.Remove(key, before)
@@ -74,7 +74,7 @@ func (l *layer) since(older *layer, under storage.Reader) (change storage.Digest
 	return change, err
 }
 
-// digest is that of all that a view of s sees.
+// digest returns the digest of everything that a view of s sees.
 func (s *state) digest() (digest storage.Digest, err error) {
 	defer guard(&err)()
 	digest = s.base.meta.Digest
@@ -88,14 +88,14 @@ func (s *state) digest() (digest storage.Digest, err error) {
 	return digest, nil
 }
 
-// toFile is what the file will say when all that s holds is in it.
+// toFile returns the file's metadata as it will be once all of s is flushed.
 func (s *state) toFile() (FileMeta, error) {
 	digest, err := s.digest()
 	return FileMeta{Meta: s.meta, Digest: digest}, err
 }
 
-// Digest returns the digest of all keys, and the index that they are the state of. It may
-// be called from any goroutine, and holds up no other.
+// Digest returns the digest of all keys, and the index of that state. It may be called from any
+// goroutine, and blocks no other.
 func (db *DB) Digest() (digest storage.Digest, index uint64, err error) {
 	s := db.acquire()
 	if s == nil {

@@ -6,12 +6,12 @@ import (
 	"syscall"
 )
 
-// Fault is asked before an operation on a file, and what it returns takes the
-// operation's place. It is nil but in tests, which let a disk fail, or stall, with
-// it. The operations are create, write, writeout, sync, rename and syncdir.
+// Fault is called before a file operation; an error from it replaces the operation. It is nil
+// except in tests, which use it to make a disk fail or stall. The operations are create, write,
+// writeout, sync, rename and syncdir.
 type Fault func(op, path string) error
 
-// Before asks f, if there is one.
+// Before calls f, unless it is nil.
 func (f Fault) Before(op, path string) error {
 	if f == nil {
 		return nil
@@ -19,9 +19,8 @@ func (f Fault) Before(op, path string) error {
 	return f(op, path)
 }
 
-// DiskError is a write that the disk refused, in whatever way: what could not be done,
-// to which file or directory, and what to do about it. What had been written before
-// is as whole as it was.
+// DiskError is a write that the disk refused for any reason. It names the operation, the file or
+// directory, and the remedy. Data that was written earlier is unaffected.
 type DiskError struct {
 	// Op is write, sync, rename and so on.
 	Op   string
@@ -31,7 +30,7 @@ type DiskError struct {
 
 // Error implements error.
 func (e *DiskError) Error() string {
-	remedy := "mend or replace the disk"
+	remedy := "repair or replace the disk"
 	switch {
 	case errors.Is(e.Err, syscall.EROFS), errors.Is(e.Err, syscall.EACCES), errors.Is(e.Err, syscall.EPERM):
 		remedy = "let the program write there"
@@ -41,11 +40,11 @@ func (e *DiskError) Error() string {
 	return fmt.Sprintf("%s %s: %v; %s", e.Op, e.Path, reason(e.Err), remedy)
 }
 
-// Unwrap returns what the disk said.
+// Unwrap returns the underlying error.
 func (e *DiskError) Unwrap() error { return e.Err }
 
-// reason is what the system said, without the operation and the path that the standard
-// library adds.
+// reason returns the system's error, without the operation and the path that the standard library
+// adds.
 func reason(err error) error {
 	var errno syscall.Errno
 	if errors.As(err, &errno) {
@@ -54,7 +53,7 @@ func reason(err error) error {
 	return err
 }
 
-// Full reports whether err is that of a disk that takes no more.
+// Full reports whether err means that the disk accepts no more data.
 func Full(err error) bool {
 	for _, errno := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG, syscall.EROFS} {
 		if errors.Is(err, errno) {
@@ -64,7 +63,7 @@ func Full(err error) bool {
 	return false
 }
 
-// Refused is the error of an operation that writes to path, or nil.
+// Refused wraps the error of an operation that writes to path. It returns nil if err is nil.
 func Refused(op, path string, err error) error {
 	var known *DiskError
 	if err == nil || errors.As(err, &known) {

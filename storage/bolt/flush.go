@@ -13,31 +13,30 @@ import (
 )
 
 const (
-	// defaultFlushBytes is enough that pages of the file which many writes touch are
-	// written once for all of them, and little beside the rest of a node's memory.
+	// defaultFlushBytes is large enough that a page touched by many writes is written only once,
+	// and small compared with the rest of a node's memory.
 	defaultFlushBytes = 16 << 20
-	// defaultFlushInterval bounds what a process that was killed applies again, where
-	// little is written. A document that is written often is written to the file once in
-	// that time.
+	// defaultFlushInterval limits how much a killed process must reapply when writes are rare. A
+	// frequently written document is written to the file once per interval.
 	defaultFlushInterval = 5 * time.Second
-	// fullInterval is how often a flush is tried again while the disk is full, and
-	// fullFlushes how many of them may gather in memory meanwhile.
+	// fullInterval is how often a flush is retried while the disk is full. fullFlushes is how many
+	// flushes' worth of changes may accumulate in memory meanwhile.
 	fullInterval = time.Second
 	fullFlushes  = 8
-	// rewrites is how many times FlushBytes may be put before a flush begins, if much of
-	// it replaced what was there: the memory is small then, but a process that is killed
-	// applies all of it again, for about a second.
+	// rewrites is the multiple of FlushBytes that may be written before a flush begins, if most
+	// writes overwrite earlier ones. They use little memory then, but a killed process must reapply
+	// them all, which takes about a second.
 	rewrites = 4
 )
 
-// full reports whether l holds enough for so many flushes.
+// full reports whether l holds enough changes for the given number of flushes.
 func (db *DB) full(l *layer, flushes int64) bool {
 	return l.held >= flushes*db.cfg.FlushBytes || l.written >= flushes*rewrites*db.cfg.FlushBytes
 }
 
 // flusher flushes in the background.
 type flusher struct {
-	// dirty is told of the first write, full when there is enough to flush.
+	// dirty is signaled on the first write, and full when there is enough to flush.
 	dirty, full chan struct{}
 	stop        chan struct{}
 	wg          sync.WaitGroup
@@ -50,13 +49,13 @@ func (f *flusher) start(db *DB) {
 	}
 }
 
-// end returns when no flush is under way.
+// end stops the flusher, and returns when no flush is running.
 func (f *flusher) end() {
 	close(f.stop)
 	f.wg.Wait()
 }
 
-// wrote tells that there is something to flush.
+// wrote signals that there is something to flush.
 func (f *flusher) wrote(full bool) {
 	told := f.dirty
 	if full {
@@ -64,7 +63,7 @@ func (f *flusher) wrote(full bool) {
 	}
 	select {
 	case told <- struct{}{}:
-	default: // It was told before.
+	default: // Already signaled.
 	}
 }
 
@@ -93,7 +92,8 @@ func (f *flusher) run(db *DB) {
 	}
 }
 
-// awaitInterval waits until it is time, or there is enough. It reports false at the end.
+// awaitInterval waits until the interval has passed, or there is enough to flush. It reports false
+// when the flusher is stopped.
 func (f *flusher) awaitInterval(interval time.Duration) bool {
 	timer := time.NewTimer(interval)
 	defer timer.Stop()
@@ -106,8 +106,8 @@ func (f *flusher) awaitInterval(interval time.Duration) bool {
 	return true
 }
 
-// flush takes what was written so far into the file, while further writes go on. The
-// caller holds flushing.
+// flush writes the changes so far to the file, while further writes continue. The caller holds
+// flushing.
 func (db *DB) flush() (err error) {
 	s := db.postponed
 	if s == nil {
@@ -139,8 +139,8 @@ func (db *DB) flush() (err error) {
 	return nil
 }
 
-// postpone keeps a flush for later that found the disk full, or forgets it. Pages that
-// bbolt had written belong to nothing then, and the file is as it was. The caller holds
+// postpone saves a flush that found the disk full for a retry, or clears the saved one. The pages
+// that bbolt had written are then unreferenced, so the file is unchanged. The caller holds
 // flushing.
 func (db *DB) postpone(s *state, why error) error {
 	if s == nil && db.postponed == nil {
@@ -154,13 +154,14 @@ func (db *DB) postpone(s *state, why error) error {
 	return why
 }
 
-// noRoom reports whether the disk refused a write because it is full. It may have room
-// again, which other faults do not tell.
+// noRoom reports whether the disk refused a write because it is full. Unlike other faults, that may
+// be temporary.
 func noRoom(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// settle publishes that the file holds all but active. The caller holds writing.
+// settle publishes a state in which the file holds everything except active. The caller holds
+// writing.
 func (db *DB) settle(b *base, active *layer, m Meta) {
 	// gofail: var flushBeforeSwap struct{}
 	before := db.state.Swap(newState(b, nil, active, m))
@@ -170,7 +171,7 @@ func (db *DB) settle(b *base, active *layer, m Meta) {
 	db.room.Broadcast()
 }
 
-// freeze sets apart what is to be flushed. It returns nil when that is nothing.
+// freeze sets aside the changes to flush. It returns nil if there are none.
 func (db *DB) freeze() (*state, error) {
 	db.writing.Lock()
 	defer db.writing.Unlock()
@@ -183,7 +184,7 @@ func (db *DB) freeze() (*state, error) {
 	return frozen, nil
 }
 
-// flushAll is flush, and then what was written meanwhile, while writers wait. The
+// flushAll calls flush, and then blocks writers while it flushes what they wrote meanwhile. The
 // caller holds flushing.
 func (db *DB) flushAll() error {
 	if err := db.flush(); err != nil {
@@ -194,7 +195,7 @@ func (db *DB) flushAll() error {
 	return db.flushRest()
 }
 
-// flushRest flushes while nobody writes: the caller holds flushing and writing.
+// flushRest flushes while writes are blocked. The caller holds flushing and writing.
 func (db *DB) flushRest() error {
 	s := db.state.Load()
 	if s == nil || !s.dirty() {
@@ -215,19 +216,17 @@ func (db *DB) flushRest() error {
 	return nil
 }
 
-// outgrown reports whether the file may become larger than what is mapped of it when
-// l is written to it.
+// outgrown reports whether writing l may grow the file beyond its mapping.
 func (db *DB) outgrown(b *base, l *layer) bool {
 	page := int64(db.file.Info().PageSize)
-	// Of each pair its page is written anew, with a branch or two, and whatever its
-	// value spills over.
+	// Each pair rewrites its page, a branch page or two, and the overflow pages of its value.
 	growth := 2*l.held + (4*int64(l.len())+64)*page
 	return b.tx.Size()+growth >= db.file.mapped
 }
 
-// remap is writeOut where bbolt may have to map the file anew. It waits for every
-// read transaction to end then, so the one that all views share must end too: who
-// comes meanwhile waits. The caller holds flushing and writing.
+// remap is writeOut for when bbolt may have to remap the file. bbolt then waits for every read
+// transaction to end, so the shared one must end too, and new views wait meanwhile. The caller
+// holds flushing and writing.
 func (db *DB) remap(l *layer, m FileMeta) error {
 	s := db.state.Load()
 	ready := make(chan struct{})
@@ -253,8 +252,8 @@ func (db *DB) remap(l *layer, m FileMeta) error {
 	return db.failHeld(err)
 }
 
-// settled calls fn when all that was written is in the file, and while nobody writes.
-// fn may use everything that flushing and writing guard.
+// settled flushes everything and calls fn while writes are blocked. fn may use everything that
+// flushing and writing guard.
 func (db *DB) settled(fn func() error) error {
 	db.flushing.Lock()
 	defer db.flushing.Unlock()
@@ -272,7 +271,7 @@ func (db *DB) settled(fn func() error) error {
 	return fn()
 }
 
-// writeOut writes a layer and m to the file, and returns the file as it is then.
+// writeOut writes a layer and m to the file, and returns a base for the new content.
 func (db *DB) writeOut(l *layer, m FileMeta) (_ *base, err error) {
 	defer guard(&err)()
 	err = db.file.Update(func(tx *bbolt.Tx) error {
@@ -312,14 +311,14 @@ func writeLayer(tx *bbolt.Tx, l *layer, m FileMeta) error {
 	return writeMeta(tx, m)
 }
 
-// fail ends all writing: what the file holds is not known any more.
+// fail stops all writing, because the file's content is now unknown.
 func (db *DB) fail(err error) error {
 	db.writing.Lock()
 	defer db.writing.Unlock()
 	return db.failHeld(err)
 }
 
-// failHeld is fail for whoever holds writing.
+// failHeld is fail for a caller that holds writing.
 func (db *DB) failHeld(err error) error {
 	if db.failed == nil {
 		db.failed = err

@@ -6,20 +6,19 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// layer is a set of changes that lie over the file: the newest value of each key that
-// was written, nil for one that was deleted. A copy costs nothing until either is
-// written to, and one that nobody writes to any more is read by many goroutines
-// without a lock.
+// layer is a set of changes on top of the file: the newest value of each written key, or nil for a
+// deleted key. Copies are copy-on-write. Once a layer is no longer written, many goroutines may
+// read it without a lock.
 type layer struct {
 	pairs *btree.Map[string, []byte]
-	// held approximates the memory of the pairs, and written that of all that were put,
-	// replaced ones included: what a process that is killed applies again.
+	// held approximates the memory of the pairs. written also counts overwritten pairs, and so
+	// measures what a killed process must reapply.
 	held, written int64
 	tally         *tally
 }
 
-// layerDegree makes nodes of up to 15 pairs: each transaction copies the nodes that
-// it writes to, because readers keep those that were there before.
+// layerDegree gives nodes of up to 15 pairs. Each transaction copies the nodes that it changes,
+// because readers keep the old ones.
 const layerDegree = 8
 
 // pairOverhead approximates the memory of a pair besides its key and value.
@@ -42,7 +41,7 @@ func (l *layer) empty() bool { return l == nil || l.pairs.Len() == 0 }
 
 func (l *layer) len() int { return l.pairs.Len() }
 
-// get returns what the layer says of key; a nil value that is known is a deletion.
+// get looks key up in the layer. A nil value with known set is a deletion.
 func (l *layer) get(key []byte) (value []byte, known bool) {
 	if l == nil {
 		return nil, false
@@ -59,7 +58,7 @@ func (l *layer) set(key, value []byte) {
 	l.held += size
 }
 
-// lookup is key as a string for as long as the caller does not change it.
+// lookup returns key as a string, which is valid while the caller does not modify key.
 func lookup(key []byte) string { return unsafe.String(unsafe.SliceData(key), len(key)) }
 
 // bytesOf is the key of a pair as a slice that must not be modified.

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// merge walks in key order over the file and the layers on it. Of the values of one
-// key the newest counts, and one that was deleted is passed over.
+// merge walks over the file and its layers in key order. For each key the newest value wins, and
+// deleted keys are skipped.
 type merge struct {
 	layers []*layerCursor // newest first
 	cursor *bbolt.Cursor
@@ -38,7 +38,7 @@ func (m *merge) next() (k, v []byte) {
 	return m.settle()
 }
 
-// settle returns the present pair, or the first one after it that was not deleted.
+// settle returns the current pair, or the next one that was not deleted.
 func (m *merge) settle() (k, v []byte) {
 	for {
 		key := m.smallest()
@@ -66,7 +66,8 @@ func (m *merge) smallest() []byte {
 	return smallest
 }
 
-// newest is the value of key, at which at least one cursor is; nil: it was deleted.
+// newest returns the newest value of key, or nil if it was deleted. At least one cursor must be at
+// key.
 func (m *merge) newest(key []byte) []byte {
 	for _, c := range m.layers {
 		if c.valid && bytes.Equal(c.key(), key) {
@@ -76,7 +77,7 @@ func (m *merge) newest(key []byte) []byte {
 	return m.value
 }
 
-// pass moves all cursors that are at key on.
+// pass advances all cursors that are at key.
 func (m *merge) pass(key []byte) {
 	if bytes.Equal(m.key, key) {
 		m.key, m.value = m.cursor.Next()

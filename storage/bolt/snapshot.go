@@ -25,7 +25,7 @@ func (db *DB) Snapshot() (s *Snapshot, err error) {
 	return s, err
 }
 
-// snapshot takes one of the file as it is. The caller holds flushing.
+// snapshot takes a snapshot of the file without flushing. The caller holds flushing.
 func (db *DB) snapshot() (*Snapshot, error) {
 	b, err := newBase(db.file)
 	if err != nil {

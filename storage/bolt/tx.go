@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// view is a storage.Reader: the file as one of its transactions left it, under the
-// layers of changes that are not in it yet.
+// view is a storage.Reader: one committed version of the file, plus the layers of unflushed
+// changes.
 type view struct {
 	// layers are newest first; those without changes are left out.
 	layers []*layer
@@ -23,7 +23,7 @@ func (v *view) Get(key []byte) ([]byte, error) {
 	return v.bucket.Get(key), nil
 }
 
-// changed returns what the layers say of key, if one does.
+// changed returns the value of key in the layers, if any layer has it.
 func (v *view) changed(key []byte) (value []byte, known bool) {
 	for _, l := range v.layers {
 		if value, known = l.get(key); known {
@@ -68,16 +68,16 @@ func scanBucket(bucket *bbolt.Bucket, start, end []byte, fn func(key, value []by
 type transaction struct {
 	view
 	own *layer
-	// version counts the writes, so that a scan knows when its place was lost.
+	// version counts the writes, so that a scan notices when its position is invalid.
 	version uint64
-	// idle are cursors that no scan uses at present: the commands of a transaction
-	// make many short scans.
+	// idle are unused cursors, kept because the commands of a transaction make many short scans.
 	idle []*merge
-	// file finds single keys in the file, which many commands ask for.
+	// file is the cursor for single-key lookups in the file, which many commands need.
 	file *bbolt.Cursor
 }
 
-// newTransaction writes to own, which nobody else sees, over what is under it.
+// newTransaction returns a transaction that writes to own, a private layer on top of frozen and
+// bucket.
 func newTransaction(own, frozen *layer, bucket *bbolt.Bucket) *transaction {
 	t := &transaction{own: own, view: view{layers: []*layer{own}, bucket: bucket}, file: bucket.Cursor()}
 	if !frozen.empty() {
@@ -105,8 +105,8 @@ func (t *transaction) Put(key, value []byte) error {
 	return nil
 }
 
-// checkPair refuses what the file could not take: it is written long after the
-// transaction that put it was acknowledged.
+// checkPair refuses a pair that the file cannot store. It must be checked now, because the flush
+// happens long after the transaction was acknowledged.
 func checkPair(key, value []byte) error {
 	switch {
 	case len(key) == 0:
@@ -127,7 +127,7 @@ func (t *transaction) Delete(key []byte) error {
 	return nil
 }
 
-// Scan goes on behind its last key when fn has written meanwhile.
+// Scan continues after its last key if fn has written meanwhile.
 func (t *transaction) Scan(start, end []byte, fn func(key, value []byte) (bool, error)) error {
 	m := t.takeMerge()
 	defer func() { t.idle = append(t.idle, m) }()

@@ -5,15 +5,13 @@ import (
 	"time"
 )
 
-// epoch is what times are counted from: a clock that is set must not look like a disk
-// that stalls.
+// epoch is the base for monotonic times, so that a clock change does not look like a stalled disk.
 var epoch = time.Now()
 
-// Underway tells how long the write has taken that is going on, for whoever watches
-// from another goroutine. Begin and Done are for one writer at a time, and cost a look
-// at the clock.
+// Underway lets another goroutine see how long the current write has taken. Begin and Done are for
+// one writer at a time, and cost one clock read.
 type Underway struct {
-	// since is when it began, after the epoch; 0: none is going on.
+	// since is when the write began, relative to epoch; 0 if there is none.
 	since atomic.Int64
 }
 
@@ -23,7 +21,7 @@ func (u *Underway) Begin() { u.since.Store(int64(time.Since(epoch)) + 1) }
 // Done ends the write, if there is one.
 func (u *Underway) Done() { u.since.Store(0) }
 
-// Age is how long the present write has taken; 0 without one.
+// Age returns how long the current write has taken, or 0 if there is none.
 func (u *Underway) Age() time.Duration {
 	since := u.since.Load()
 	if since == 0 {

@@ -11,11 +11,11 @@ import (
 	"syscall"
 )
 
-// VerifyFile checks the structure of any bbolt file without bbolt, which does not
-// fail on a damaged file, but crashes its reader: by a panic, or by touching a page
-// that is not there, on whichever goroutine comes across it. Every page that can
-// be reached is read and checked: that it exists, is what it says, is used once,
-// and holds its keys in order. What the keys and values say is for others to check.
+// VerifyFile checks the structure of any bbolt file without using bbolt. On a damaged file, bbolt
+// returns no error but crashes whichever goroutine reads the damage, by a panic or by touching a
+// missing page. VerifyFile reads every reachable page, and checks that it exists, matches its
+// header, is used only once, and holds its keys in order. It does not check the meaning of keys and
+// values.
 //
 // The file must not be open for writing.
 func VerifyFile(path string) (err error) {
@@ -46,7 +46,7 @@ func VerifyFile(path string) (err error) {
 	return v.tree(v.root, 0, nil, nil)
 }
 
-// mapFile maps a file as it is now. Of a big file only heads and keys are read.
+// mapFile maps a file at its current size. Only headers and keys are read from a big file.
 func mapFile(path string) (data []byte, unmap func(), err error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -80,7 +80,7 @@ const (
 	metaVersion = 2
 	metaBytes   = 64
 	noFreelist  = ^uint64(0)
-	// maxDepth is more than a tree, or a nest of buckets, can have.
+	// maxDepth exceeds the depth of any real tree, or nesting of buckets.
 	maxDepth = 64
 )
 
@@ -92,13 +92,13 @@ type verifier struct {
 	pageSize       uint64
 	root, freeList uint64
 	pages          uint64 // the first page number that is not in use
-	// used marks every page that was met: none may be met twice.
+	// used marks every visited page; none may be visited twice.
 	used []uint64
 }
 
-// readMetas reads both meta pages. Both are whole in a file that was closed or left
-// by a process that crashed: one that is not was damaged later, and bbolt would
-// silently go on with what the file held before its last transaction.
+// readMetas reads both meta pages. Both are intact after a close or a process crash, so a broken
+// one was damaged later. bbolt would silently continue with the content from before the last
+// transaction.
 func (v *verifier) readMetas() error {
 	if len(v.data) < pageHead+metaBytes {
 		return fmt.Errorf("it has %d bytes and no meta page", len(v.data))
@@ -137,7 +137,7 @@ func (v *verifier) readMeta(id uint64) (m metaOfTx, err error) {
 	_, _ = sum.Write(body[:metaBytes-8]) // never fails
 	switch {
 	case native.Uint64(page) != id || native.Uint16(page[8:]) != metaPage:
-		return m, errors.New("it is not one")
+		return m, errors.New("it is not a meta page")
 	case native.Uint32(body) != metaMagic || native.Uint32(body[4:]) != metaVersion:
 		return m, errors.New("unknown magic or version")
 	case native.Uint64(body[metaBytes-8:]) != sum.Sum64():
@@ -239,7 +239,7 @@ func (v *verifier) page(page []byte, depth int, low, high []byte) error {
 		if err != nil {
 			return err
 		}
-		// A branch's first key may be lower than what is below it, never higher.
+		// A branch's first key may be lower than the keys below it, but never higher.
 		if (i > 0 || !c.branch) && last != nil {
 			if order := bytes.Compare(last, key); order > 0 || order == 0 && i > 0 {
 				return errors.New("its keys are out of order")
