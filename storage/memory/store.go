@@ -1,10 +1,9 @@
-// Package memory is the storage driver that forgets: a Store in one process, for
-// tests and throw-away control planes. It runs the same commands with the same
-// rules as the replicated drivers, behind a lock.
+// Package memory is the storage driver without persistence: a Store in one process, for tests and
+// throw-away control planes. It runs the same commands with the same rules as the replicated
+// drivers, behind a lock.
 //
-// Readers never wait for the writer: each applied command publishes a
-// copy-on-write version of the tree. The only goroutine is the leader run that
-// Lead starts and waits for.
+// Readers never wait for the writer: each applied command publishes a copy-on-write version of the
+// tree. The only goroutine is the leader run that Lead starts and waits for.
 package memory
 
 import (
@@ -26,7 +25,7 @@ const (
 	historyBytes  = 64 << 20
 )
 
-// term is the only one a memory store ever has.
+// term is the only term that a memory store ever has.
 const term = 1
 
 // version is the state after one command.
@@ -44,8 +43,8 @@ type Store struct {
 	// mu makes commands apply one after the other.
 	mu      sync.Mutex
 	current atomic.Pointer[version]
-	// advanced is closed and replaced whenever current changes, restored when a
-	// backup took its place; guarded by mu.
+	// advanced is closed and replaced whenever current changes, and restored whenever a backup
+	// replaces the state; guarded by mu.
 	advanced, restored chan struct{}
 
 	closed    chan struct{}
@@ -58,8 +57,8 @@ var _ storage.Store = (*Store)(nil)
 // from then on.
 func New(machine storage.Machine) *Store { return newStore(machine, version{tree: NewTree()}) }
 
-// Open returns a store that goes on with a state, that of a backup for instance, from the
-// index that it had. The store owns machine and tree from then on.
+// Open returns a store that continues from an existing state at index, for example that of a
+// backup. The store owns machine and tree from then on.
 func Open(machine storage.Machine, tree *Tree, index uint64) (*Store, error) {
 	if err := machine.Load(tree); err != nil {
 		return nil, fmt.Errorf("load the state: %w", err)
@@ -109,7 +108,7 @@ func (s *Store) apply(p storage.Proposal) (storage.Result, error) {
 	next := &version{index: max(before.index+1, storage.MinIndex(proposals)), tree: before.tree.Copy()}
 	results, events, err := s.machine.Apply(next.tree, next.index, term, proposals)
 	if err != nil {
-		// The machine may know of writes that are now dropped.
+		// The machine may remember writes that are now dropped.
 		return storage.Result{}, fmt.Errorf("apply command: %w", errors.Join(err, s.machine.Load(before.tree)))
 	}
 	s.current.Store(next)
@@ -164,11 +163,11 @@ func (s *Store) Watch(_ context.Context, opts storage.WatchOptions) (storage.Wat
 	return s.history.Watch(opts)
 }
 
-// errRestored ends leader runs.
+// errRestored stops leader runs.
 var errRestored = errors.New("the state was restored from a backup")
 
-// Lead calls run at once: a memory store has no rivals. A restore ends a run, and the
-// next one begins.
+// Lead calls run at once, because a memory store is always the leader. A restore stops the run and
+// starts a new one.
 func (s *Store) Lead(ctx context.Context, run func(ctx context.Context, term uint64)) error {
 	for {
 		if err := s.leadOnce(ctx, run); !errors.Is(err, errRestored) {
@@ -214,7 +213,7 @@ func (s *Store) Status() storage.Status {
 	return status
 }
 
-// Close ends watchers, waiters and leader runs.
+// Close stops watchers, waiters and leader runs.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		close(s.closed)

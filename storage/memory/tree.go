@@ -9,9 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Tree is ordered pairs in memory: a storage.Tx whose versions are cheap. Copy
-// makes one that changes apart from the original; a version that nobody writes to
-// any more is read by many goroutines without a lock.
+// Tree holds ordered pairs in memory. It is a storage.Tx with cheap versions: Copy returns an
+// independent copy. Once a version is no longer written, many goroutines may read it without a
+// lock.
 type Tree struct{ pairs *btree.Map[string, []byte] }
 
 var _ storage.Tx = (*Tree)(nil)
