@@ -14,55 +14,55 @@ import (
 
 const (
 	magic = "OPRCBKUP"
-	// Version is the newest that this release reads. Those that it writes have the
-	// format of the state.
+	// Version is the newest version that this release reads. A backup is written with the format of
+	// its state.
 	Version = storage.BackupFormat
 	// maxHeader bounds the header, in bytes.
 	maxHeader = 64 << 10
-	// maxKey and maxValue bound a pair, in bytes: far more than any rule lets in.
+	// maxKey and maxValue limit a pair, in bytes. They are far above what any rule allows.
 	maxKey, maxValue = 64 << 10, 64 << 20
 )
 
-// Header says what a backup holds.
+// Header describes the content of a backup.
 type Header struct {
-	// Format is that of the state.
+	// Format is the format of the state.
 	Format    int       `json:"format"`
 	CreatedAt time.Time `json:"created_at"`
-	// ClusterID is that of the cluster that was backed up.
+	// ClusterID identifies the cluster that was backed up.
 	ClusterID string `json:"cluster_id"`
-	// Node, Release and Driver say who made the backup.
+	// Node, Release and Driver identify the backup's creator.
 	Node    string `json:"node"`
 	Release string `json:"release"`
 	Driver  string `json:"driver"`
-	// Index of the state, and the term of the newest leader then.
+	// Index of the state, and the term of the newest leader at that time.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	// TermBase is what that cluster adds to terms for CRMs (storage.Fence).
 	TermBase uint64 `json:"term_base"`
-	// Digest of all pairs; ContentDigest leaves out those that are the cluster's own.
+	// Digest covers all pairs; ContentDigest leaves out the cluster's own keys.
 	Digest        string `json:"digest"`
 	ContentDigest string `json:"content_digest"`
-	// Keys is the number of pairs, Bytes that of their keys and values.
+	// Keys is the number of pairs; Bytes is the total size of their keys and values.
 	Keys  uint64 `json:"keys"`
 	Bytes uint64 `json:"bytes"`
-	// Documents counts what people see, by kind.
+	// Documents counts the user-visible documents, by kind.
 	Documents map[string]uint64 `json:"documents"`
 }
 
-// DamagedError says why a file is no backup, or a damaged one.
+// DamagedError explains why a file is damaged, or is not a backup.
 type DamagedError struct{ Reason string }
 
 func (e *DamagedError) Error() string { return "the backup is damaged: " + e.Reason }
 
-// VersionError says that a backup is of a newer release.
+// VersionError means that a backup is from a newer release.
 type VersionError struct{ Version int }
 
 func (e *VersionError) Error() string {
 	return fmt.Sprintf("the backup has version %d, this release reads versions up to %d", e.Version, Version)
 }
 
-// Refused tells whether an error is about the backup itself: it is damaged, or of a
-// newer release. Any other is about reading it.
+// Refused reports whether an error is about the backup itself: it is damaged, or from a newer
+// release. Any other error is a failure to read it.
 func Refused(err error) bool {
 	var damage *DamagedError
 	var version *VersionError
@@ -86,10 +86,10 @@ func writeHeader(w io.Writer, h Header) error {
 	return nil
 }
 
-// ErrNoBackup is for a file that does not begin as a backup does.
+// ErrNoBackup is for a file that does not start like a backup.
 var ErrNoBackup = errors.New("it is not a backup")
 
-// ReadHeader returns what a file says that it holds. Nothing else of the file is read, or checked.
+// ReadHeader returns a file's header. It neither reads nor checks the rest of the file.
 func ReadHeader(r io.Reader) (Header, error) {
 	in := bufio.NewReader(r)
 	if begin, err := in.Peek(len(magic)); string(begin) != magic && (err == nil || errors.Is(err, io.EOF)) {
@@ -124,7 +124,7 @@ func readHeader(r io.Reader) (Header, error) {
 	return h, nil
 }
 
-// cut tells a file that ends too early from one that cannot be read.
+// cut distinguishes a truncated file from a read error.
 func cut(err error, where string) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damaged("it ends within %s", where)

@@ -8,8 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// StagedFile reads the parts that are staged for a restore as one file. A part that
-// is missing is damage.
+// StagedFile reads the staged parts of a restore as one file. A missing part counts as damage.
 func StagedFile(r storage.Reader, id string, parts uint32) io.Reader {
 	return &stagedFile{r: r, id: id, parts: parts}
 }
@@ -43,7 +42,7 @@ func (f *stagedFile) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// eachPart cuts a file into what StageRestore takes. fn must not keep the slice.
+// eachPart cuts a file into parts for StageRestore. fn must not keep the slice.
 func eachPart(file io.Reader, fn func(part uint32, data []byte) error) (parts uint32, err error) {
 	buffer := make([]byte, storage.RestorePartBytes)
 	for {

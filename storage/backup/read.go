@@ -19,10 +19,9 @@ func Inspect(r io.Reader) (Header, error) {
 	return Read(r, func(_, _ []byte) error { return nil })
 }
 
-// Read calls pair for every pair of a backup, in key order; the slices are valid
-// until pair returns. Nothing is proven before Read has returned without an error: a
-// caller who acts on pairs must be able to take that back. Damage is a
-// *DamagedError.
+// Read calls pair for every pair of a backup, in key order; the slices are valid until pair
+// returns. The pairs are verified only once Read returns nil, so a caller that acts on them must be
+// able to undo that. Damage is a *DamagedError.
 func Read(r io.Reader, pair func(key, value []byte) error) (Header, error) {
 	body := &summedReader{source: bufio.NewReaderSize(r, 1<<16), sum: sha256.New()}
 	h, err := readHeader(body)
@@ -46,8 +45,8 @@ func Read(r io.Reader, pair func(key, value []byte) error) (Header, error) {
 	return h, nil
 }
 
-// summedReader reads the part that the sum covers, which ends 32 bytes before the
-// end of the file.
+// summedReader reads the part that the checksum covers, which ends 32 bytes before the end of the
+// file.
 type summedReader struct {
 	source *bufio.Reader
 	sum    hash.Hash
@@ -55,7 +54,7 @@ type summedReader struct {
 
 // Read implements io.Reader.
 func (r *summedReader) Read(p []byte) (int, error) {
-	// As long as more than a sum follows, what comes first is not the sum.
+	// Peek ahead, so that the last 32 bytes, the checksum, are never returned as data.
 	ahead, err := r.source.Peek(min(len(p)+sha256.Size, 1<<15))
 	n := min(len(ahead)-sha256.Size, len(p))
 	if n <= 0 {
@@ -72,7 +71,7 @@ func (r *summedReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// finish compares the sum. Everything before it must have been read.
+// finish compares the checksum. Everything before it must have been read.
 func (r *summedReader) finish() error {
 	if n, err := io.Copy(io.Discard, r); err != nil {
 		return fmt.Errorf("read checksum: %w", err)
@@ -118,7 +117,7 @@ func readPairs(r io.Reader, s *summary, pair func(key, value []byte) error) erro
 	}
 }
 
-// readField reads a length and as many bytes into b, which it returns.
+// readField reads a length and that many bytes into b, which it returns.
 func readField(in *bufio.Reader, b []byte, limit uint64) ([]byte, error) {
 	n, err := binary.ReadUvarint(in)
 	if err != nil {
@@ -149,8 +148,8 @@ func atEnd(in *bufio.Reader) error {
 	}
 }
 
-// badPairs tells damage from a file that cannot be read: the decompressor's own
-// errors, and an end, are damage.
+// badPairs distinguishes damage from a read error. The decompressor's own errors and an early end
+// count as damage.
 func badPairs(err error) error {
 	var files *fsError
 	if errors.As(err, &files) {

@@ -27,31 +27,31 @@ const (
 	stageTimeout  = 30 * time.Second
 	commitTimeout = 10 * time.Minute
 	abortTimeout  = 10 * time.Second
-	// commitPatience is for how long a cluster is asked again that could not restore just
-	// then, as while a node is slow to answer: all would have to be staged anew.
+	// commitPatience is how long to retry a commit that the cluster cannot do right now, for
+	// example because a node is slow. Giving up would mean staging everything again.
 	commitPatience = 20 * time.Second
 	commitPause    = 200 * time.Millisecond
 )
 
 // RestoreOptions of Restore.
 type RestoreOptions struct {
-	// Force restores over documents.
+	// Force restores even if the cluster holds documents.
 	Force bool
-	// Access lets a cluster that says nothing of who may do what take over what the backup
-	// says of that: for an admin, and for the nodes' configuration.
+	// Access restores the backup's tokens and roles into a cluster that has none of its own. It is
+	// set for an admin, and for the nodes' configuration.
 	Access bool
-	// AccessStays, if not nil, hears why the tokens and roles of the backup, if it has any,
+	// AccessStays, if not nil, is called with the reason if the backup has tokens and roles that
 	// are not restored.
 	AccessStays func(why string)
-	// Staged, if not nil, hears how many bytes of the file are staged.
+	// Staged, if not nil, is called with the number of bytes staged so far.
 	Staged func(bytes int64)
-	// Still, if not nil, is asked when all is staged, which may take minutes: an error of it gives
-	// the restore up.
+	// Still, if not nil, is called after staging, which may take minutes. If it returns an error,
+	// the restore is aborted.
 	Still func() error
 }
 
-// Restore replaces the state of the cluster behind store by that of the backup in
-// file: whole or not at all. Nothing is changed by a file that is damaged.
+// Restore atomically replaces the state of the cluster behind store with the backup in file. A
+// damaged file changes nothing.
 func Restore(ctx context.Context, store Target, file io.ReadSeeker, opts RestoreOptions) (Header, storage.Result, error) {
 	c := storage.CommitRestore{ID: rand.Text(), Force: opts.Force, Access: opts.Access}
 	h, access, err := check(ctx, store, file, &c)
@@ -63,7 +63,7 @@ func Restore(ctx context.Context, store Target, file io.ReadSeeker, opts Restore
 	}
 	result, err := stageAndCommit(ctx, store, file, c, opts)
 	if err != nil && model.CodeOf(err) != model.CodeUnknownOutcome {
-		// What stays behind takes room and means nothing; the next restore drops it.
+		// Leftover parts only waste space; the next restore drops them.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 		defer cancel()
 		_, aborted := store.Apply(ctx, storage.Request{Command: storage.AbortRestore{ID: c.ID}})
@@ -80,7 +80,7 @@ func withAbort(err, aborted error) error {
 	return fmt.Errorf("%w (and what was staged stays until the next restore: %w)", err, aborted)
 }
 
-// check refuses a backup before anything is staged, and tells whether it has tokens or roles.
+// check validates a backup before anything is staged, and reports whether it has tokens or roles.
 func check(ctx context.Context, store Target, file io.ReadSeeker, c *storage.CommitRestore) (h Header, access bool, err error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return h, false, fmt.Errorf("read the backup: %w", err)
@@ -111,7 +111,7 @@ func check(ctx context.Context, store Target, file io.ReadSeeker, c *storage.Com
 		return err
 	})
 	if err != nil {
-		return h, access, fmt.Errorf("look what the cluster holds: %w", err)
+		return h, access, fmt.Errorf("check what the cluster holds: %w", err)
 	}
 	if what != "" {
 		return h, access, model.Errorf(model.CodeConflict, "the cluster holds %s: force the restore to replace all that it holds", what)
@@ -119,7 +119,8 @@ func check(ctx context.Context, store Target, file io.ReadSeeker, c *storage.Com
 	return h, access, nil
 }
 
-// accessStays says why a restore leaves tokens and roles as they are; "": it does not.
+// accessStays returns the reason why a restore leaves tokens and roles unchanged, or "" if it
+// restores them.
 func accessStays(ctx context.Context, store Target, admin bool) (why string, err error) {
 	held := false
 	_, err = store.View(ctx, storage.ReadOptions{}, func(r storage.Reader) (err error) {
@@ -193,8 +194,8 @@ func stageAndCommit(ctx context.Context, store Target, file io.ReadSeeker, c sto
 	}
 }
 
-// outcomeOf is an error of staging. That one part may or may not be there matters to
-// nobody: nothing was restored.
+// outcomeOf converts a staging error. It does not matter whether the part was stored: either way,
+// nothing was restored.
 func outcomeOf(err error) error {
 	var known *model.Error
 	if errors.As(err, &known) && known.Code == model.CodeUnknownOutcome {

@@ -17,27 +17,27 @@ type Source interface {
 	Status() storage.Status
 }
 
-// SaveOptions say who makes a backup, and how.
+// SaveOptions describe the creator of a backup, and how it is written.
 type SaveOptions struct {
 	Consistency storage.Consistency
 	// Node, Release and Driver go into the header, At as CreatedAt.
 	Node, Release, Driver string
 	At                    time.Time
-	// Dir is where the pairs wait until they are written, in a file that is removed.
-	// Empty: the system's.
+	// Dir holds a temporary file in which the pairs are spooled. Empty means the system's temporary
+	// directory.
 	Dir string
 	// Begin, if not nil, gets the header before the first byte is written.
 	Begin func(Header) error
 }
 
-// Save writes a backup of the store to w. The state is read at once, and not as slowly
-// as w may take it.
+// Save writes a backup of the store to w. It reads the state at full speed, regardless of how slow
+// w is.
 func Save(ctx context.Context, store Source, w io.Writer, opts SaveOptions) (h Header, err error) {
 	spool, err := os.CreateTemp(opts.Dir, "backup-*.tmp")
 	if err != nil {
 		return h, fmt.Errorf("make a file for the backup: %w", err)
 	}
-	// It has no name any more, so that a crash leaves nothing.
+	// The file is unlinked, so a crash leaves nothing behind.
 	defer func() { err = errors.Join(err, spool.Close()) }()
 	if err := os.Remove(spool.Name()); err != nil {
 		return h, fmt.Errorf("make a file for the backup: %w", err)
@@ -57,7 +57,7 @@ func Save(ctx context.Context, store Source, w io.Writer, opts SaveOptions) (h H
 	if err != nil {
 		return h, fmt.Errorf("read the state: %w", err)
 	}
-	// Not before the state was read: it may be too new, but never too old.
+	// Read the term after the state: it may be too new, but must never be too old.
 	h.Index, h.Term = info.Index, store.Status().Term
 	if err := s.into(&h); err != nil {
 		return h, err
@@ -85,7 +85,7 @@ func rewind(file *os.File) error {
 	return file.Truncate(0)
 }
 
-// contextReader ends with its context.
+// contextReader fails once its context is done.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

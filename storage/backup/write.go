@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// counted are the kinds that Header.Documents tells of, by the prefix of their keys.
+// counted maps key prefixes to the kinds that Header.Documents counts.
 var counted = map[string]string{
 	storage.PackagePrefix:      string(storage.KindPackage),
 	storage.DeploymentPrefix:   string(storage.KindDeployment),
@@ -26,17 +26,17 @@ var counted = map[string]string{
 	storage.StoredEventPrefix:  string(storage.KindEvent),
 }
 
-// summary is what a header says of the pairs.
+// summary is the information about the pairs that goes into a header.
 type summary struct {
 	digest storage.Digest
 	// own are the pairs of storage.OwnKeys.
 	own map[string][]byte
-	// access is of the pairs that say who may do what.
+	// access is the digest of the access records.
 	access    storage.Digest
 	keys      uint64
 	bytes     uint64
 	documents map[string]uint64
-	// format is what the pairs say of it, if anything.
+	// format is the stored format of the state, if any.
 	format []byte
 }
 
@@ -88,8 +88,8 @@ func (s *summary) into(h *Header) error {
 
 func newSummary() *summary { return &summary{own: map[string][]byte{}, documents: map[string]uint64{}} }
 
-// scan calls fn for the pairs that a backup holds: all but what is staged for a
-// restore, and the tokens of people who signed in.
+// scan calls fn for the pairs that a backup holds: all except staged restore parts and the tokens
+// of signed-in users.
 func scan(ctx context.Context, r storage.Reader, fn func(key, value []byte) error) error {
 	staged := []byte(storage.RestorePrefix)
 	each := func(key, value []byte) (bool, error) {
@@ -107,9 +107,9 @@ func scan(ctx context.Context, r storage.Reader, fn func(key, value []byte) erro
 	return r.Scan(storage.PrefixEnd(staged), nil, each)
 }
 
-// Write writes the state behind r, which it reads twice: the header comes first and
-// tells of the rest. The caller fills in who and when; the header that it returns
-// also tells what.
+// Write writes a backup of the state behind r. It reads the state twice, because the header comes
+// first and describes the rest. The caller fills in the creator and the time; the returned header
+// also describes the content.
 func Write(ctx context.Context, w io.Writer, h Header, r storage.Reader) (Header, error) {
 	s := newSummary()
 	err := scan(ctx, r, func(key, value []byte) error {
@@ -141,8 +141,7 @@ func compose(w io.Writer, h Header, pairs func(w io.Writer) error) error {
 	return nil
 }
 
-// writePairs writes the compressed part. It notes what it writes in s, if that is not
-// nil.
+// writePairs writes the compressed part. If s is not nil, it records the pairs there.
 func writePairs(ctx context.Context, w io.Writer, r storage.Reader, s *summary) error {
 	z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1))
 	if err != nil {
@@ -164,7 +163,7 @@ func writePairs(ctx context.Context, w io.Writer, r storage.Reader, s *summary) 
 		_, err = z.Write([]byte{0})
 	}
 	if err != nil {
-		// The compressor's buffers go with it; what it wrote is no backup.
+		// Release the compressor's buffers; its output so far is not a valid backup.
 		z.Reset(nil)
 		return fmt.Errorf("write pairs: %w", err)
 	}
