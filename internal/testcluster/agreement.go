@@ -22,8 +22,8 @@ func (c *Cluster) cleanup() {
 	c.logs.stop()
 }
 
-// checkAgreement asserts that equal index means equal digest (I4), and that the
-// nodes come to the same index when a majority is up.
+// checkAgreement asserts that equal index means equal digest (I4), and that the nodes reach the
+// same index when a majority is up.
 func (c *Cluster) checkAgreement() {
 	up := c.Up()
 	if len(up) == 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// StoppedNode is the directory of a node that was the only one, with a snapshot and
-// a log beyond it, closed in good order.
+// StoppedNode returns the directory of a single node that was shut down cleanly, with a snapshot
+// and log entries after it.
 func StoppedNode(t testing.TB, c *Cluster) string {
 	t.Helper()
 	for i := range 40 {
@@ -26,7 +26,7 @@ func StoppedNode(t testing.TB, c *Cluster) string {
 	return c.Config(0).DataDir
 }
 
-// MustCheck is the check of a stopped node's directory.
+// MustCheck checks a stopped node's directory.
 func MustCheck(t testing.TB, dir string) datadir.CheckReport {
 	t.Helper()
 	report, err := datadir.Check(dir)
@@ -36,7 +36,7 @@ func MustCheck(t testing.TB, dir string) datadir.CheckReport {
 	return report
 }
 
-// Copied is a copy of a directory, for a test to damage.
+// Copied returns a copy of a directory, for a test to damage.
 func Copied(t testing.TB, dir string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "node")

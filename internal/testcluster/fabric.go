@@ -7,16 +7,15 @@ import (
 	"sync"
 )
 
-// fabric is the network between the nodes. It knows who listens where and who
-// dialled whom, so it can cut them apart.
+// fabric is the network between the nodes. It tracks each node's listeners and connections, so it
+// can partition them.
 type fabric struct {
 	mu       sync.Mutex // guards the fields below
 	owners   map[string]int
 	isolated map[int]bool
 	side     map[int]bool // the cut-off side of a partition
 	conns    map[*fabricConn]struct{}
-	// gossips are the owners of gossip addresses, mute the nodes whose gossip is
-	// cut off from everybody.
+	// gossips maps gossip addresses to nodes; mute holds the nodes whose gossip is cut off.
 	gossips map[string]int
 	mute    map[int]bool
 }
@@ -36,7 +35,7 @@ func (f *fabric) cut(a, b int) bool {
 	return f.isolated[a] || f.isolated[b] || f.side[a] != f.side[b]
 }
 
-// sever closes what may no longer pass.
+// sever closes the connections that are now cut.
 func (f *fabric) sever() {
 	f.mu.Lock()
 	var doomed []*fabricConn
@@ -169,12 +168,11 @@ func (c *fabricConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Partition cuts the given nodes off from the others; among themselves they stay
-// connected. Gossip is not cut: it only hints.
+// Partition cuts the given nodes off from the others; among themselves they stay connected. Gossip
+// is not cut, because it is only a hint.
 func (c *Cluster) Partition(ids ...int) { c.fabric.partition(ids) }
 
-// Mute cuts the gossip of the given nodes off from everybody; without any, all
-// gossip passes again.
+// Mute cuts off the gossip of the given nodes. Without arguments, it restores all gossip.
 func (c *Cluster) Mute(ids ...int) { c.fabric.setMute(ids) }
 
 // Heal undoes Partition.

@@ -21,13 +21,13 @@ func (c *Cluster) Start(i int) *cluster.Node {
 	return c.start(i, cfg)
 }
 
-// StartAlone starts node i, which is down, without telling it of the others.
+// StartAlone starts node i, which is down, without seeds.
 func (c *Cluster) StartAlone(i int) *cluster.Node {
 	c.t.Helper()
 	return c.start(i, c.slots[i].cfg)
 }
 
-// Forget closes node i and leaves it out of all checks: it turned out to be no
+// Forget closes node i and leaves it out of all checks, for a node that turned out not to be a
 // replica of the others.
 func (c *Cluster) Forget(i int) { c.t.Helper(); c.Crash(i) }
 
@@ -40,7 +40,7 @@ func (c *Cluster) start(i int, cfg cluster.Config) *cluster.Node {
 	node := cluster.New(cfg, c.deps(i))
 	err := node.Open(context.Background())
 	if errors.Is(err, syscall.EADDRINUSE) {
-		// Somebody took a port while the node was down: then it moves.
+		// If a port was taken while the node was down, the node moves to new ports.
 		cfg.ClusterAddr, cfg.GossipAddr = anyAddr, anyAddr
 		node = cluster.New(cfg, c.deps(i))
 		err = node.Open(context.Background())
@@ -92,7 +92,7 @@ func (c *Cluster) Up() []int {
 	return up
 }
 
-// Stop shuts node i down in good order.
+// Stop shuts node i down gracefully.
 func (c *Cluster) Stop(i int) {
 	c.t.Helper()
 	if err := c.TryStop(i); err != nil {
@@ -100,7 +100,7 @@ func (c *Cluster) Stop(i int) {
 	}
 }
 
-// TryStop shuts node i down in good order and returns what went wrong.
+// TryStop shuts node i down gracefully and returns the error.
 func (c *Cluster) TryStop(i int) error {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -110,15 +110,14 @@ func (c *Cluster) TryStop(i int) error {
 	return node.Shutdown(ctx)
 }
 
-// Crash takes node i away in the middle of whatever it does: its connections
-// break first, then it is closed.
+// Crash stops node i abruptly: its connections break first, then it is closed.
 func (c *Cluster) Crash(i int) {
 	c.t.Helper()
 	c.Take(i)()
 }
 
-// Take marks node i as down and returns what crashes it, for tests whose clients
-// pick among the nodes that are up meanwhile.
+// Take marks node i as down and returns a function that crashes it. It is for tests whose clients
+// concurrently pick among the running nodes.
 func (c *Cluster) Take(i int) (crash func()) {
 	c.t.Helper()
 	node := c.Node(i)
@@ -133,8 +132,8 @@ func (c *Cluster) Take(i int) (crash func()) {
 	}
 }
 
-// End closes node i without a word to the others, as the end of its process would:
-// its connections end, and its port refuses new ones.
+// End closes node i without notifying the others, like a process exit: its connections close, and
+// its port refuses new ones.
 func (c *Cluster) End(i int) {
 	c.t.Helper()
 	node := c.Node(i)
@@ -144,7 +143,7 @@ func (c *Cluster) End(i int) {
 	}
 }
 
-// CrashFaulted is Crash of a node that stopped itself, whose files may not close.
+// CrashFaulted is Crash for a node that stopped itself, whose files may fail to close.
 func (c *Cluster) CrashFaulted(i int) {
 	c.t.Helper()
 	node := c.Node(i)
@@ -155,7 +154,7 @@ func (c *Cluster) CrashFaulted(i int) {
 	_ = node.Close() // the fault is known
 }
 
-// Restart starts a node that is down, on the addresses that it had, if it can.
+// Restart starts a node that is down, on its previous addresses if possible.
 func (c *Cluster) Restart(i int) *cluster.Node {
 	c.t.Helper()
 	return c.Start(i)

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// testLog gives the nodes' logs to the test, which shows them when it fails.
-// OPRC_TEST_LOG=debug adds what the libraries say.
+// testLog passes the nodes' logs to the test, which shows them when it fails. OPRC_TEST_LOG=debug
+// adds the libraries' logs.
 type testLog struct {
 	mu      sync.Mutex // guards stopped: no line may come after the test's end
 	t       testing.TB

@@ -10,7 +10,7 @@ type options struct {
 	configure []func(i int, c *cluster.Config)
 	provide   []func(i int, d *cluster.Deps)
 	expect    int
-	nodes     int // at first
+	nodes     int // initial number
 	idle      bool
 }
 
@@ -27,7 +27,7 @@ func WithConfig(fn func(i int, c *cluster.Config)) Option {
 	return func(o *options) { o.configure = append(o.configure, fn) }
 }
 
-// WithDeps changes what each node gets from its surroundings at every start.
+// WithDeps changes each node's dependencies at every start.
 func WithDeps(fn func(i int, d *cluster.Deps)) Option {
 	return func(o *options) { o.provide = append(o.provide, fn) }
 }
@@ -38,7 +38,7 @@ func WithExpect(n int) Option { return func(o *options) { o.expect = n } }
 // NotStarted leaves all nodes down; the test starts them.
 func NotStarted() Option { return func(o *options) { o.idle = true } }
 
-// FastConfig is a node on loopback, on free ports, with short timers.
+// FastConfig returns the settings for a node on loopback, on free ports, with short timers.
 func FastConfig() cluster.Config {
 	cfg := cluster.DefaultConfig()
 	cfg.ClusterAddr = anyAddr

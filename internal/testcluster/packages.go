@@ -16,7 +16,7 @@ func Get(ctx context.Context, s storage.Store, name string, opts storage.ReadOpt
 	return storagetest.GetRegister(ctx, s, name, opts)
 }
 
-// MustPut writes a package through a node, and ends the test when it cannot.
+// MustPut writes a package through a node, and fails the test on error.
 func MustPut(t testing.TB, n storage.Store, name, value string) storage.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

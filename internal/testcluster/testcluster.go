@@ -31,14 +31,14 @@ type Cluster struct {
 	dir    string
 }
 
-// slot is a node's place: its directory and settings outlive the node.
+// slot holds a node's directory and settings, which outlive the node.
 type slot struct {
 	index int
 	cfg   cluster.Config
 	node  *cluster.Node // nil while it is down
 }
 
-// New starts n nodes that found a cluster, and waits until all are ready.
+// New starts n nodes that bootstrap a cluster, and waits until all are ready.
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	// The directory outlives the nodes: cleanups run last in, first out.
@@ -61,13 +61,13 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	return c
 }
 
-// Add makes a place for one more node, not started yet, and returns its number.
+// Add adds a slot for one more node, not started yet, and returns its number.
 func (c *Cluster) Add(expect int) int {
 	i := len(c.slots)
 	cfg := FastConfig()
 	if c.opts.nodes >= 5 {
-		// On a busy machine so many do not answer in time for a shorter lease: leaders step down
-		// as soon as they are elected, and the cluster does not come to rest.
+		// On a busy machine, this many nodes respond too slowly for a shorter lease: leaders step
+		// down as soon as they are elected, and the cluster never settles.
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
 	}
 	cfg.NodeName = fmt.Sprintf("node-%d", i)
@@ -83,5 +83,5 @@ func (c *Cluster) Add(expect int) int {
 // Config returns the settings of node i, to be changed while it is down.
 func (c *Cluster) Config(i int) *cluster.Config { return &c.slots[i].cfg }
 
-// Size is the number of places.
+// Size is the number of slots.
 func (c *Cluster) Size() int { return len(c.slots) }

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Leader waits for a node that leads for certain, and returns its number.
+// Leader waits for an established leader, and returns its number.
 func (c *Cluster) Leader(t testing.TB) int {
 	t.Helper()
 	leader := -1
