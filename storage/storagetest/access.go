@@ -8,7 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// accessRecords are a token and its grant.
+// accessRecords returns the records of a token and its grant.
 func (e *env) accessRecords(id string) []storage.AccessRecord {
 	e.Helper()
 	token, err := storage.NewTokenRecord(model.AccessToken{ID: id, Secrets: []model.TokenSecret{{SHA256: "canary"}}})
@@ -53,8 +53,8 @@ func (e *env) tokens() (ids []string) {
 	return ids
 }
 
-// testAccess: who may do what is changed by those who saw the last change, is told to no
-// watcher and is no part of the content. A restore leaves it alone.
+// testAccess checks that a change to access records requires the index of the last change, is not
+// sent to watchers, and is not part of the content. A restore leaves these records alone.
 func testAccess(e *env) {
 	before := e.accept(e.put(pkg{name: e.name("first")}))
 	content := e.content()
@@ -66,12 +66,12 @@ func testAccess(e *env) {
 	e.reject(model.CodeConflict, storage.PutAccess{Records: e.accessRecords("late")})
 	e.reject(model.CodeConflict, storage.DeleteAccess{Keys: []string{storage.TokenRecord("one")}})
 	e.outcome(storage.Unchanged, storage.PutAccess{Seen: first.Index, Records: records})
-	// A new token alone changes nobody's rights, its end does.
+	// Creating a token changes no rights, but revoking one does.
 	e.outcome(storage.Created, storage.PutAccess{Seen: first.Index, Records: e.accessRecords("two")[:1]})
 	same(e, "access index after a new token", first.Index, e.accessIndex())
 	ended := e.outcome(storage.Deleted, storage.DeleteAccess{Seen: first.Index, Keys: []string{storage.TokenRecord("two")}})
 	same(e, "access index after a revocation", ended.Index, e.accessIndex())
-	// Hashes of audit records are kept beside that, and change nobody's rights.
+	// Hashes of audit records are stored alongside, and change no rights.
 	e.outcome(storage.Created, storage.RecordAuditHash{Node: "n1", Sequence: 9, Hash: "canary"})
 	same(e, "access index after an audit hash", ended.Index, e.accessIndex())
 	same(e, "content", content, e.content())
@@ -86,13 +86,13 @@ func testAccess(e *env) {
 			e.Errorf("a watcher was told of %s %s", event.Kind, event.Key)
 		}
 	}
-	// Who asks is told when rights changed, and nothing else.
+	// A watcher that asks for it learns that rights changed, and nothing else.
 	same(e, "changes of rights", []storage.Event{storage.RightsChanged(first.Index), storage.RightsChanged(ended.Index)}, e.until(rights, ended.Index))
 
 	file, h := e.save()
 	same(e, "format of the backup", storage.AccessFormat, h.Format)
 	same(e, "access records in the list of documents", uint64(0), h.Documents["access"])
-	// The revoked token comes back with no restore, nor does one change the index.
+	// A restore neither brings back the revoked token nor changes the index.
 	e.accept(storage.DeleteAccess{Seen: ended.Index, Keys: []string{storage.TokenRecord("one")}})
 	revoked := e.accessIndex()
 	for _, access := range []bool{false, true} {

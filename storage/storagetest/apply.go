@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// send applies a request and, as long as its outcome is not known, sends it
-// again with the same id, as a client would.
+// send applies a request, and resends it with the same id while its outcome is unknown, as a client
+// would.
 func (e *env) send(req storage.Request) (storage.Result, error) {
 	if req.ID == "" {
 		req.ID = rand.Text()
@@ -47,7 +47,7 @@ func (e *env) accept(c storage.Command) storage.Result {
 	return result
 }
 
-// outcome applies a command that must be accepted and end like this.
+// outcome applies a command that must be accepted with the given outcome.
 func (e *env) outcome(want storage.Outcome, c storage.Command) storage.Result {
 	e.Helper()
 	result := e.accept(c)
@@ -100,7 +100,7 @@ func (e *env) view(fn func(r storage.Reader) error) storage.ReadInfo {
 	return info
 }
 
-// get returns a copy of the value at key, nil when there is none.
+// get returns a copy of the value at key, or nil if there is none.
 func (e *env) get(key []byte) []byte {
 	e.Helper()
 	var value []byte
@@ -162,8 +162,7 @@ func (e *env) wantIndexed(index storage.Index, term string, want ...string) {
 	}
 }
 
-// eventually asks until ok says yes. It is for what a store promises to do, but
-// not when.
+// eventually polls until ok returns true. Use it for promises of a store that have no deadline.
 func (e *env) eventually(what string, ok func(ctx context.Context) bool) {
 	e.Helper()
 	ctx, cancel := e.step()

@@ -18,7 +18,7 @@ var clusterTests = []storeTest{
 	{"cluster/ok_health", testClusterHealth},
 }
 
-// cluster describes a cluster in the few words that the rules look at.
+// cluster describes a cluster by the few fields that the rules check.
 type cluster struct {
 	name     string
 	cordoned bool
@@ -91,7 +91,7 @@ func testClusterManager(e *env) {
 	e.outcome(storage.Deleted, storage.DeleteCluster{Name: c.name})
 }
 
-// unitsOn names the units of a cluster, through the index.
+// unitsOn returns the names of a cluster's units, from the index.
 func (e *env) unitsOn(cluster string) []string {
 	e.Helper()
 	names := []string{}

@@ -161,7 +161,7 @@ func testCounter(e *env) {
 	same(e, "generation", 1+racers*each, e.stamp(storage.PackageKey(p.name)).Generation)
 }
 
-// versionOf is for goroutines that may not end the test.
+// versionOf returns an error instead of failing the test, so that other goroutines can call it.
 func (e *env) versionOf(name string) (version uint64, err error) {
 	ctx, cancel := e.step()
 	defer cancel()

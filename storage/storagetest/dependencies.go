@@ -51,7 +51,7 @@ func testDependencyCycle(e *env) {
 	e.wantIndexed(storage.ByDependency, a.name, b.name, c.name)
 	e.wantIndexed(storage.ByDependency, c.name)
 
-	// A diamond is no cycle.
+	// A diamond is not a cycle.
 	d := pkg{name: e.name("d"), depends: []string{b.name, c.name}}
 	e.accept(e.put(d))
 }
@@ -100,8 +100,8 @@ func testCascade(e *env) {
 
 	deleted := e.outcome(storage.Deleted, storage.DeletePackage{Name: p.name, Cascade: true})
 	e.wantAbsent(storage.PackageKey(p.name))
-	// Nothing runs anywhere: it is gone. Something may run: it is marked until
-	// the dispatcher has removed it.
+	// A deployment that runs nowhere is deleted at once. One that may be running is only marked,
+	// until the dispatcher has removed it.
 	e.wantAbsent(storage.DeploymentKey(idle.key))
 	now := e.deploymentNow(busy.key)
 	if now.DeletionRequestedAt == nil || now.Generation != 2 || now.ResourceVersion != deleted.Index {
@@ -126,7 +126,7 @@ func testClassVanishes(e *env) {
 	e.withUnit(d, 1)
 	e.rejectField(model.CodeConflict, "classes", e.put(p))
 	e.accept(storage.DeleteDeployment{Key: d.key})
-	// A deployment on its way out holds nothing up.
+	// A deployment that is being deleted blocks nothing.
 	e.outcome(storage.Updated, e.put(p))
 	// But then it cannot come back.
 	e.rejectField(model.CodeInvalid, "class_key", e.deploy(d))
@@ -147,7 +147,7 @@ func testClassVanishesByForce(e *env) {
 	e.outcome(storage.Updated, put)
 	e.outcome(storage.Unchanged, put)
 	same(e, "the deployment afterwards", string(placed), string(e.get(storage.DeploymentKey(d.key))))
-	// It stays as it is, but does not come anew.
+	// The existing one can stay as it is, but cannot be created again.
 	d.rps = 1
 	e.rejectField(model.CodeInvalid, "class_key", e.deploy(d))
 	e.outcome(storage.Deleted, storage.DeleteDeployment{Key: d.key})

@@ -80,7 +80,7 @@ func testDeploymentIndexes(e *env) {
 	e.wantIndexed(storage.ByPackage, other.name, d.key)
 	e.wantIndexed(storage.ByEnvironment, third)
 
-	// What is observed changes no index.
+	// Observed state changes no index.
 	e.accept(storage.RecordUnitStatus{
 		Deployment: d.key, Generation: 3,
 		Observed: &model.DeploymentObserved{Condition: model.DeploymentRunning, ObservedGeneration: 3},
@@ -118,7 +118,7 @@ func testDeleteBusy(e *env) {
 
 	again := e.outcome(storage.Unchanged, storage.DeleteDeployment{Key: d.key})
 	same(e, "version after a second delete", deleted.ResourceVersion, again.ResourceVersion)
-	// A package whose deployments are all on their way out can go.
+	// A package can be deleted if all its deployments are being deleted.
 	e.outcome(storage.Deleted, storage.DeletePackage{Name: p.name})
 }
 
@@ -134,7 +134,7 @@ func testUndelete(e *env) {
 	if got := e.deploymentNow(d.key); got.DeletionRequestedAt == nil || got.Condition != model.DeploymentRunning {
 		e.Errorf("marked: got %+v, want the mark beside what was observed", got.DeploymentObserved)
 	}
-	// The very same document: only the mark changes.
+	// The document is identical: only the mark changes.
 	back := e.outcome(storage.Updated, e.deploy(d))
 	same(e, "generation", 3, back.Generation)
 	got := e.deploymentNow(d.key)

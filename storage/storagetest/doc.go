@@ -1,8 +1,8 @@
-// Package storagetest holds the suites that every storage driver passes: RunTx
-// for what commands run on, RunStore for what the rest of the program sees. A
-// driver plugs in with one line of its own test.
+// Package storagetest holds the test suites that every storage driver must pass: RunTx for the
+// transactions that commands run on, and RunStore for the interface that the rest of the program
+// uses. A driver runs a suite with one line in its own test.
 //
-// The suites know the contract only. They never wait for a fixed time, so a
-// store of several real nodes runs them as well as one in memory. Goroutines
-// that a test starts end before the test does.
+// The suites rely only on the contract. They never sleep for a fixed time, so they work for a store
+// of several real nodes as well as for one in memory. Goroutines that a test starts finish before
+// the test does.
 package storagetest

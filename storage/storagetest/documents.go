@@ -5,7 +5,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// pkg describes a package in the few words that the rules look at.
+// pkg describes a package by the few fields that the rules check.
 type pkg struct {
 	name    string
 	version string
@@ -16,7 +16,7 @@ type pkg struct {
 	ifMatch uint64
 }
 
-// put is the command that stores the package, encoded as a proposer does.
+// put returns the command that stores the package, encoded as a proposer would encode it.
 func (e *env) put(p pkg) storage.PutPackage {
 	e.Helper()
 	document := model.Package{
@@ -76,12 +76,12 @@ func (e *env) deployed() (pkg, deployment, storage.Result) {
 	return p, d, e.accept(e.deploy(d))
 }
 
-// unit is a unit record of a deployment.
+// unit returns a unit record of a deployment.
 func unit(deployment, cluster, id string, phase model.UnitPhase) model.UnitStatus {
 	return model.UnitStatus{ID: id, DeploymentKey: deployment, Cluster: cluster, Generation: 1, Phase: phase}
 }
 
-// register makes clusters, as far as there are none of these names.
+// register creates the named clusters, unless they already exist.
 func (e *env) register(clusters ...string) {
 	e.Helper()
 	for _, name := range clusters {
@@ -110,7 +110,7 @@ func (e *env) runtimeState(key, status string, ifMatch uint64) storage.UpdateRun
 	return storage.UpdateRuntimeState{Key: key, IfMatch: ifMatch, Document: line}
 }
 
-// observed returns the observed state of a stored deployment.
+// deploymentNow returns a stored deployment, with its observed state.
 func (e *env) deploymentNow(key string) model.Deployment {
 	e.Helper()
 	d, err := model.ParseDeployment(e.get(storage.DeploymentKey(key)))

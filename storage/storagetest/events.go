@@ -35,7 +35,7 @@ func (e *env) events(q storage.EventQuery) []model.Event {
 	return events
 }
 
-// reasons are those of the events about a deployment, the oldest first.
+// reasons returns the reasons of a deployment's events, oldest first.
 func (e *env) reasons(name string) []string {
 	e.Helper()
 	reasons := []string{}
@@ -80,7 +80,7 @@ func testEventsRideAlong(e *env) {
 	}
 	recorded := e.outcome(storage.Updated, record)
 	same(e, "version after units and events only", created.ResourceVersion, recorded.ResourceVersion)
-	// The units are as recorded, the event is a new one.
+	// The units are unchanged, but the event is new.
 	e.outcome(storage.Updated, record)
 	record.Generation = 2
 	e.reject(model.CodeConflict, record)
@@ -103,7 +103,7 @@ func testEventsRideAlong(e *env) {
 	same(e, "reasons after the end", []string{"Placed", "Placed", "DeploymentDeleted"}, e.reasons(d.key))
 }
 
-// testConcurrentEvents: no two events have one sequence, none is lost.
+// testConcurrentEvents checks that no two events share a sequence, and that none is lost.
 func testConcurrentEvents(e *env) {
 	name := e.name("d")
 	const each = 5
@@ -123,7 +123,7 @@ func testConcurrentEvents(e *env) {
 	}
 }
 
-// revise is a record of a revision that turned out good or not.
+// revise returns the command that records a revision as good or not.
 func (e *env) revise(d deployment, number uint64, good bool, keepFrom uint64) storage.RecordUnitStatus {
 	at := time.Unix(3, 0).UTC()
 	r := model.Revision{Revision: number, DeploymentKey: d.key, Generation: 1, Template: "t", CreatedAt: at, Deployment: model.Deployment{Key: d.key}}
@@ -152,7 +152,7 @@ func testRevisions(e *env) {
 	same(e, "version after a revision only", created.ResourceVersion, recorded.ResourceVersion)
 	e.outcome(storage.Unchanged, e.revise(d, 1, false, 0))
 	e.outcome(storage.Updated, e.revise(d, 1, true, 0))
-	// More than ten: numbers are sorted as numbers.
+	// Use more than ten, to check that revisions are sorted numerically.
 	const last = 12
 	for number := uint64(2); number <= last; number++ {
 		e.accept(e.revise(d, number, false, max(1, number-2)))
@@ -176,7 +176,7 @@ func testForgetRevisions(e *env) {
 	e.accept(storage.DeleteDeployment{Key: d.key})
 	same(e, "revisions of a forgotten deployment", []uint64{}, e.revisions(d.key))
 
-	// Its successor of the same name begins anew.
+	// A new deployment with the same name starts from scratch.
 	e.accept(e.deploy(d))
 	same(e, "revisions of a new deployment", []uint64{}, e.revisions(d.key))
 }

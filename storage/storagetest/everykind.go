@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// EveryKind is a list of commands that leaves a document of each sort behind, so that the
-// state is one of the newest format. What a release stores is recorded with it.
+// EveryKind returns commands that create one document of each kind, so that the state has the
+// newest format. It is used to record what a release stores.
 func EveryKind(t testing.TB) []storage.Command {
 	t.Helper()
 	at := time.Date(2025, 5, 6, 7, 8, 9, 0, time.UTC)

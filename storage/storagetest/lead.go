@@ -13,7 +13,7 @@ var leadTests = []storeTest{
 	{"lead/ok_runs_until_ctx_ends", testLead},
 }
 
-// testLead holds a leader run twice, one after the other.
+// testLead starts two leader runs, one after the other.
 func testLead(e *env) {
 	store := e.leader(e.T, e.store)
 	result := e.accept(e.put(pkg{name: e.name("p")}))

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// ownStoreTests spend the store they get.
+// ownStoreTests use up their store, so each needs its own.
 var ownStoreTests = []storeTest{
 	{"err_ended_context_changes_nothing", testEndedContext},
 	{"err_watch_too_old", testWatchTooOld},
@@ -29,8 +29,7 @@ func testEndedContext(e *env) {
 	e.wantAbsent(storage.PackageKey(p.name))
 }
 
-// overflow makes more changes than the history keeps, and returns the first and
-// the last index of them.
+// overflow makes more changes than the history keeps, and returns their first and last index.
 func (e *env) overflow() (first, last uint64) {
 	e.Helper()
 	size := min(e.historyBytes/4, 512<<10)
@@ -59,7 +58,7 @@ func testWatchTooOld(e *env) {
 	if compacted.Since != first || compacted.Oldest <= first || compacted.Oldest > last {
 		e.Errorf("compacted: got %+v, want since %d and the oldest in (%d, %d]", compacted, first, first, last)
 	}
-	// What it names can be had, and the one before cannot.
+	// The index that the error names is available, and the one before is not.
 	e.until(e.watch(storage.WatchOptions{Since: compacted.Oldest}), last)
 	if _, err := e.store.Watch(e.ctx, storage.WatchOptions{Since: compacted.Oldest - 1}); !errors.As(err, &compacted) {
 		e.Errorf("watch since one before the oldest: got error %v, want a *CompactedError", err)
@@ -103,7 +102,7 @@ func testClosed(e *env) {
 	}
 }
 
-// testClosedWhileWaiting closes the store under everything that waits in it.
+// testClosedWhileWaiting closes the store while all kinds of calls are blocked in it.
 func testClosedWhileWaiting(e *env) {
 	e.accept(e.put(pkg{name: e.name("p")}))
 	store := e.leader(e.T, e.store)
@@ -121,7 +120,7 @@ func testClosedWhileWaiting(e *env) {
 	})
 	if store == e.store {
 		done.Go(func() {
-			// The run ends with the store, and Lead after the run.
+			// The run ends when the store closes, and Lead returns after the run.
 			over := false
 			_ = store.Lead(e.ctx, func(ctx context.Context, _ uint64) {
 				close(led)

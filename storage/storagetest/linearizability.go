@@ -19,12 +19,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// OperationsVariable of the environment says how many operations the long form of
-// a test of linearizability checks.
+// OperationsVariable is the environment variable that sets how many operations the long form of a
+// linearizability test checks.
 const OperationsVariable = "OPRC_LINEARIZABILITY_OPERATIONS"
 
-// Operations is how many operations to check according to the variable, which makes
-// the test a long one.
+// Operations returns the number of operations to check. If the variable is set, the test is a long
+// one.
 func Operations(t testing.TB, text string) (n int64, long bool) {
 	t.Helper()
 	if text == "" {
@@ -42,7 +42,7 @@ type RegisterOperation struct {
 	Key, Value string
 }
 
-// Registers models every register on its own.
+// Registers models each register independently.
 var Registers = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byKey := make(map[string][]porcupine.Operation)
@@ -74,27 +74,27 @@ var Registers = porcupine.Model{
 // operationTimeout is how long a client waits for one operation.
 const operationTimeout = time.Second
 
-// operationsPerRegister is after how many operations clients go on to other
-// registers: the time for a check grows faster than a register's history.
+// operationsPerRegister is the number of operations after which clients move to other registers,
+// because the time for a check grows faster than a register's history.
 const operationsPerRegister = 2000
 
 // Linearizability records what clients did, on one monotonic clock, and checks that
 // one order explains it.
 type Linearizability struct {
 	start time.Time
-	// done counts operations that were recorded, or certainly did nothing.
+	// done counts the operations that were recorded or that certainly had no effect.
 	done atomic.Int64
 	mu   sync.Mutex // guards ops
 	ops  []porcupine.Operation
 }
 
-// NewLinearizability begins an empty history.
+// NewLinearizability returns an empty history.
 func NewLinearizability() *Linearizability { return &Linearizability{start: time.Now()} }
 
-// Done is how many operations are over.
+// Done returns the number of finished operations.
 func (l *Linearizability) Done() int64 { return l.done.Load() }
 
-// Recorded is how many operations will be checked.
+// Recorded returns the number of operations that will be checked.
 func (l *Linearizability) Recorded() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,8 +109,8 @@ func (l *Linearizability) add(op porcupine.Operation) {
 	l.ops = append(l.ops, op)
 }
 
-// Put records a put through s as that of a client, and says whether its outcome is
-// known. If it is not, nobody may act as that client any more.
+// Put performs a put through s, records it for a client, and reports whether its outcome is known.
+// If it is not, that client id must not be used again.
 func (l *Linearizability) Put(ctx context.Context, s storage.Store, client int, key, value string) (known bool) {
 	op := porcupine.Operation{ClientId: client, Input: RegisterOperation{key, value}, Output: "", Call: l.now()}
 	_, err := s.Apply(ctx, storage.Request{Command: PutRegister(key, value)})
@@ -118,7 +118,7 @@ func (l *Linearizability) Put(ctx context.Context, s storage.Store, client int, 
 	switch model.CodeOf(err) {
 	case "":
 		l.add(op)
-	case model.CodeUnavailable: // says that nothing was proposed
+	case model.CodeUnavailable: // means that nothing was proposed
 	default:
 		op.Return = math.MaxInt64
 		l.add(op)
@@ -127,7 +127,7 @@ func (l *Linearizability) Put(ctx context.Context, s storage.Store, client int, 
 	return true
 }
 
-// Get records a get through s as that of a client, unless it failed.
+// Get performs a get through s, and records it for a client unless it failed.
 func (l *Linearizability) Get(ctx context.Context, s storage.Store, client int, key string, consistency storage.Consistency) error {
 	call := l.now()
 	value, err := GetRegister(ctx, s, key, storage.ReadOptions{Consistency: consistency})
@@ -137,10 +137,10 @@ func (l *Linearizability) Get(ctx context.Context, s storage.Store, client int, 
 	return err
 }
 
-// Client runs random operations as client id, below 1000, at one store at a time until
-// stop closes. pick gives a store that is up.
+// Client runs random operations as client id, which must be below 1000, until stop is closed. It
+// uses one store at a time; pick returns a store that is up.
 func (l *Linearizability) Client(id int, pick func() storage.Store, stop <-chan struct{}) {
-	next := id // a client of unknown outcome goes on as another one
+	next := id // after an unknown outcome, the client continues under a new id
 	for i := 0; ; i++ {
 		select {
 		case <-stop:
@@ -154,7 +154,7 @@ func (l *Linearizability) Client(id int, pick func() storage.Store, stop <-chan 
 				next += 1000
 			}
 		} else {
-			// What cannot be read says nothing.
+			// A failed read proves nothing.
 			_ = l.Get(ctx, pick(), next, key, storage.Linearizable)
 		}
 		cancel()
@@ -162,8 +162,8 @@ func (l *Linearizability) Client(id int, pick func() storage.Store, stop <-chan 
 	}
 }
 
-// Check fails the test unless a linear order explains the history. That the
-// checker ran out of time is a failure too.
+// Check fails the test unless a linear order explains the history. It also fails if the checker
+// runs out of time.
 func (l *Linearizability) Check(t testing.TB, limit time.Duration) {
 	t.Helper()
 	result, info := porcupine.CheckOperationsVerbose(Registers, l.ops, limit)
@@ -178,7 +178,7 @@ func (l *Linearizability) Check(t testing.TB, limit time.Duration) {
 	t.Errorf("checker says %s for %d operations, see %s", result, len(l.ops), path)
 }
 
-// Faulty says that no order explains the history.
+// Faulty reports whether no order explains the history.
 func (l *Linearizability) Faulty(limit time.Duration) bool {
 	return porcupine.CheckOperationsTimeout(Registers, l.ops, limit) == porcupine.Illegal
 }

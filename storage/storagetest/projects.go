@@ -15,7 +15,7 @@ var projectTests = []storeTest{
 	{"projects/ok_nobody_passes_a_bound_together", testBounds},
 }
 
-// in is a command that is limited to a project.
+// in limits a command to a project.
 func (e *env) in(project string, c storage.Command) storage.Result {
 	e.Helper()
 	result, err := e.send(storage.Request{Command: c, From: storage.From{Projects: project}})
@@ -25,8 +25,9 @@ func (e *env) in(project string, c storage.Command) storage.Result {
 	return result
 }
 
-// testProjects: every change says in which project it is, also of what has no project of its own
-// or goes together with what has; what moves is gone for those who only see where it was.
+// testProjects checks that every change names its project, even for objects that have no project of
+// their own or are deleted with one that has. An object that moves appears as deleted to watchers
+// that see only its old project.
 func testProjects(e *env) {
 	var records []storage.AccessRecord
 	for _, name := range []string{"shop", "web"} {
@@ -91,7 +92,7 @@ func testProjects(e *env) {
 	want("the end of a deployment", e.until(all, gone.Index), "delete deployment d web>", "delete revision "+revision+" web>", "delete unit d/east/u web>")
 }
 
-// testBounds: many writers fill a project at once, and it never holds more than it may.
+// testBounds checks that a project never exceeds its limits while many writers fill it at once.
 func testBounds(e *env) {
 	limits := model.ProjectLimits{Packages: racers * 2}
 	record, err := storage.NewProjectRecord(model.Project{Name: "shop", Limits: &limits})

@@ -8,15 +8,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// PutRegister is a command that stores a small package, to be used as a register;
-// value is kept in its version.
+// PutRegister returns a command that stores a small package for use as a register. value is stored
+// in its version.
 func PutRegister(name, value string) storage.PutPackage {
 	return storage.PutPackage{Name: name, Document: fmt.Appendf(nil,
 		`"name":%q,"version":%q,"metadata":{"tags":[]},"dependencies":[],"classes":[],"functions":[],"deployments":[]`,
 		name, value)}
 }
 
-// GetRegister reads back the value that PutRegister stored; "" when there is none.
+// GetRegister returns the value that PutRegister stored, or "" if there is none.
 func GetRegister(ctx context.Context, s storage.Store, name string, opts storage.ReadOptions) (string, error) {
 	var value string
 	_, err := s.View(ctx, opts, func(r storage.Reader) error {

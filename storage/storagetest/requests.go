@@ -16,7 +16,7 @@ var requestTests = []storeTest{
 	{"request/ok_without_id", testRequestWithoutID},
 }
 
-// repeat sends a request that was answered before.
+// repeat resends a request that was already answered.
 func (e *env) repeat(req storage.Request) storage.Result {
 	e.Helper()
 	result, err := e.send(req)
@@ -39,7 +39,7 @@ func testRequestRepeated(e *env) {
 	first.Duplicate = true
 	same(e, "repeated", first, e.repeat(req))
 
-	// Whatever happened since: the answer is what it was, and nothing happens.
+	// Whatever has happened since, the response is the same, and nothing changes.
 	p.version, p.mode = "2", storage.Update
 	e.accept(e.put(p))
 	same(e, "repeated after a change", first, e.repeat(req))

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-// restoreTests replace all that the store holds, so each spends one.
+// restoreTests replace the whole content of the store, so each needs its own.
 var restoreTests = []storeTest{
 	{"restore/ok_earlier_state", testRestoreEarlier},
 	{"restore/ok_fresh_store", testRestoreFresh},
@@ -31,7 +31,7 @@ var restoreTests = []storeTest{
 	{"restore/ok_access_stays", testAccess},
 }
 
-// save makes a backup of the store.
+// save creates a backup of the store.
 func (e *env) save() ([]byte, backup.Header) {
 	e.Helper()
 	ctx, cancel := e.step()
@@ -51,7 +51,7 @@ func (e *env) restore(file []byte, force bool) (backup.Header, storage.Result, e
 	return backup.Restore(ctx, e.store, bytes.NewReader(file), backup.RestoreOptions{Force: force})
 }
 
-// mustRestore restores and compares what is there afterwards.
+// mustRestore restores a backup and checks the resulting content.
 func (e *env) mustRestore(file []byte, force bool) storage.Result {
 	e.Helper()
 	h, result, err := e.restore(file, force)
@@ -71,8 +71,8 @@ func (e *env) mustRestore(file []byte, force bool) storage.Result {
 	return result
 }
 
-// content is the content digest without what anything adds to: requests, and events about
-// servers, which tell of one that was slow for a moment.
+// content returns the content digest, without the parts that can grow at any time: requests, and
+// events about servers, which may report that a server was briefly slow.
 func (e *env) content() string {
 	e.Helper()
 	var digest storage.Digest
@@ -136,7 +136,7 @@ func testRestoreEarlier(e *env) {
 	}
 	same(e, "events", map[string]storage.EventType{p.name: storage.EventPut, other: storage.EventDelete}, seen)
 
-	// The backup's requests are known, those since are not.
+	// The requests in the backup are known, but later ones are not.
 	e.repeat(req)
 	if again, err := e.send(lost); err != nil || again.Duplicate {
 		e.Errorf("a request since the backup: got %+v, %v, want it done again", again, err)
@@ -163,14 +163,14 @@ func testRestoreFresh(e *env) {
 		}
 		return err
 	})
-	// It goes on from there.
+	// Writes continue from the restored state.
 	p.version = "2"
 	if result := fresh.accept(fresh.put(p)); result.ResourceVersion <= h.Index {
 		e.Errorf("a version after the restore is %d, the backup was of index %d", result.ResourceVersion, h.Index)
 	}
 }
 
-// raised is the file as if it had been made at a later index.
+// raised returns a backup that looks as if it had been created at a later index.
 func (e *env) raised(index uint64) ([]byte, backup.Header) {
 	e.Helper()
 	var file bytes.Buffer
@@ -183,8 +183,8 @@ func (e *env) raised(index uint64) ([]byte, backup.Header) {
 	return file.Bytes(), h
 }
 
-// testRestoreLaterIndex restores what a cluster with a longer past made: no index may
-// be given out again.
+// testRestoreLaterIndex restores a backup from a control plane with a longer history. No index may
+// be reused.
 func testRestoreLaterIndex(e *env) {
 	e.deployed()
 	at := e.accept(e.put(pkg{name: e.name("p")})).Index
@@ -215,7 +215,7 @@ func testRestoreDamaged(e *env) {
 		bad[at] ^= 0x40
 		_, _, err := e.restore(bad, true)
 		e.wantCode(err, model.CodeInvalid)
-		// And if nobody had looked before.
+		// It is also rejected if it was not checked beforehand.
 		e.reject(model.CodeInvalid, e.stage(bad))
 		same(e, fmt.Sprint("content after byte ", at, " was changed"), want, e.content())
 	}
@@ -253,8 +253,8 @@ func testRestoreDocuments(e *env) {
 	}
 }
 
-// busyStore refuses the first commits of a restore, as a cluster does of which a node is slow to
-// answer.
+// busyStore refuses the first commits of a restore, like a control plane in which one node is slow
+// to respond.
 type busyStore struct {
 	storage.Store
 	refusals, staged int
@@ -321,7 +321,7 @@ func testRestoreTwice(e *env) {
 	e.get(storage.PackageKey(name))
 }
 
-// testRestoreLeader restores under a leader run: it ends, and the next one finds the
+// testRestoreLeader restores during a leader run. The run must end, and the next one must see the
 // new state.
 func testRestoreLeader(e *env) {
 	file, _ := e.save()
@@ -365,8 +365,8 @@ func testRestoreLeader(e *env) {
 	done.Wait()
 }
 
-// testRestoreBesideWrites restores while others write: every write is of before or of
-// after the restore, and whoever was answered after it finds it.
+// testRestoreBesideWrites restores while clients write. Every write must fall either before or
+// after the restore, and a write that was acknowledged after the restore must be visible.
 func testRestoreBesideWrites(e *env) {
 	for range 20 {
 		e.accept(e.put(pkg{name: e.name("p")}))

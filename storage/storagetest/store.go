@@ -11,10 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// RunStore checks the promises of storage.Store. open returns a store without
-// documents and cleans up after itself; most tests share one store, with names
-// of their own. A store that is an io.Closer is closed by the tests of a closed
-// store (its Close must be idempotent).
+// RunStore checks the promises of storage.Store. open returns a store without documents and cleans
+// up after itself. Most tests share one store and use unique names. If the store is an io.Closer,
+// the tests of a closed store close it, so its Close must be idempotent.
 func RunStore(t *testing.T, open func(t *testing.T) storage.Store, opts ...Option) {
 	s := &suite{
 		open:         open,
@@ -36,7 +35,7 @@ func RunStore(t *testing.T, open func(t *testing.T) storage.Store, opts ...Optio
 			}
 		}
 	})
-	// These spend a store.
+	// Each of these needs its own store.
 	for _, group := range [][]storeTest{ownStoreTests, projectTests, restoreTests} {
 		for _, test := range group {
 			t.Run(test.name, func(t *testing.T) { test.run(s.env(t, open(t))) })
@@ -44,18 +43,18 @@ func RunStore(t *testing.T, open func(t *testing.T) storage.Store, opts ...Optio
 	}
 }
 
-// Option fits the suite to a driver.
+// Option adapts the suite to a driver.
 type Option func(*suite)
 
-// HistoryBytes tells how many bytes of documents the store keeps for watchers at
-// most. The default is that of the memory driver, 64 MiB.
+// HistoryBytes sets the maximum bytes of documents that the store keeps for watchers. The default
+// is the memory driver's, 64 MiB.
 func HistoryBytes(n int) Option { return func(s *suite) { s.historyBytes = n } }
 
-// Patience is how long a single step may take. The default is a minute.
+// Patience sets the timeout for a single step. The default is a minute.
 func Patience(d time.Duration) Option { return func(s *suite) { s.patience = d } }
 
-// Leader tells how to find the store of the node that leads now, given the one
-// that open returned. The default is that one itself.
+// Leader sets how to find the current leader's store, given the store that open returned. By
+// default, it is that same store.
 func Leader(find func(t *testing.T, s storage.Store) storage.Store) Option {
 	return func(s *suite) { s.leader = find }
 }
@@ -73,7 +72,7 @@ type storeTest struct {
 	run  func(e *env)
 }
 
-// env is what one test runs in.
+// env is the environment of one test.
 type env struct {
 	*testing.T
 	*suite
@@ -88,12 +87,12 @@ func (s *suite) env(t *testing.T, store storage.Store) *env {
 	return &env{T: t, suite: s, store: store, ctx: ctx}
 }
 
-// name returns a name that no other test of the suite has.
+// name returns a name that no other test in the suite uses.
 func (e *env) name(base string) string {
 	return fmt.Sprintf("%s-%d", base, e.names.Add(1))
 }
 
-// step is a context for one operation.
+// step returns a context for one operation.
 func (e *env) step() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(e.ctx, e.patience)
 }

@@ -16,7 +16,7 @@ import (
 // TxDriver is a driver's transactions. Update is called by one goroutine at a
 // time, View by many.
 type TxDriver interface {
-	// Update commits what fn wrote; when fn fails, nothing of it.
+	// Update commits what fn wrote, or nothing if fn fails.
 	Update(fn func(storage.Tx) error) error
 	View(fn func(storage.Reader) error) error
 }
@@ -119,7 +119,7 @@ func testGetPutDelete(t *testing.T, d TxDriver) {
 }
 
 func testScanIsOrdered(t *testing.T, d TxDriver) {
-	// Byte order: not that of a language, not that of insertion.
+	// The order is byte order, not that of a language or of insertion.
 	want := []string{"\x00", "\x00\x00", "A", "Z", "a", "a\x00b", "aa", "b", "ä", "\xfe", "\xff", "\xff\xff"}
 	shuffled := slices.Clone(want)
 	slices.Reverse(shuffled)
@@ -161,7 +161,7 @@ func testScanBounds(t *testing.T, d TxDriver) {
 	}
 	for _, tt := range tests {
 		view(t, d, func(r storage.Reader) error {
-			var end []byte // An empty end bounds everything away, nil nothing.
+			var end []byte // An empty end excludes everything; a nil end excludes nothing.
 			if tt.end != "" {
 				end = []byte(tt.end)
 			}
@@ -216,7 +216,7 @@ func testScanStops(t *testing.T, d TxDriver) {
 		err := d.View(func(r storage.Reader) error {
 			return r.Scan(nil, nil, func(key, _ []byte) (bool, error) {
 				seen = append(seen, string(key))
-				// An error ends the scan whatever the first value says.
+				// An error ends the scan, regardless of the first result.
 				return want != nil, want
 			})
 		})

@@ -104,7 +104,7 @@ func testRecordObserved(e *env) {
 	e.accept(storage.DeleteDeployment{Key: d.key})
 	marked := e.deploymentNow(d.key).DeletionRequestedAt
 	observed.Condition, observed.Conditions = model.DeploymentDeleted, nil
-	// The dispatcher's own idea of the mark is ignored.
+	// The mark that the dispatcher sends is ignored.
 	wrong := time.Unix(9, 0)
 	observed.DeletionRequestedAt = &wrong
 	e.outcome(storage.Updated, record())

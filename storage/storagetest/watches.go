@@ -32,7 +32,7 @@ func (e *env) watch(opts storage.WatchOptions) storage.Watcher {
 	return w
 }
 
-// seen is an event in short.
+// seen is a summary of an event.
 type seen struct {
 	Index uint64
 	Type  storage.EventType
@@ -40,7 +40,7 @@ type seen struct {
 	Key   string
 }
 
-// until collects events up to index and checks what holds for every stream.
+// until collects events up to index, and checks the rules that apply to every stream.
 func (e *env) until(w storage.Watcher, index uint64) []storage.Event {
 	e.Helper()
 	var events []storage.Event
@@ -65,7 +65,7 @@ func (e *env) until(w storage.Watcher, index uint64) []storage.Event {
 	return events
 }
 
-// short drops what other tests caused.
+// short summarizes events, and drops those that other tests caused.
 func short(events []storage.Event, names ...string) []seen {
 	var list []seen
 	for _, event := range events {
@@ -151,7 +151,7 @@ func testWatchKinds(e *env) {
 	same(e, "two kinds", []seen{put, {reported.Index, storage.EventPut, storage.KindRuntimeState, state}},
 		short(e.until(watchers["two"], reported.Index), p.name, d.key, state))
 
-	// A filtered stream moves on over what it leaves out, and says so.
+	// A filtered stream advances past the events that it omits, and reports its progress.
 	ctx, cancel := context.WithCancel(e.ctx)
 	cancel()
 	events, index, err := watchers["nothing"].Next(ctx)
@@ -178,7 +178,7 @@ func testWatchResume(e *env) {
 		}
 		same(e, fmt.Sprintf("indexes of the events since %d", indexes[i]), want, got)
 	}
-	// From an index that is not reached yet on.
+	// Watch from an index that has not been reached yet.
 	ahead := e.watch(storage.WatchOptions{Since: last + 1})
 	p.version = "skipped"
 	skipped := e.accept(e.put(p)).Index
@@ -240,7 +240,7 @@ func testWatchContext(e *env) {
 			e.Errorf("next with an ended context: got %d events, index %d, %v, want none, at least %d, canceled", len(events), at, err, index)
 		}
 	}
-	// The stream goes on where it was.
+	// The stream continues where it left off.
 	p := pkg{name: e.name("p")}
 	put := e.accept(e.put(p)).Index
 	same(e, "events", []seen{{put, storage.EventPut, storage.KindPackage, p.name}}, short(e.until(w, put), p.name))
