@@ -23,7 +23,7 @@ type conformanceDriver struct {
 	test string
 }
 
-// conformanceDrivers are all drivers, in every shape in which the suite runs.
+// conformanceDrivers lists all drivers, in every configuration in which the suite runs.
 var conformanceDrivers = []conformanceDriver{
 	{"memory", "./storage/memory", "TestStore"},
 	{"raft, 1 node", "./cluster", "TestConformance/1"},
@@ -52,7 +52,7 @@ func runConformance(stdout io.Writer) error {
 			return fmt.Errorf("run %s: %w", driver.pkg, err)
 		}
 		readErr := results.read(events, driver.pkg)
-		// A failed test is told of by the table.
+		// The table reports failed tests.
 		var failed *exec.ExitError
 		if err := cmd.Wait(); err != nil && !errors.As(err, &failed) {
 			return fmt.Errorf("run %s: %w", driver.pkg, err)
@@ -67,7 +67,7 @@ func runConformance(stdout io.Writer) error {
 // conformance is the result of each case by driver.
 type conformance map[string]map[string]string
 
-// read collects what go test -json says of one package.
+// read collects the go test -json results of one package.
 func (c conformance) read(events io.Reader, pkg string) error {
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 4<<20)
@@ -84,8 +84,8 @@ func (c conformance) read(events io.Reader, pkg string) error {
 	return lines.Err()
 }
 
-// note files the result of a test, if it is a case of a driver. Tests that have
-// cases of their own are no cases.
+// note records the result of a test if it is one of a driver's cases. Tests that have subtests do
+// not count as cases.
 func (c conformance) note(pkg, test, result string) {
 	for _, driver := range conformanceDrivers {
 		name, ok := strings.CutPrefix(test, driver.test+"/")
@@ -104,7 +104,7 @@ func (c conformance) note(pkg, test, result string) {
 	}
 }
 
-// withoutGroups drops tests that only hold others.
+// withoutGroups drops tests that only contain other tests.
 func (c conformance) withoutGroups() []string {
 	names := slices.Sorted(maps.Keys(c))
 	return slices.DeleteFunc(names, func(name string) bool {
@@ -112,8 +112,7 @@ func (c conformance) withoutGroups() []string {
 	})
 }
 
-// print writes the table. A case that did not pass with every driver is an error,
-// and so is one that a driver did not run.
+// print writes the table. It returns an error if any driver failed a case or did not run it.
 func (c conformance) print(stdout io.Writer) error {
 	w := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprint(w, "CASE")

@@ -15,8 +15,7 @@ import (
 // A fuzzTarget is one FuzzX function of one package.
 type fuzzTarget struct{ pkg, name string }
 
-// fuzzAll runs every fuzz target of the module for the given time each, and
-// names all that failed.
+// fuzzAll runs each fuzz target of the module for the given time, and lists all that failed.
 func fuzzAll(each time.Duration, out io.Writer) error {
 	targets, err := fuzzTargets()
 	if err != nil {
@@ -37,8 +36,8 @@ func fuzzAll(each time.Duration, out io.Writer) error {
 	return errors.Join(failed...)
 }
 
-// fuzzTargets reads the test files of all packages. The go command could be asked
-// for the list, but it would link every test of the module to answer.
+// fuzzTargets finds the targets by reading the test files of all packages. The go command could
+// list them, but it would have to link every test of the module.
 func fuzzTargets() ([]fuzzTarget, error) {
 	const format = "{{range .TestGoFiles}}{{$.ImportPath}}\t{{$.Dir}}/{{.}}\n{{end}}{{range .XTestGoFiles}}{{$.ImportPath}}\t{{$.Dir}}/{{.}}\n{{end}}"
 	list, err := exec.Command("go", "list", "-f", format, "./...").Output()
@@ -64,7 +63,7 @@ func fuzzTargets() ([]fuzzTarget, error) {
 
 var fuzzFunction = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
 
-// fuzzFunctions are the names of the fuzz targets in a gofmt-ed test file.
+// fuzzFunctions returns the names of the fuzz targets in a gofmt-ed test file.
 func fuzzFunctions(source []byte) (names []string) {
 	for _, match := range fuzzFunction.FindAllSubmatch(source, -1) {
 		names = append(names, string(match[1]))
@@ -72,9 +71,9 @@ func fuzzFunctions(source []byte) (names []string) {
 	return names
 }
 
-// fuzzOne runs one target. Now and then the go command reports its own deadline
-// as a failure when the time is up at a bad moment; without a failing input
-// that proves nothing, and the target gets one more run.
+// fuzzOne runs one target. If the time runs out at a bad moment, the go command sometimes reports
+// its own deadline as a failure. Without a failing input that proves nothing, so the target runs
+// once more.
 func fuzzOne(target fuzzTarget, each time.Duration, out io.Writer) error {
 	const attempts = 2
 	for attempt := 1; ; attempt++ {

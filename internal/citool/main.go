@@ -1,12 +1,11 @@
-// Command citool is the part of .ci/run that is easier to write in Go than in
-// the shell:
+// Command citool is the part of .ci/run that is easier to write in Go than in the shell:
 //
-//	citool tests   reads the output of go test -json and reports it for people
+//	citool tests   turns the output of go test -json into a readable report
 //	citool fuzz    runs every fuzz target of the module for a short time
-//	citool tracked looks for what must not be committed
+//	citool tracked checks for content that must not be committed
 //	citool conformance runs the suite of all storage drivers and prints a table
 //
-// It uses only the standard library and holds no goroutine of its own.
+// It uses only the standard library and starts no goroutines.
 package main
 
 import (

@@ -28,12 +28,12 @@ type testEvent struct {
 // A testReport collects the events of one run. Tests and subtests count alike.
 type testReport struct {
 	out io.Writer
-	// output holds what a test, or with an empty name its package, printed;
-	// it is dropped as soon as the test passed.
+	// output holds the output of each test, or of its package under an empty name. It is dropped as
+	// soon as the test passes.
 	output  map[testID]*strings.Builder
 	running map[testID]bool
-	// paused tests wait for their turn beside others; unrun counts, by package, those
-	// that never got it because the package died.
+	// paused marks the parallel tests that are waiting for their turn. unrun counts, by package,
+	// those that never ran because the package died.
 	paused  map[testID]bool
 	unrun   map[string]int
 	builds  map[string]*strings.Builder
@@ -56,11 +56,10 @@ type testResult struct {
 	elapsed time.Duration
 }
 
-// reportTests turns the events of r into a report on out: one line for each
-// package, the whole output of what failed, and the slowest tests. The line
-// "N passed, N failed" goes to totals, so that the gate can say it last. A test
-// that was skipped or never ended, and a package that did not build, count as
-// failed; to have run no test at all is an error too.
+// reportTests turns the events of r into a report on out: one line per package, the full output of
+// each failure, and the slowest tests. The line "N passed, N failed" goes to totals, so that the
+// gate can print it last. Skipped or unfinished tests, and packages that did not build, count as
+// failed. Running no tests at all is also an error.
 func reportTests(r io.Reader, out, totals io.Writer) error {
 	rep := &testReport{
 		out:     out,
@@ -101,8 +100,8 @@ func reportTests(r io.Reader, out, totals io.Writer) error {
 	}
 }
 
-// line takes one line of input. What is no event (make's own words, a message
-// of the go command) is shown as it is.
+// line processes one line of input. A line that is not an event (output of make, a message of the
+// go command) is printed unchanged.
 func (rep *testReport) line(text string) {
 	var ev testEvent
 	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), &ev) != nil || ev.Action == "" {
@@ -154,8 +153,8 @@ func (rep *testReport) endTest(id testID, ev testEvent) {
 	}
 }
 
-// endPackage ends a package: a test of it that is still running did not live to
-// tell, and counts as failed.
+// endPackage finishes a package. Any of its tests that is still running died without a result, and
+// counts as failed.
 func (rep *testReport) endPackage(id testID, ev testEvent) {
 	for _, test := range rep.runningIn(func(t testID) bool { return t.pkg == id.pkg }) {
 		delete(rep.running, test)
@@ -166,8 +165,8 @@ func (rep *testReport) endPackage(id testID, ev testEvent) {
 	switch {
 	case ev.Action == "fail":
 		verdict = "FAIL"
-		// Failed tests have been reported; a package that fails without one did
-		// not build, or died outside its tests.
+		// Failed tests have already been reported. A package that fails without one did not build,
+		// or died outside its tests.
 		if !rep.failedIn(id.pkg) {
 			rep.fail(id)
 		}
@@ -198,8 +197,7 @@ func (rep *testReport) fail(id testID) {
 	rep.show("FAIL", id)
 }
 
-// show prints what a test said, and what its package said where the test itself
-// is the package.
+// show prints a test's output, or the package's output if id is a package.
 func (rep *testReport) show(verdict string, id testID) {
 	fmt.Fprintf(rep.out, "--- %s %s\n", verdict, id)
 	if b := rep.output[id]; b != nil {
@@ -208,9 +206,9 @@ func (rep *testReport) show(verdict string, id testID) {
 	}
 }
 
-// leave counts the tests that never got their turn. What a dying package says last,
-// such as where everything stood when its time was over, go test puts down to
-// whichever test spoke before, which may be one of these: that is shown.
+// leave counts the tests that never got their turn. go test attributes a dying package's last
+// output, such as the stacks after a timeout, to the test that printed last. That may be one of
+// these tests, so their output is shown.
 func (rep *testReport) leave(selected func(testID) bool) {
 	for test := range rep.paused {
 		if !selected(test) {
@@ -229,7 +227,7 @@ func (rep *testReport) leave(selected func(testID) bool) {
 	}
 }
 
-// finish closes the books and prints the summary.
+// finish completes the counts and prints the summary.
 func (rep *testReport) finish() {
 	all := func(testID) bool { return true }
 	for _, test := range rep.runningIn(all) {

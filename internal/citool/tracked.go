@@ -11,11 +11,11 @@ import (
 	"strings"
 )
 
-// maxTrackedBytes bounds a committed file: what is larger is a build output or
-// a data dump.
+// maxTrackedBytes limits the size of a committed file. Anything larger is a build output or a data
+// dump.
 const maxTrackedBytes = 1 << 20
 
-// A smell is a text that must not stand in a committed file.
+// A smell is a text that must not appear in a committed file.
 type smell struct {
 	pattern *regexp.Regexp
 	why     string
@@ -37,7 +37,7 @@ var smells = []smell{
 	},
 }
 
-// checkTracked looks through every file that git tracks.
+// checkTracked checks every file that git tracks.
 func checkTracked(out io.Writer) error {
 	list, err := exec.Command("git", "ls-files", "-z").Output()
 	if err != nil {
