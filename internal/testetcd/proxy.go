@@ -7,23 +7,22 @@ import (
 	"time"
 )
 
-// Proxy stands between a client and one server, and can be in the way.
+// Proxy sits between a client and one server, and can disrupt their traffic.
 type Proxy struct {
 	listener net.Listener
 	serving  sync.WaitGroup
 
 	mu     sync.Mutex // guards the fields below
 	target string
-	// refuse ends new connections; holdUp and holdDown keep what is on its way to
-	// the server and from it.
+	// refuse closes new connections. holdUp and holdDown hold back data to and from the server.
 	refuse, holdUp, holdDown bool
-	// delay is for how long each piece is kept.
+	// delay is how long each chunk is delayed.
 	delay   time.Duration
 	changed chan struct{}
 	conns   map[net.Conn]bool
 }
 
-// NewProxy starts a proxy before target, which stops when the test ends.
+// NewProxy starts a proxy in front of target. The proxy stops when the test ends.
 func NewProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -40,10 +39,10 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	return p
 }
 
-// Addr is where clients of the proxy connect to.
+// Addr returns the address that clients of the proxy connect to.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
-// Cut ends all connections and takes no new ones.
+// Cut closes all connections and refuses new ones.
 func (p *Proxy) Cut() {
 	p.set(func() {
 		p.refuse = true
@@ -56,13 +55,13 @@ func (p *Proxy) Cut() {
 // Freeze keeps connections open and lets nothing through.
 func (p *Proxy) Freeze() { p.set(func() { p.holdUp, p.holdDown = true, true }) }
 
-// HoldAnswers lets requests through and keeps what the server answers.
+// HoldAnswers lets requests through and holds back the server's responses.
 func (p *Proxy) HoldAnswers() { p.set(func() { p.holdDown = true }) }
 
-// Slow keeps each piece for a while, both ways.
+// Slow delays each chunk, in both directions.
 func (p *Proxy) Slow(delay time.Duration) { p.set(func() { p.delay = delay }) }
 
-// Heal lets everything through again, also what was kept.
+// Heal lets everything through again, including the data that was held back.
 func (p *Proxy) Heal() {
 	p.set(func() { p.refuse, p.holdUp, p.holdDown, p.delay = false, false, false, 0 })
 }
@@ -110,7 +109,7 @@ func (p *Proxy) handle(client net.Conn) {
 	p.mu.Unlock()
 }
 
-// copy passes on what comes while hold allows it, until either side ends.
+// copy forwards data while hold allows it, until either side closes.
 func (p *Proxy) copy(to, from net.Conn, hold *bool) {
 	defer to.Close()
 	defer from.Close()
@@ -131,7 +130,7 @@ func (p *Proxy) copy(to, from net.Conn, hold *bool) {
 	}
 }
 
-// pass waits until something may be passed on; it never may after a cut.
+// pass waits until data may be forwarded. It returns false after a cut.
 func (p *Proxy) pass(hold *bool) bool {
 	for delayed := false; ; {
 		p.mu.Lock()
@@ -151,5 +150,5 @@ func (p *Proxy) pass(hold *bool) bool {
 	}
 }
 
-// Redirect leads new connections to another server.
+// Redirect sends new connections to another server.
 func (p *Proxy) Redirect(target string) { p.set(func() { p.target = target }) }

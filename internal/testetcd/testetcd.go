@@ -1,7 +1,6 @@
-// Package testetcd runs real etcd servers in the test binary: one, or several that
-// form a cluster and can be stopped and started one by one. Their data is in the
-// test's temporary folder, and their disks are not synced unless asked, since no
-// test here is about etcd's own promises.
+// Package testetcd runs real etcd servers inside the test binary: a single one, or a cluster whose
+// members can be stopped and started individually. Their data is in the test's temporary directory.
+// They do not sync their disks unless asked to, because no test here checks etcd's own guarantees.
 package testetcd
 
 import (
@@ -29,7 +28,7 @@ type Cluster struct {
 // Option changes the configuration of every member.
 type Option func(*embed.Config)
 
-// Start starts members etcd servers, which stop when the test ends.
+// Start starts the given number of etcd servers, which stop when the test ends.
 func Start(t testing.TB, members int, opts ...Option) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, servers: make([]*embed.Etcd, members)}
@@ -51,8 +50,7 @@ func Start(t testing.TB, members int, opts ...Option) *Cluster {
 			c.Stop(i)
 		}
 	})
-	// A member is ready when most are there, so all are started before any is
-	// waited for.
+	// A member is ready only once a majority is up, so start them all before waiting for any.
 	for i := range members {
 		c.start(i)
 	}
@@ -77,10 +75,10 @@ func member(t testing.TB, i int, client, peer url.URL) *embed.Config {
 	return cfg
 }
 
-// freeURLs are n different addresses where nobody listens at present. Their ports are not of
-// those that the system gives to connections, which could take one before the server does. Nor
-// does another cluster, also of another process, take one before a member is started, or while it
-// is stopped: the UDP ports of the same numbers are held until the test ends.
+// freeURLs returns n distinct addresses on which nothing is listening. Their ports are outside the
+// ephemeral range, so that no outgoing connection takes one before the server does. The UDP ports
+// with the same numbers are held until the test ends, so that no other cluster, even in another
+// process, takes a port before its member starts or while it is stopped.
 func freeURLs(t testing.TB, n int) (free []url.URL) {
 	t.Helper()
 	for range 100 * n {
@@ -89,7 +87,7 @@ func freeURLs(t testing.TB, n int) (free []url.URL) {
 		if err != nil {
 			continue
 		}
-		defer l.Close() // Once all are found, so that none is found twice.
+		defer l.Close() // Close only after all are found, so that none is found twice.
 		held, err := net.ListenPacket("udp", addr)
 		if err != nil {
 			continue
@@ -103,7 +101,8 @@ func freeURLs(t testing.TB, n int) (free []url.URL) {
 	return nil
 }
 
-// Client is a client of all members, for what a node does not do; opts give it credentials.
+// Client returns a client of all members, for actions that a node does not perform. opts can give
+// it credentials.
 func (c *Cluster) Client(opts ...func(*clientv3.Config)) *clientv3.Client {
 	c.t.Helper()
 	config := clientv3.Config{Endpoints: c.Endpoints(), DialTimeout: 10 * time.Second, Logger: zap.NewNop()}
@@ -122,7 +121,7 @@ func (c *Cluster) Client(opts ...func(*clientv3.Config)) *clientv3.Client {
 	return client
 }
 
-// Endpoints are the addresses of the members' client ports.
+// Endpoints returns the addresses of the members' client ports.
 func (c *Cluster) Endpoints() []string {
 	var endpoints []string
 	for _, cfg := range c.configs {
@@ -131,7 +130,7 @@ func (c *Cluster) Endpoints() []string {
 	return endpoints
 }
 
-// Leader is the member that leads, or -1.
+// Leader returns the member that leads, or -1.
 func (c *Cluster) Leader() int {
 	for i, server := range c.servers {
 		if server != nil && uint64(server.Server.MemberID()) == server.Server.Lead() {
@@ -149,9 +148,8 @@ func (c *Cluster) Stop(i int) {
 	}
 }
 
-// Kill cuts a member off from the others, so that it can hand nothing over, and stops
-// it. (The server's own hard stop takes its database away under calls that it still
-// serves.)
+// Kill cuts a member off from its peers, so that it cannot hand anything over, and then stops it.
+// (The server's own hard stop closes its database while calls are still using it.)
 func (c *Cluster) Kill(i int) {
 	server := c.servers[i]
 	if server == nil {
@@ -172,7 +170,7 @@ func (c *Cluster) Kill(i int) {
 	}
 }
 
-// Restart starts a stopped member on its data, and waits until it takes part.
+// Restart starts a stopped member with its existing data, and waits until it has rejoined.
 func (c *Cluster) Restart(i int) {
 	c.t.Helper()
 	c.start(i)
