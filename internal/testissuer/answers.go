@@ -11,27 +11,27 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// Answers are where one provider differs from another.
+// Answers describes the ways in which providers differ.
 type Answers struct {
-	// Subject is the person's name; "": Person.
+	// Subject is the user's name. If empty, Person is used.
 	Subject string
-	// IDToken and UserInfo are further claims there, as JSON objects.
+	// IDToken and UserInfo are additional claims for the ID token and for UserInfo, as JSON
+	// objects.
 	IDToken, UserInfo string
-	// ClientSecret is wanted at the token endpoint, although the client is a public one.
+	// ClientSecret is required at the token endpoint, although the client is public.
 	ClientSecret string
-	// Failures are the statuses of the next answers of the token endpoint; 0 closes the
-	// connection.
+	// Failures are the statuses of the token endpoint's next responses; 0 closes the connection.
 	Failures []int
 }
 
-// Replay makes the provider answer as another one does.
+// Replay makes the provider respond like another provider.
 func (p *Provider) Replay(a Answers) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.answers = a
 }
 
-// refuses answers a request for a token in the provider's place, if Answers say so.
+// refuses answers a token request instead of the provider, if Answers require that.
 func (p *Provider) refuses(w http.ResponseWriter, r *http.Request) bool {
 	if r.URL.Path != "/oauth/token" {
 		return false
@@ -49,7 +49,7 @@ func (p *Provider) refuses(w http.ResponseWriter, r *http.Request) bool {
 	if _, secret, _ := r.BasicAuth(); p.answers.ClientSecret != "" && cmp.Or(secret, r.FormValue("client_secret")) != p.answers.ClientSecret {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusBadRequest)
-		_, _ = io.WriteString(w, `{"error":"invalid_request","error_description":"client_secret is missing."}`) // the test sees what came
+		_, _ = io.WriteString(w, `{"error":"invalid_request","error_description":"client_secret is missing."}`) // the test checks what arrived
 		return true
 	}
 	return false
@@ -62,7 +62,7 @@ func (s *providerStore) SetUserinfoFromRequest(_ context.Context, info *oidc.Use
 	return s.p.answers.fill(info, s.p.answers.IDToken)
 }
 
-// SetUserinfoFromToken fills the answer of UserInfo, once the access token is found good.
+// SetUserinfoFromToken fills the UserInfo response, once the access token has been validated.
 func (s *providerStore) SetUserinfoFromToken(_ context.Context, info *oidc.UserInfo, _, _, _ string) error {
 	s.p.mu.Lock()
 	defer s.p.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package testissuer is an OpenID provider on loopback for tests: a real one, in whose browser
-// somebody is signed in already. It can be cut off, and change its keys.
+// Package testissuer is a real OpenID provider on loopback, for tests, in which a user is already
+// signed in. Tests can make it unavailable and rotate its keys.
 package testissuer
 
 import (
@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// ClientID is the client as which people sign in.
+	// ClientID is the client through which people sign in.
 	ClientID = "oprc-pm"
-	// Person is who is signed in, by the name that the provider gives him.
+	// Person is the provider's name for the signed-in user.
 	Person = "id1"
 	// keysPath is where the keys are.
 	keysPath = "/keys"
@@ -34,9 +34,9 @@ const (
 
 // Provider is one provider.
 type Provider struct {
-	// URL is what it calls itself.
+	// URL is its issuer URL.
 	URL string
-	// KeysAsked counts how often somebody wanted its keys.
+	// KeysAsked counts the requests for its keys.
 	KeysAsked atomic.Int64
 	// Down makes it answer 503 to everything.
 	Down atomic.Bool
@@ -96,14 +96,14 @@ func New(t testing.TB) *Provider {
 	return p
 }
 
-// Redirect lets people come back to a URL after they signed in.
+// Redirect allows a URL as the redirect target after sign-in.
 func (p *Provider) Redirect(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.redirects = append(p.redirects, url)
 }
 
-// Rotate withdraws all keys, and takes others.
+// Rotate replaces all keys with new ones.
 func (p *Provider) Rotate(t testing.TB) {
 	t.Helper()
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -131,14 +131,14 @@ func (p *Provider) Rotate(t testing.TB) {
 	p.mu.Unlock()
 }
 
-// Sign makes a token with claims, by a key of the provider.
+// Sign creates a token with the claims, signed with one of the provider's keys.
 func (p *Provider) Sign(t testing.TB, algorithm jose.SignatureAlgorithm, claims string) string {
 	t.Helper()
 	k := p.key(algorithm)
 	return SignWith(t, algorithm, k.private, k.id, claims)
 }
 
-// PublicKey is that for an algorithm, and its id.
+// PublicKey returns the public key for an algorithm, and its id.
 func (p *Provider) PublicKey(algorithm jose.SignatureAlgorithm) (public crypto.PublicKey, id string) {
 	k := p.key(algorithm)
 	return k.private.Public(), k.id
@@ -150,7 +150,7 @@ func (p *Provider) key(algorithm jose.SignatureAlgorithm) key {
 	return p.keys[algorithm]
 }
 
-// SignWith makes a token by any key.
+// SignWith creates a token signed with the given key.
 func SignWith(t testing.TB, algorithm jose.SignatureAlgorithm, private any, id, claims string) string {
 	t.Helper()
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: algorithm, Key: jose.JSONWebKey{Key: private, KeyID: id}}, nil)
@@ -185,7 +185,7 @@ func (k publicKey) Algorithm() jose.SignatureAlgorithm { return k.algorithm }
 func (k publicKey) Use() string                        { return "sig" }
 func (k publicKey) Key() any                           { return k.private.Public() }
 
-// providerStore is the example's store with what a test changes.
+// providerStore is the store from the library's example, plus the parts that tests change.
 type providerStore struct {
 	*storage.Storage
 	p *Provider
@@ -210,7 +210,7 @@ func (s *providerStore) GetClientByClientID(ctx context.Context, id string) (op.
 	return client{c, s.p}, err
 }
 
-// client is a public one that may sign people in by both flows.
+// client is a public client that may sign people in with both flows.
 type client struct {
 	op.Client
 	p *Provider
