@@ -10,12 +10,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long goroutines may take to end on a busy machine; goleak itself waits for less
+// patience is how long goroutines may take to finish on a busy machine. goleak itself waits less
 // than half a second.
 const patience = time.Minute
 
-// Run runs the tests of a package, which fail when they leave goroutines behind, and returns the
-// exit code.
+// Run runs the tests of a package and returns the exit code. The tests fail if they leak
+// goroutines.
 func Run(m *testing.M) int {
 	code := m.Run()
 	if code == 0 {
@@ -27,12 +27,13 @@ func Run(m *testing.M) int {
 	return code
 }
 
-// Find waits for all goroutines to end but those that it is to ignore, and names what is left.
+// Find waits for all goroutines to finish, except the ignored ones, and reports any that remain.
 func Find(ignore ...goleak.Option) (err error) {
 	ignore = append(ignore,
 		// The clock of fasthttp's Date header runs for the life of the process.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
-		// The janitor of its workers finds out within ten seconds that they are gone.
+		// The cleanup goroutine of its worker pool takes up to ten seconds to notice that the pool
+		// has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 	for deadline := time.Now().Add(patience); ; {
 		if err = goleak.Find(ignore...); err == nil || time.Now().After(deadline) {
