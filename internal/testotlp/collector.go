@@ -1,7 +1,7 @@
-// Package testotlp is a collector of traces, for tests: it takes OTLP over HTTP, as real ones do,
-// and tells what it got. It can also hang, or refuse.
+// Package testotlp is a trace collector for tests. It accepts OTLP over HTTP, like a real one, and
+// reports what it received. It can also hang or refuse.
 //
-// Its server has goroutines of its own, which end with the test.
+// Its server has its own goroutines, which stop when the test ends.
 package testotlp
 
 import (
@@ -23,27 +23,27 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Span is one that the collector got.
+// Span is a span that the collector received.
 type Span struct {
 	Name string
-	// Node is who sent it.
+	// Node is the node that sent it.
 	Node string
-	// Trace, ID and Parent are in hex; Parent is empty for the first of a trace.
+	// Trace, ID and Parent are in hex. Parent is empty for the root span.
 	Trace, ID, Parent string
-	// Links are traces that it came of.
+	// Links are the traces that caused it.
 	Links []string
-	// About are its attributes, as text.
+	// About holds its attributes, as text.
 	About      map[string]string
 	Failed     bool
 	Begun, End time.Time
 }
 
-// Collector takes traces at URL.
+// Collector accepts traces at URL.
 type Collector struct {
 	URL string
-	// Refuse is the status of its answers; 0: it takes what comes.
+	// Refuse is the status of its responses. With 0, it accepts everything.
 	Refuse atomic.Int32
-	// Requests counts those that came, also the refused ones.
+	// Requests counts all requests, including the refused ones.
 	Requests atomic.Int64
 
 	mu    sync.Mutex // guards spans
@@ -70,7 +70,7 @@ func New(t testing.TB) *Collector {
 	return c
 }
 
-// NewHanging starts one that never answers, and returns its URL.
+// NewHanging starts a collector that never responds, and returns its URL.
 func NewHanging(t testing.TB) string {
 	t.Helper()
 	end := make(chan struct{})
@@ -144,7 +144,7 @@ func texts(attributes []*common.KeyValue) map[string]string {
 	return found
 }
 
-// Spans returns all spans of a trace; "" is all of all.
+// Spans returns all spans of a trace, or of all traces if trace is "".
 func (c *Collector) Spans(trace string) []Span {
 	c.mu.Lock()
 	defer c.mu.Unlock()
