@@ -35,7 +35,8 @@ func binary() (string, error) {
 			return
 		}
 		build.path = filepath.Join(build.dir, "oprc-pm")
-		// Tests of the modules in deploy want the program as it is built, not with their versions.
+		// Tests of the modules in deploy need the program as it is shipped, not built with their
+		// dependency versions.
 		top, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/oprc/oprc-pm").Output()
 		if build.err = err; err != nil {
 			return
@@ -53,6 +54,6 @@ func binary() (string, error) {
 // RemoveBinary removes what Binary built.
 func RemoveBinary() {
 	if build.dir != "" {
-		_ = os.RemoveAll(build.dir) // A left-over temporary file harms nobody.
+		_ = os.RemoveAll(build.dir) // A leftover temporary file is harmless.
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Node is one server of a Cluster. Process changes with every start: only the
-// goroutine that starts and stops nodes may use it; the rest is for all.
+// Node is one server of a Cluster. Process changes with every start, so only the goroutine that
+// starts and stops nodes may use it. Any goroutine may use the other fields.
 type Node struct {
 	*Process
 	Name    string
@@ -27,7 +27,7 @@ type Node struct {
 	DataDir string
 }
 
-// URL of a path on the node.
+// URL returns the URL of a path on the node.
 func (n *Node) URL(path string) string { return "http://" + n.Addrs.HTTP + path }
 
 // Running reports whether the node's process runs.
@@ -43,17 +43,17 @@ func (n *Node) Running() bool {
 	}
 }
 
-// Cluster is a number of servers that know of each other.
+// Cluster is a group of servers that know each other.
 type Cluster struct {
 	Nodes []*Node
 	dir   string
 	args  []string
-	// variables are for the nodes.
+	// variables are the environment variables of the nodes.
 	variables []string
-	// HTTP has a short timeout and keeps connections apart from other tests.
+	// HTTP has a short timeout, and shares no connections with other tests.
 	HTTP *http.Client
-	// offersTLS has nodes that are started serve the API over TLS, too; encrypted has Do
-	// ask them there. token is shown to them.
+	// offersTLS makes newly started nodes also serve the API over TLS. encrypted makes Do use TLS.
+	// token is sent with requests.
 	offersTLS bool
 	encrypted atomic.Bool
 	token     string
@@ -73,7 +73,7 @@ func NewCluster(t testing.TB, n int, args ...string) *Cluster {
 	return c
 }
 
-// notStarted makes n servers that have not run yet, nor have data directories.
+// notStarted creates n servers that have never run and have no data directories.
 func notStarted(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{dir: dataDir(t), args: args}
@@ -86,7 +86,7 @@ func notStarted(t testing.TB, n int, args ...string) *Cluster {
 	return c
 }
 
-// Start starts node i at its present addresses.
+// Start starts node i at its current addresses.
 func (c *Cluster) Start(t testing.TB, i int) {
 	t.Helper()
 	n := c.Nodes[i]
@@ -110,7 +110,7 @@ func (c *Cluster) Start(t testing.TB, i int) {
 	n.Process = startWithEnv(t, n.Name, c.dir, c.variables, append(args, c.args...)...)
 }
 
-// WaitReady waits until node i says that it is ready.
+// WaitReady waits until node i reports that it is ready.
 func (c *Cluster) WaitReady(t testing.TB, i int, limit time.Duration) {
 	t.Helper()
 	n := c.Nodes[i]
@@ -160,14 +160,13 @@ func (c *Cluster) GetJSON(n *Node, path string, into any) error {
 	return json.Unmarshal(body, into)
 }
 
-// Members is the cluster as node n sees it.
+// Members returns the members as node n sees them.
 func (c *Cluster) Members(n *Node) (members []storage.Member, err error) {
 	err = c.GetJSON(n, "/api/v1/members", &members)
 	return members, err
 }
 
-// Leader waits until every running node names the same living leader, and
-// returns it.
+// Leader waits until all running nodes agree on a live leader, and returns it.
 func (c *Cluster) Leader(t testing.TB, limit time.Duration) *Node {
 	t.Helper()
 	var leader *Node
@@ -239,7 +238,7 @@ func (c *Cluster) CheckConverged(t testing.TB, limit time.Duration) {
 	})
 }
 
-// Do sends a request to a node and reads the whole answer.
+// Do sends a request to a node and reads the whole response.
 func (c *Cluster) Do(ctx context.Context, n *Node, method, path string, header http.Header, body string) (*http.Response, []byte, error) {
 	url := n.URL(path)
 	if c.encrypted.Load() {

@@ -11,10 +11,11 @@ import (
 	"time"
 )
 
-// Dev is a run of oprc-pm dev, a node with two simulated clusters, that a TestMain starts: the
-// examples of a package have no testing.T to start one with.
+// Dev is a run of oprc-pm dev, which is a node with two simulated clusters. A TestMain starts it,
+// because a package's examples have no testing.T.
 type Dev struct {
-	// URL of its API, and the path of the socket at which its owner may do everything.
+	// URL is the address of its API. Socket is the path of the socket that gives its owner full
+	// access.
 	URL, Socket string
 
 	cmd  *exec.Cmd
@@ -22,7 +23,7 @@ type Dev struct {
 	done chan error
 }
 
-// StartDev starts one and waits until it has an address. The TestMain must stop it, and call
+// StartDev starts a Dev and waits until it has an address. TestMain must stop it and call
 // RemoveBinary.
 func StartDev() (*Dev, error) {
 	program, err := binary()
@@ -63,7 +64,7 @@ func StartDev() (*Dev, error) {
 	}
 }
 
-// Stop ends it as ^C does, and removes what it stored.
+// Stop stops it as ^C does, and removes its data.
 func (d *Dev) Stop() error {
 	return errors.Join(d.cmd.Process.Signal(syscall.SIGINT), <-d.done, os.RemoveAll(d.dir))
 }

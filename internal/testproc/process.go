@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// patience is how long anything may take on a busy machine, whatever shorter limit was given: what
-// has to happen sooner is for the test to measure.
+// patience is how long anything may take on a busy machine, even if a shorter limit was given. A
+// test that requires more speed must measure that itself.
 const patience = time.Minute
 
 // Process is one run of the program.
@@ -21,19 +21,19 @@ type Process struct {
 	name string
 	cmd  *exec.Cmd
 	log  *os.File
-	// done is closed when the process has ended; err is then how.
+	// done is closed when the process has exited. err then holds the result.
 	done chan struct{}
 	err  error
 }
 
-// Start runs the program with args; its output goes to a log file in dir, after
-// that of earlier runs. The test's cleanup kills it when it still runs.
+// Start runs the program with args, and appends its output to a log file in dir. The test's cleanup
+// kills it if it is still running.
 func Start(t testing.TB, name, dir string, args ...string) *Process {
 	t.Helper()
 	return startWithEnv(t, name, dir, nil, args...)
 }
 
-// startWithEnv is Start with variables of the environment for the program.
+// startWithEnv is like Start, with environment variables for the program.
 func startWithEnv(t testing.TB, name, dir string, variables []string, args ...string) *Process {
 	t.Helper()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -45,7 +45,7 @@ func startWithEnv(t testing.TB, name, dir string, variables []string, args ...st
 	}
 	p := &Process{name: name, cmd: exec.Command(Binary(t), args...), log: log, done: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
-	// The settings of whoever runs the tests must not leak into the nodes.
+	// The settings of the user who runs the tests must not leak into the nodes.
 	p.cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "TMPDIR=" + os.TempDir()}, variables...)
 	if err := p.cmd.Start(); err != nil {
 		t.Fatalf("start %s: %v", name, err)
@@ -63,9 +63,9 @@ func startWithEnv(t testing.TB, name, dir string, variables []string, args ...st
 	return p
 }
 
-// Kill ends the process at once (SIGKILL) and waits until it is gone.
+// Kill kills the process (SIGKILL) and waits until it has exited.
 func (p *Process) Kill() {
-	_ = p.cmd.Process.Kill() // It may have ended already.
+	_ = p.cmd.Process.Kill() // It may have exited already.
 	<-p.done
 }
 
@@ -77,8 +77,8 @@ func (p *Process) Signal(t testing.TB, sig syscall.Signal) {
 	}
 }
 
-// Stop asks the process to end (SIGTERM) and fails the test unless it does so
-// with exit code 0 within limit.
+// Stop asks the process to stop (SIGTERM), and fails the test unless it exits with code 0 within
+// limit.
 func (p *Process) Stop(t testing.TB, limit time.Duration) {
 	t.Helper()
 	p.Signal(t, syscall.SIGTERM)
@@ -87,7 +87,7 @@ func (p *Process) Stop(t testing.TB, limit time.Duration) {
 	}
 }
 
-// Wait returns the exit code of a process that ends within limit, or patience.
+// Wait waits up to limit, or patience, for the process to exit, and returns its exit code.
 func (p *Process) Wait(t testing.TB, limit time.Duration) int {
 	t.Helper()
 	limit = max(limit, patience)
@@ -100,7 +100,7 @@ func (p *Process) Wait(t testing.TB, limit time.Duration) int {
 	}
 }
 
-// Done is closed when the process has ended.
+// Done is closed when the process has exited.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Log returns what the process has printed so far.
@@ -126,9 +126,9 @@ func tail(path string, limit int) []byte {
 	return content
 }
 
-// waitFor polls until cond returns nil; after limit, or patience, it fails the test with
-// cond's last error. It looks less often at what takes long to look at: looking
-// must not keep what it waits for from its work.
+// waitFor polls until cond returns nil. After limit, or patience, it fails the test with cond's
+// last error. It polls a slow cond less often, so that polling does not slow down the work that it
+// waits for.
 func waitFor(t testing.TB, limit time.Duration, what string, cond func() error) {
 	t.Helper()
 	const pace = 20 * time.Millisecond

@@ -15,18 +15,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Sim is a simulated cluster, a process at addresses of its own that stay the
-// same over restarts. Process changes with every start: only the goroutine that
-// starts and stops it may use it; the rest is for all.
+// Sim is a simulated cluster: a process whose addresses stay the same across restarts. Process
+// changes with every start, so only the goroutine that starts and stops it may use it. Any
+// goroutine may use the other fields.
 type Sim struct {
 	*Process
 	Name     string
 	Protocol model.ClusterProtocol
-	// HTTP and GRPC are where the calls go, Control where the simulator itself is
-	// spoken to, whatever its faults.
+	// HTTP and GRPC are the addresses for CRM calls. Control is the address of the simulator
+	// itself, which simulated faults do not affect.
 	HTTP, GRPC, Control string
-	// Kubeconfig is a file with the access to the cluster's Kubernetes, for nodes that
-	// are to have it; empty: none.
+	// Kubeconfig is a file that gives nodes access to the cluster's Kubernetes, or empty for no
+	// access.
 	Kubeconfig string
 
 	dir    string
@@ -34,7 +34,7 @@ type Sim struct {
 	client *http.Client
 }
 
-// SimUnit is a unit as a simulator tells of it.
+// SimUnit is a unit as a simulator reports it.
 type SimUnit struct {
 	Unit       model.DeploymentUnit `json:"unit"`
 	AcceptedAt time.Time            `json:"accepted_at"`
@@ -55,8 +55,8 @@ type SimCall struct {
 	At          time.Time `json:"at"`
 }
 
-// NewSim starts a simulated cluster that is called by protocol, with args in
-// addition to its addresses. It knows its units again after a restart.
+// NewSim starts a simulated cluster that speaks protocol, with args in addition to its addresses.
+// It remembers its units across restarts.
 func NewSim(t testing.TB, name string, protocol model.ClusterProtocol, args ...string) *Sim {
 	t.Helper()
 	addrs := NewAddrs(t)
@@ -88,7 +88,7 @@ func (s *Sim) Start(t testing.TB) {
 	})
 }
 
-// BaseURL is where the control plane finds the cluster's CRM.
+// BaseURL returns the URL at which the control plane reaches the cluster's CRM.
 func (s *Sim) BaseURL() string {
 	if s.Protocol == model.ProtocolGRPC {
 		return "http://" + s.GRPC
@@ -96,13 +96,13 @@ func (s *Sim) BaseURL() string {
 	return "http://" + s.HTTP
 }
 
-// Units are those that the cluster holds.
+// Units returns the units in the cluster.
 func (s *Sim) Units() (units []SimUnit, err error) {
 	err = s.control(http.MethodGet, "/sim/units", "", &units)
 	return units, err
 }
 
-// Calls is the journal after seq.
+// Calls returns the journal entries after seq.
 func (s *Sim) Calls(seq uint64) (calls []SimCall, err error) {
 	err = s.control(http.MethodGet, fmt.Sprintf("/sim/calls?since=%d", seq), "", &calls)
 	return calls, err
@@ -118,7 +118,7 @@ func (s *Sim) Lose(id string) error {
 	return s.control(http.MethodDelete, "/sim/units/"+id, "", nil)
 }
 
-// Inject puts a unit there behind the control plane's back.
+// Inject adds a unit behind the control plane's back.
 func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	body, err := json.Marshal(unit)
 	if err != nil {
@@ -150,8 +150,8 @@ func (s *Sim) control(method, path, body string, into any) (err error) {
 	return json.Unmarshal(answer, into)
 }
 
-// SimsConfig is the configuration of a node that knows the clusters, as YAML;
-// more settings of crm are added to it.
+// SimsConfig returns the YAML configuration of a node that knows the clusters. more holds
+// additional crm settings.
 func SimsConfig(sims []*Sim, more ...string) string {
 	var config strings.Builder
 	config.WriteString("crm:\n")
