@@ -16,18 +16,17 @@ import (
 	"time"
 )
 
-// lifetime is that of all certificates; they begin as long before now, so that
-// tests may move their clocks.
+// lifetime is the lifetime of all certificates. They are also backdated by this much, so that tests
+// can move their clocks.
 const lifetime = 24 * time.Hour
 
-// CA is a certificate authority that nobody but a test trusts.
+// CA is a certificate authority that only tests trust.
 type CA struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// NewCA makes an authority of its own: two never trust each other's
-// certificates.
+// NewCA creates an independent authority. Two CAs never trust each other's certificates.
 func NewCA(t testing.TB) *CA {
 	t.Helper()
 	template := newTemplate(t, "test authority")
@@ -46,8 +45,7 @@ func NewCA(t testing.TB) *CA {
 	return &CA{cert: cert, key: key}
 }
 
-// Server makes a certificate for a server that is reached by hosts, names or
-// addresses.
+// Server creates a certificate for a server at hosts, which are names or addresses.
 func (ca *CA) Server(t testing.TB, hosts ...string) tls.Certificate {
 	t.Helper()
 	template := newTemplate(t, "test server")
@@ -62,7 +60,7 @@ func (ca *CA) Server(t testing.TB, hosts ...string) tls.Certificate {
 	return ca.issue(t, template)
 }
 
-// Client makes a certificate for a client that is called name.
+// Client creates a certificate for a client with the given name.
 func (ca *CA) Client(t testing.TB, name string) tls.Certificate {
 	t.Helper()
 	template := newTemplate(t, name)
@@ -81,14 +79,14 @@ func (ca *CA) issue(t testing.TB, template *x509.Certificate) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// Pool holds the authority's certificate alone.
+// Pool returns a pool with only the authority's certificate.
 func (ca *CA) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(ca.cert)
 	return pool
 }
 
-// PEM is the authority's certificate as text.
+// PEM returns the authority's certificate as text.
 func (ca *CA) PEM() string { return encode("CERTIFICATE", ca.cert.Raw) }
 
 // WriteCA writes the authority's certificate to dir/name and returns the path.

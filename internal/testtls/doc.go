@@ -1,7 +1,5 @@
-// Package testtls makes certificate authorities and certificates for tests of
-// whatever speaks TLS. What it makes lives for a day and is good for nothing
-// else.
+// Package testtls creates certificate authorities and certificates for tests that use TLS. They are
+// valid for a day, and are not fit for any other use.
 //
-// It starts no goroutines and holds no locks; a CA may be used from many
-// goroutines.
+// It starts no goroutines and holds no locks. A CA is safe for concurrent use.
 package testtls
