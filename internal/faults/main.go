@@ -1,6 +1,7 @@
 //go:build linux
 
-// Command faults runs a control plane under random faults, and judges it: make faults.
+// Command faults runs a control plane under random faults and checks its behavior. Run it with make
+// faults.
 package main
 
 import (
@@ -74,7 +75,7 @@ func parse(args []string) (o options, err error) {
 	flags.StringVar(&o.keep, "keep", "", "an empty folder for logs and data; default: a temporary one, which stays when something was found")
 	flags.BoolVar(&o.list, "list", false, "only list the kinds of faults, and those that can be planted")
 	flags.BoolVar(&o.verbose, "v", false, "tell of each fault")
-	// For the inner run, which cannot build.
+	// These are for the inner run, which cannot build programs.
 	flags.StringVar(&o.program, "program", "", "a program that was built for this before")
 	flags.StringVar(&o.failpoints, "failpoints", "", "its failpoints, with commas")
 	flags.StringVar(&o.earlier, "earlier", "", "the program of that release")
@@ -145,10 +146,10 @@ func run(args []string, out io.Writer) (code int, err error) {
 	return 0, nil
 }
 
-// foundCode is the exit code when something promised was not kept.
+// foundCode is the exit code when a guarantee was violated.
 const foundCode = 3
 
-// list prints what there is to choose from.
+// list prints the available faults.
 func list(out io.Writer) error {
 	var text strings.Builder
 	for _, k := range campaign.Kinds() {
@@ -162,7 +163,7 @@ func list(out io.Writer) error {
 	return err
 }
 
-// fire runs rounds until the time is up or something is found.
+// fire runs rounds until the time is up or a violation is found.
 func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 	keep := o.keep
 	if keep == "" {
@@ -214,13 +215,13 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 	}
 	_, _ = fmt.Fprintf(out, "%d rounds in %v: %s\n", rounds-idle, time.Since(begun).Round(time.Second), total)
 	if idle > 0 {
-		// Nothing was found where little was looked at.
+		// With so few checks, finding nothing proves nothing.
 		return 1, errors.Join(fmt.Errorf("%d rounds had too little load: this machine is too busy for them", idle), os.RemoveAll(keep))
 	}
 	return 0, os.RemoveAll(keep)
 }
 
-// listOf reads a list with commas.
+// listOf parses a comma-separated list.
 func listOf(text string) []string {
 	if text == "" {
 		return nil
@@ -228,7 +229,7 @@ func listOf(text string) []string {
 	return strings.Split(text, ",")
 }
 
-// repeated are the flags that a failure needs again.
+// repeated returns the flags that are needed to reproduce a failure.
 func repeated(o options) string {
 	var text string
 	if o.only != "" {
