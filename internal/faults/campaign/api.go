@@ -18,22 +18,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// requestTimeout is how long a client waits for one answer.
+// requestTimeout is how long a client waits for one response.
 const requestTimeout = 4 * time.Second
 
-// answer is what a server said.
+// answer is a server's response.
 type answer struct {
 	status int
 	code   model.Code
-	// index is that of the change, or of the state that was read.
+	// index is the index of the change, or of the state that was read.
 	index uint64
 	body  []byte
 }
 
 func (a answer) ok() bool { return a.status >= 200 && a.status < 300 }
 
-// send sends one request to one server. A write has a key by which the server knows it
-// again.
+// send sends one request to one server. A write carries a key by which the server recognizes a
+// retry.
 func (c *cluster) send(ctx context.Context, s *server, method, path, key, body string) (answer, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+s.address(apiPort)+path, strings.NewReader(body))
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *cluster) getJSON(ctx context.Context, s *server, path string, into any)
 	return json.Unmarshal(a.body, into)
 }
 
-// notMade says that a write was certainly not made.
+// notMade reports whether a write certainly had no effect.
 func notMade(a answer, err error) bool {
 	if err != nil {
 		var op *net.OpError

@@ -10,15 +10,15 @@ import (
 // kind is a kind of fault.
 type kind struct {
 	name, about string
-	// strike has it happen, and returns how it ends; nil when there was nothing to
-	// strike.
+	// strike injects the fault, and returns the function that ends it, or nil if there was no
+	// target.
 	strike func(ctx context.Context, r *round) (end func() error, err error)
 }
 
 var (
-	// kindsForRaft strike servers that keep the documents themselves.
+	// kindsForRaft are the faults for servers that store the documents themselves.
 	kindsForRaft = slices.Concat(processKinds, networkKinds, diskKinds, clockKinds, pointKinds, platformKinds, operatorKinds, copyKinds, twinKinds)
-	// kinds are all faults, by where they strike.
+	// kinds lists all faults, grouped by target.
 	kinds = slices.Concat(kindsForRaft, releaseKinds, etcdKinds)
 )
 
@@ -33,10 +33,10 @@ func Kinds() (list []Kind) {
 	return list
 }
 
-// anyone picks a server.
+// anyone picks a random server.
 func anyone(_ context.Context, r *round) *server { return r.servers[r.random.IntN(len(r.servers))] }
 
-// theLeader picks the leader, or anyone while nobody leads.
+// theLeader picks the leader, or a random server if there is no leader.
 func theLeader(ctx context.Context, r *round) *server {
 	if s := r.leader(ctx); s != nil {
 		return s
@@ -44,5 +44,5 @@ func theLeader(ctx context.Context, r *round) *server {
 	return anyone(ctx, r)
 }
 
-// nothing ends a fault that ends by itself.
+// nothing is the end function of a fault that ends by itself.
 func nothing() error { return nil }

@@ -27,15 +27,14 @@ const (
 	apiPort     = 8080
 	clusterPort = 7000
 	gossipPort  = 7946
-	// failpointAddress is on the loopback of the host: no fault of the network is in
-	// the way.
+	// failpointAddress is on the host's loopback, so network faults do not affect it.
 	failpointAddress = "127.0.0.1:2380"
 )
 
-// diskBytes is the size of a server's disk, in memory.
+// diskBytes is the size of a server's in-memory disk.
 const diskBytes = 1 << 30
 
-// settings make happen within seconds what takes minutes in production.
+// settings shorten to seconds what takes minutes in production.
 const settings = `
 raft: {log_store: %s, snapshot_interval: 2s, snapshot_threshold: 400, trailing_logs: 300}
 disk: {interval: 500ms}
@@ -58,7 +57,7 @@ type cluster struct {
 	// twin is a spare machine, without a server of its own.
 	twin *server
 	sims []*sim
-	// etcd are the members of the etcd that has the documents, where one has.
+	// etcd holds the members of the etcd that stores the documents, if etcd is used.
 	etcd []*server
 	http *http.Client
 
@@ -68,13 +67,13 @@ type cluster struct {
 	broken  error
 }
 
-// shape is what differs from one control plane to another.
+// shape holds the properties that differ between control planes.
 type shape struct {
 	Servers  int
 	LogStore string
-	// Program is what the servers run at first.
+	// Program is the program that the servers run at first.
 	Program string
-	// Etcd is the program of an etcd that has the documents; "" is none.
+	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
 	Etcd string
 }
 
@@ -85,7 +84,7 @@ func randomShape(random *rand.Rand) shape {
 	}
 }
 
-// raise starts a control plane of a shape in an empty folder.
+// raise starts a control plane of the given shape in an empty directory.
 func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err error) {
 	network, err := fabric.New()
 	if err != nil {
@@ -152,7 +151,7 @@ func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err e
 	return c, c.ready(ctx)
 }
 
-// tend runs what keeps a process up. When it cannot, the round is over.
+// tend runs a function that keeps a process running. If that function fails, the round ends.
 func (c *cluster) tend(ctx context.Context, run func(context.Context) error) {
 	c.running.Go(func() {
 		if err := run(ctx); err != nil {
@@ -179,7 +178,7 @@ func (c *cluster) addServer(name string) (*server, error) {
 	}, nil
 }
 
-// close ends all processes and gives everything back.
+// close stops all processes and releases all resources.
 func (c *cluster) close() error {
 	c.stop()
 	c.running.Wait()
@@ -193,7 +192,7 @@ func (c *cluster) close() error {
 	return errors.Join(err, c.fabric.Close())
 }
 
-// heal ends all faults. What has ended meanwhile is being started again.
+// heal ends all faults. Processes that have exited in the meantime are restarted.
 func (c *cluster) heal() error {
 	c.fabric.Heal()
 	var err error
@@ -204,7 +203,7 @@ func (c *cluster) heal() error {
 	return err
 }
 
-// ready waits until every server says that it is ready.
+// ready waits until every server reports that it is ready.
 func (c *cluster) ready(ctx context.Context) error {
 	for _, s := range c.servers {
 		if err := until(ctx, readyLimit, s.name+" is ready", func() error {
@@ -220,7 +219,7 @@ func (c *cluster) ready(ctx context.Context) error {
 	return nil
 }
 
-// until waits for a condition, and says what was missing when it takes too long.
+// until waits for a condition. On timeout, it reports what was still missing.
 func until(ctx context.Context, limit time.Duration, what string, condition func() error) error {
 	deadline := time.Now().Add(limit)
 	for {
@@ -237,12 +236,12 @@ func until(ctx context.Context, limit time.Duration, what string, condition func
 	}
 }
 
-// members is the cluster as a server sees it.
+// members returns the members as a server sees them.
 func (c *cluster) members(ctx context.Context, s *server) (members []storage.Member, err error) {
 	return members, c.getJSON(ctx, s, "/api/v1/members", &members)
 }
 
-// leader is who leads in the eyes of the first server that knows; nil when none does.
+// leader returns the leader according to the first server that knows one, or nil if none does.
 func (c *cluster) leader(ctx context.Context) *server {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -13,11 +13,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// deploymentsPerClient is how many deployments a client has to do with.
+// deploymentsPerClient is the number of deployments that each client manages.
 const deploymentsPerClient = 8
 
-// deployer creates, changes and deletes deployments of its own, each write until it is
-// acknowledged. It knows which there must be.
+// deployer creates, changes and deletes its own deployments, and retries each write until it is
+// acknowledged. It therefore knows which deployments must exist.
 type deployer struct {
 	load    *load
 	id      int
@@ -27,14 +27,14 @@ type deployer struct {
 	faults  []error
 }
 
-// run works until ctx ends; the write under way is finished.
+// run works until ctx ends, and finishes the write in progress.
 func (d *deployer) run(ctx context.Context) {
 	for ctx.Err() == nil && len(d.faults) == 0 {
 		d.load.open.RLock()
 		key := fmt.Sprintf("d-%d-%d", d.id, d.random.IntN(deploymentsPerClient))
 		switch {
 		case !d.present[key]:
-			// While it is still being deleted, it is a conflict.
+			// A conflict is possible while the deployment is still being deleted.
 			if d.do(ctx, http.MethodPost, "", d.wish(key), http.StatusConflict) {
 				d.present[key] = true
 			}
@@ -50,7 +50,7 @@ func (d *deployer) run(ctx context.Context) {
 	}
 }
 
-// wish is a deployment in one to three clusters, in any way of placing it.
+// wish returns a deployment for one to three clusters, with a random placement method.
 func (d *deployer) wish(key string) string {
 	wish := map[string]any{
 		"key": key, "package_name": "shop", "class_key": "A",
@@ -69,7 +69,7 @@ func (d *deployer) wish(key string) string {
 	return string(text)
 }
 
-// do has a change acknowledged, or refused with the one status that may be.
+// do sends a change until it is acknowledged, or refused with the one allowed status.
 func (d *deployer) do(ctx context.Context, method, path, body string, refusal int) bool {
 	d.sent++
 	a, err := d.load.insist(ctx, d.random, method, "/api/v1/deployments"+path, fmt.Sprintf("d%d-%d", d.id, d.sent), body)

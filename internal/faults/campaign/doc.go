@@ -1,7 +1,7 @@
-// Package campaign runs a whole control plane on hosts and disks that fail, under load,
-// and judges what it did: rounds of faults in random combinations, and between them calm
-// in which everything must be as it was promised.
+// Package campaign runs a whole control plane under load, on hosts and disks that fail, and checks
+// its behavior. Random combinations of faults alternate with calm periods, in which all guarantees
+// must hold.
 //
-// A round is read in this order: round.go (what happens when), catalogue.go (the faults),
-// load.go (what clients do meanwhile), judge.go (what must hold).
+// To understand a round, read these files in order: round.go (the sequence of events), catalogue.go
+// (the faults), load.go (what clients do meanwhile), judge.go (what must hold).
 package campaign

@@ -12,23 +12,23 @@ import (
 	"time"
 )
 
-// What is promised, with room for a machine that does other things as well.
+// The guarantees, with some slack for a machine that also does other work.
 const (
-	// readyLimit is how soon every server is back when all faults have ended.
+	// readyLimit is how soon every server must be back after all faults have ended.
 	readyLimit = 30 * time.Second
-	// insistLimit is how soon a write is acknowledged that is sent again and again.
+	// insistLimit is how soon a write must be acknowledged if it is retried continuously.
 	insistLimit = 90 * time.Second
-	// convergeLimit is how soon all servers hold the same, and clusters what is planned.
+	// convergeLimit is how soon all servers must have the same state, and all clusters the planned
+	// units.
 	convergeLimit = 30 * time.Second
-	// judgeLimit bounds the search for an order of reads and writes.
+	// judgeLimit limits the search for an order of reads and writes.
 	judgeLimit = time.Minute
 )
 
-// ErrInvalid says that a run shows nothing, neither good nor bad.
+// ErrInvalid means that a run is inconclusive.
 var ErrInvalid = errors.New("the run is invalid")
 
-// judge has everything come to rest and checks all that was promised. Clients wait
-// meanwhile.
+// judge lets everything settle, and then checks all guarantees. Clients are paused meanwhile.
 func (l *load) judge(ctx context.Context, number int) error {
 	c := l.cluster
 	if err := c.ready(ctx); err != nil {
@@ -69,7 +69,7 @@ func (l *load) judge(ctx context.Context, number int) error {
 		l.judgeJournals(ctx))
 }
 
-// judgeWriters checks what one server holds itself.
+// judgeWriters checks one server's local state.
 func (l *load) judgeWriters(ctx context.Context, s *server) error {
 	var list []storedPackage
 	if err := l.cluster.getJSON(ctx, s, "/api/v1/packages?consistency=stale", &list); err != nil {
@@ -92,10 +92,10 @@ func (l *load) judgeWriters(ctx context.Context, s *server) error {
 	return nil
 }
 
-// errDiverged says that no waiting helps: servers hold different things at one index.
+// errDiverged means that servers have different states at the same index, so waiting cannot help.
 var errDiverged = errors.New("digests differ at the same index")
 
-// converged checks that all servers have applied the same, with the same result.
+// converged checks that all servers have applied the same entries, with the same result.
 func (c *cluster) converged(ctx context.Context) error {
 	members, err := c.members(ctx, c.servers[0])
 	if err != nil {

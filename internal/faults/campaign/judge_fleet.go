@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// judgeFleet compares what the clusters hold with what is recorded for the deployments
-// that there must be, all of which must run.
+// judgeFleet compares the units in the clusters with the records of the deployments that must
+// exist. All of those deployments must be running.
 func (l *load) judgeFleet(ctx context.Context) error {
 	c := l.cluster
 	wanted := map[string]bool{}
@@ -50,8 +50,8 @@ func (l *load) judgeFleet(ctx context.Context) error {
 	return nil
 }
 
-// judgeCluster checks that a cluster holds exactly the units that are recorded there, one
-// for each deployment, and counts them by deployment.
+// judgeCluster checks that a cluster holds exactly its recorded units, one per deployment, and
+// counts them by deployment.
 func (l *load) judgeCluster(ctx context.Context, s *sim, units map[string]int) error {
 	c := l.cluster
 	var held []struct {
@@ -88,25 +88,26 @@ func (l *load) judgeCluster(ctx context.Context, s *sim, units map[string]int) e
 	return nil
 }
 
-// journal is what was read of a cluster's calls so far.
+// journal holds what has been read so far from a cluster's calls.
 type journal struct {
-	// run is which run of the simulator seq and running are of.
+	// run identifies the simulator run that seq and running belong to.
 	run       int
 	seq, term uint64
-	// running are the units that were started and not ended.
+	// running marks the units that were started and not deleted.
 	running map[string]bool
 }
 
-// of makes it the journal of a run. A simulator that was killed forgot its calls and counts from 1
-// again, and a unit that it ended unseen may be started again with the same id.
+// of switches the journal to the given run. A simulator that was killed has forgotten its calls and
+// counts from 1 again. A unit whose deletion was never seen may then be started again with the same
+// id.
 func (j *journal) of(run int) {
 	if j.run != run {
 		*j = journal{run: run, term: j.term}
 	}
 }
 
-// judgeJournals checks that no cluster heeded an older leader after a newer one, nor
-// started a unit twice.
+// judgeJournals checks that no cluster obeyed an older leader after a newer one, or started a unit
+// twice.
 func (l *load) judgeJournals(ctx context.Context) error {
 	var err error
 	for _, s := range l.cluster.sims {

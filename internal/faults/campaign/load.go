@@ -14,17 +14,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// How many clients of each kind there are.
+// The number of clients of each kind.
 const (
 	registerClients   = 6
 	writerClients     = 6
 	deploymentClients = 3
 )
 
-// load is what clients do to a control plane, and what they know of it.
+// load is the clients of a control plane, and what they know about its state.
 type load struct {
 	cluster *cluster
-	// open lets clients begin an operation; the judge closes it for calm.
+	// open lets clients start an operation. The judge locks it during calm periods.
 	open sync.RWMutex
 	stop context.CancelFunc
 
@@ -32,12 +32,12 @@ type load struct {
 	writers     []*writer
 	deployments []*deployer
 	watchers    []*watcher
-	// operations are those that ended with a known outcome.
+	// operations counts the operations that ended with a known outcome.
 	operations atomic.Int64
 	running    sync.WaitGroup
 }
 
-// startLoad starts all clients; close ends them.
+// startLoad starts all clients; close stops them.
 func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 	ctx, stop := context.WithCancel(ctx)
 	l := &load{cluster: c, stop: stop, registers: newRegisters()}
@@ -72,7 +72,7 @@ func startLoad(ctx context.Context, c *cluster, seed uint64) (*load, error) {
 	return l, nil
 }
 
-// prepare writes what deployments refer to, and returns the index of that.
+// prepare writes the documents that deployments refer to, and returns the index of the write.
 func (l *load) prepare(ctx context.Context) (index uint64, err error) {
 	s := l.cluster.servers[0]
 	err = until(ctx, readyLimit, "the first write", func() error {
@@ -91,13 +91,13 @@ func (l *load) close() {
 	l.running.Wait()
 }
 
-// packageOf is a package with one class and one function.
+// packageOf returns a package with one class and one function.
 func packageOf(name, version string) string {
 	return fmt.Sprintf(`{"name":%q,"version":%q,"classes":[{"key":"A","function_bindings":[{"name":"f","function_key":"A.f","access_modifier":"PUBLIC","stateless":true}]}],"functions":[{"key":"A.f"}]}`, name, version)
 }
 
-// insist sends a write to one server after the other until one gives an answer that is
-// for good. It goes on after ctx's end: only then is it known what must be there.
+// insist sends a write to one server after another until one gives a final response. It continues
+// even after ctx ends, because only a final response shows what the state must contain.
 func (l *load) insist(ctx context.Context, random *rand.Rand, method, path, key, body string) (answer, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), insistLimit)
 	defer cancel()

@@ -15,12 +15,12 @@ import (
 // process is one run of the program on a host.
 type process struct {
 	cmd *exec.Cmd
-	// done is closed when it has ended, with code.
+	// done is closed when the process has exited. code is then its exit code.
 	done chan struct{}
 	code int
 }
 
-// launch starts the program on a host. What it prints is added to a file.
+// launch starts the program on a host, and appends its output to a file.
 func launch(h *fabric.Host, program, log string, env []string, args ...string) (*process, error) {
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func launch(h *fabric.Host, program, log string, env []string, args ...string) (
 		return nil, errors.Join(err, out.Close())
 	}
 	go func() { // Ends with the process.
-		_ = p.cmd.Wait() // Its exit code says all.
+		_ = p.cmd.Wait() // The exit code is all that matters.
 		_ = out.Close()
 		p.code = p.cmd.ProcessState.ExitCode()
 		close(p.done)
@@ -44,7 +44,7 @@ func launch(h *fabric.Host, program, log string, env []string, args ...string) (
 	return p, nil
 }
 
-// signal sends a signal; nothing happens when the process has ended.
+// signal sends a signal. It does nothing if the process has exited.
 func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) }
 
 func (p *process) runs() bool {

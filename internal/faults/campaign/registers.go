@@ -18,17 +18,17 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// operationsPerRegister is after how many operations clients go on to other registers:
-// the time for a check grows faster than a register's history.
+// operationsPerRegister is the number of operations after which clients move to other registers,
+// because the time for a check grows faster than a register's history.
 const operationsPerRegister = 120
 
-// registers are packages that clients write and read at random: one order must explain
-// what they saw.
+// registers are packages that clients write and read at random. A single order of operations must
+// explain all results.
 type registers struct {
 	start time.Time
 
 	mu sync.Mutex // guards what follows
-	// history is what was not judged yet.
+	// history holds the operations that have not been checked yet.
 	history []porcupine.Operation
 	begun   int
 	clients int
@@ -38,7 +38,7 @@ func newRegisters() *registers { return &registers{start: time.Now(), clients: r
 
 func (r *registers) now() int64 { return int64(time.Since(r.start)) }
 
-// register picks one of those that are in use.
+// register picks one of the registers in use.
 func (r *registers) register(random *rand.Rand) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,8 +52,8 @@ func (r *registers) add(op porcupine.Operation) {
 	r.history = append(r.history, op)
 }
 
-// client reads and writes until ctx ends, each time at any server. It never sends a write
-// again: whether that was made is for the judge to find out.
+// client reads and writes until ctx ends, each time at a random server. It never retries a write;
+// the judge works out whether the write took effect.
 func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Rand) {
 	number := id
 	for n := 0; ctx.Err() == nil; n++ {
@@ -65,7 +65,7 @@ func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Ra
 				pauseFor(ctx, random)
 			}
 		} else if known := r.write(ctx, l, s, number, name, fmt.Sprintf("%d-%d", id, n)); !known {
-			// A client of unknown outcome goes on as another one.
+			// After an unknown outcome, the client continues under a new id.
 			r.mu.Lock()
 			number = r.clients
 			r.clients++
@@ -75,7 +75,7 @@ func (r *registers) client(ctx context.Context, l *load, id int, random *rand.Ra
 	}
 }
 
-// read notes what a read saw; it says nothing when it failed.
+// read records the result of a read, unless the read failed.
 func (r *registers) read(ctx context.Context, l *load, s *server, client int, name string) bool {
 	begun := r.now()
 	a, err := l.cluster.get(ctx, s, "/api/v1/packages/"+name)
@@ -94,7 +94,7 @@ func (r *registers) read(ctx context.Context, l *load, s *server, client int, na
 	return true
 }
 
-// write notes a write, and says whether its outcome is known.
+// write records a write, and reports whether its outcome is known.
 func (r *registers) write(ctx context.Context, l *load, s *server, client int, name, value string) bool {
 	op := porcupine.Operation{ClientId: client, Input: storagetest.RegisterOperation{Key: name, Value: value}, Call: r.now(), Output: ""}
 	a, err := l.cluster.send(ctx, s, http.MethodPut, "/api/v1/packages/"+name, "", packageOf(name, value))
@@ -113,13 +113,13 @@ func (r *registers) write(ctx context.Context, l *load, s *server, client int, n
 	return true
 }
 
-// judge looks for an order that explains the history, and forgets it. No operation may be
-// under way.
+// judge searches for an order that explains the history, and then clears the history. No operation
+// may be in progress.
 func (r *registers) judge(dir string) error {
 	r.mu.Lock()
 	history := r.history
 	r.history = nil
-	// Nobody comes back to a register that was judged.
+	// A register that has been checked is never used again.
 	r.begun += 4 * operationsPerRegister
 	r.mu.Unlock()
 	switch result, info := porcupine.CheckOperationsVerbose(storagetest.Registers, history, judgeLimit); result {
@@ -136,7 +136,7 @@ func (r *registers) judge(dir string) error {
 	}
 }
 
-// pauseFor keeps a client from hammering a server that is not there.
+// pauseFor keeps a client from hammering a server that is down.
 func pauseFor(ctx context.Context, random *rand.Rand) {
 	timer := time.NewTimer(time.Duration(5+random.IntN(20)) * time.Millisecond)
 	defer timer.Stop()

@@ -18,25 +18,23 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Options are those of a round.
+// Options configure a round.
 type Options struct {
-	// Dir is an empty folder for what the round writes.
+	// Dir is an empty directory for the round's files.
 	Dir string
 	// Program was built by the package instrument, with these failpoints.
 	Program    string
 	Failpoints []string
-	// Earlier is the program of an earlier release, from which the round is upgraded; ""
-	// is none.
+	// Earlier is the program of an earlier release to upgrade from, or "" for none.
 	Earlier string
-	// Etcd is the program of an etcd that is to have the documents; "" is none.
+	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
 	Etcd string
-	// Seed decides what happens; the same faults strike again with it, though never at
-	// the same moment to the microsecond.
+	// Seed determines the faults. The same seed gives the same faults, though never with exactly
+	// the same timing.
 	Seed uint64
-	// Duration is how long faults strike, with the calm between them.
+	// Duration is how long faults are injected, including the calm periods between them.
 	Duration time.Duration
-	// Only are the names of the kinds of faults that may strike; none means all. Without
-	// are those that may not.
+	// Only lists the allowed kinds of faults; empty means all. Without lists the excluded kinds.
 	Only, Without []string
 	Log           *slog.Logger
 }
@@ -45,12 +43,12 @@ type Options struct {
 type Result struct {
 	// Struck counts faults by kind.
 	Struck map[string]int
-	// Operations are those of clients that were checked, Calms how often all was.
+	// Operations counts the client operations that were checked, and Calms the full checks.
 	Operations int64
 	Calms      int
 }
 
-// Add counts what another round did.
+// Add adds the result of another round.
 func (r *Result) Add(other Result) {
 	for kind, count := range other.Struck {
 		r.Struck[kind] += count
@@ -67,8 +65,8 @@ func (r Result) String() string {
 	return fmt.Sprintf("%d faults of %d kinds, %d operations checked, all as it should be %d times", faults, len(r.Struck), r.Operations, r.Calms)
 }
 
-// leastOperations is how many operations a second of a round must have on average, to
-// show anything.
+// leastOperations is the minimum average number of operations per second for a round to be
+// conclusive.
 const leastOperations = 20
 
 // round is one control plane under fire.
@@ -78,18 +76,18 @@ type round struct {
 	load   *load
 	random *rand.Rand
 	result Result
-	// sacrificed is set when a server lost what it had, which only one may between two
-	// calms.
+	// sacrificed is set when a server has lost its data. That may happen to only one server between
+	// two calm periods.
 	sacrificed bool
 	// copied is the server whose disk was copied.
 	copied *server
-	// twinned is set while the spare machine takes itself for a server.
+	// twinned is set while the spare machine runs under the identity of a server.
 	twinned bool
 }
 
 func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 77)) }
 
-// Run runs one round. An error says what was promised and not kept.
+// Run runs one round. An error describes the guarantee that was violated.
 func Run(ctx context.Context, o Options) (result Result, err error) {
 	r := &round{Options: o, random: newRandom(o.Seed), result: Result{Struck: map[string]int{}}}
 	form := randomShape(r.random)
@@ -130,7 +128,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	return r.result, nil
 }
 
-// trouble has faults strike, up to three at a time, one group after the other.
+// trouble injects faults in consecutive groups of up to three.
 func (r *round) trouble(ctx context.Context) error {
 	for range 3 + r.random.IntN(4) {
 		var names []string
@@ -144,7 +142,7 @@ func (r *round) trouble(ctx context.Context) error {
 				break
 			}
 			if end == nil {
-				continue // It found nothing to strike.
+				continue // The fault found no target.
 			}
 			r.result.Struck[kind.name]++
 			names = append(names, kind.name)
@@ -185,7 +183,7 @@ func (r *round) pick() kind {
 	return possible[r.random.IntN(len(possible))]
 }
 
-// calm ends all faults and judges.
+// calm ends all faults and checks the guarantees.
 func (r *round) calm(ctx context.Context) error {
 	begun := time.Now()
 	if err := r.heal(); err != nil {
@@ -203,7 +201,7 @@ func (r *round) calm(ctx context.Context) error {
 	return nil
 }
 
-// keep copies the servers' files beside their logs: their disks end with the round.
+// keep copies the servers' files next to their logs, because their disks disappear with the round.
 func (r *round) keep() error {
 	var err error
 	for _, s := range r.servers {

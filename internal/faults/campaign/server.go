@@ -17,11 +17,11 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// restartPause is how soon a server that ended is started again, as by a supervisor.
+// restartPause is the delay before a server that exited is restarted, as a supervisor would.
 const restartPause = 300 * time.Millisecond
 
-// server is one node of the control plane, on a host and a disk of its own. It is started
-// again whenever it ends, unless somebody holds it.
+// server is one node of the control plane, with its own host and disk. It is restarted whenever it
+// exits, unless it is being held.
 type server struct {
 	name  string
 	host  *fabric.Host
@@ -34,14 +34,14 @@ type server struct {
 	// program may change from one start to the next.
 	program string
 	process *process
-	// held counts who keeps it from being started.
+	// held counts the holds that keep it from starting.
 	held int
-	// mended: an operator does what the server asks for.
+	// mended is true if a simulated operator follows the server's instructions.
 	mended bool
 	wake   chan struct{}
 }
 
-// tend starts the server again and again until ctx ends, and then ends it.
+// tend keeps restarting the server until ctx ends, and then stops it.
 func (s *server) tend(ctx context.Context) error {
 	for {
 		p, err := s.start(ctx)
@@ -60,13 +60,13 @@ func (s *server) tend(ctx context.Context) error {
 	}
 }
 
-// start starts the process as soon as nobody holds the server.
+// start starts the process as soon as the server is no longer held.
 func (s *server) start(ctx context.Context) (*process, error) {
 	for {
 		s.mu.Lock()
 		if s.held == 0 {
 			defer s.mu.Unlock()
-			// Whoever holds the server waits for the operator as well.
+			// A caller that holds the server also waits for the operator.
 			if err := s.mend(); err != nil {
 				return nil, err
 			}
@@ -87,7 +87,7 @@ func (s *server) start(ctx context.Context) (*process, error) {
 	}
 }
 
-// running is the process, when there is one.
+// running returns the process, if there is one.
 func (s *server) running() *process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,14 +97,14 @@ func (s *server) running() *process {
 	return s.process
 }
 
-// kill ends the process at once and waits until it is gone.
+// kill kills the process and waits until it has exited.
 func (s *server) kill() {
 	p := s.running()
 	if p == nil {
 		return
 	}
 	p.signal(syscall.SIGKILL)
-	// Who waits for a disk that hangs cannot die.
+	// A process that is blocked on a hanging disk cannot die.
 	s.disk.Heal()
 	<-p.done
 }
@@ -134,8 +134,8 @@ func (s *server) setClock(by time.Duration) error {
 	return os.Rename(next, s.clock)
 }
 
-// dataDir is the server's directory as it sees it itself.
+// dataDir returns the server's data directory, as the server sees it.
 func (s *server) dataDir() string { return filepath.Join(s.disk.Dir, "data") }
 
-// address is where the server is reached.
+// address returns the server's address with the given port.
 func (s *server) address(port int) string { return fmt.Sprintf("%s:%d", s.host.Addr, port) }

@@ -27,7 +27,7 @@ const (
 	simControlPort    = 8090
 )
 
-// sim is a simulated cluster on a host of its own, started again whenever it ends.
+// sim is a simulated cluster on its own host. It is restarted whenever it exits.
 type sim struct {
 	name, program, dir string
 	protocol           model.ClusterProtocol
@@ -37,7 +37,7 @@ type sim struct {
 
 	mu      sync.Mutex // guards process and started
 	process *process
-	started int // how often
+	started int // number of starts
 }
 
 // simCall is an entry of a simulated cluster's journal.
@@ -66,7 +66,7 @@ func (c *cluster) addSim(i int) error {
 
 func (s *sim) address(port int) string { return fmt.Sprintf("%s:%d", s.host.Addr, port) }
 
-// url is where the control plane finds the CRM.
+// url returns the URL at which the control plane reaches the CRM.
 func (s *sim) url() string {
 	if s.protocol == model.ProtocolGRPC {
 		return "http://" + s.address(simGRPCPort)
@@ -101,7 +101,7 @@ func (s *sim) tend(ctx context.Context) error {
 	}
 }
 
-// runs is how many runs there were, the present one included.
+// runs returns the number of runs, including the current one.
 func (s *sim) runs() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,7 +116,7 @@ func (s *sim) signal(sig syscall.Signal) {
 	}
 }
 
-// control speaks to the simulator itself, whatever its faults.
+// control calls the simulator itself, which simulated faults do not affect.
 func (s *sim) control(ctx context.Context, client *http.Client, method, path, body string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

@@ -17,15 +17,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What happens to whole directories. Each costs a server what it has, so only one server
-// suffers one of them between two calms.
+// Faults that affect whole directories. Each makes a server lose its data, so only one server
+// suffers one of them between two calm periods.
 var copyKinds = []kind{
 	{"disk-lost", "a server comes back with an empty disk", sacrificing(func(_ context.Context, _ *round, s *server) error {
 		return s.disk.Wipe()
 	})},
 	{"disk-yesterday", "a server comes back with an old copy of its disk", func(ctx context.Context, r *round) (func() error, error) {
 		if r.copied == nil {
-			// The first time the copy is made.
+			// The first time, just make the copy.
 			s := anyone(ctx, r)
 			release := s.hold()
 			defer release()
@@ -45,7 +45,7 @@ var copyKinds = []kind{
 
 func (r *round) copyDir() string { return filepath.Join(r.Dir, "copy") }
 
-// sacrificing does something to the disk of a stopped server.
+// sacrificing applies a change to the disk of a stopped server.
 func sacrificing(do func(context.Context, *round, *server) error) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		if r.sacrificed {
@@ -54,7 +54,7 @@ func sacrificing(do func(context.Context, *round, *server) error) func(context.C
 		r.sacrificed = true
 		s := anyone(ctx, r)
 		if r.copied != nil {
-			s = r.copied // Its copy is of no use afterwards, whatever happens to it.
+			s = r.copied // Whatever happens to this server, its copy is useless afterwards.
 		}
 		release := s.hold()
 		s.kill()
@@ -100,17 +100,17 @@ func flipBit(r *round, dir string) error {
 	return err
 }
 
-// remedy is the command that a server names which cannot start.
+// remedy matches the command that a server suggests when it cannot start.
 var remedy = regexp.MustCompile(`oprc-pm (cluster re[a-z]+) --data-dir (\S+)$`)
 
-// mendable says whether an operator does what a server asks for when it ends.
+// mendable sets whether an operator follows the server's instructions when it exits.
 func (s *server) mendable(is bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mended = is
 }
 
-// mend does what the server asked for with its last words. The caller holds mu.
+// mend runs the command that the server suggested before it exited. The caller holds mu.
 func (s *server) mend() error {
 	if !s.mended {
 		return nil
@@ -133,13 +133,14 @@ func (s *server) mend() error {
 	return nil
 }
 
-// twins are machines that take themselves for a server that there is already.
+// twinKinds are faults in which a second machine runs under the identity of an existing server.
 var twinKinds = []kind{
 	{"twin", "a copy of a server's disk runs beside it", func(ctx context.Context, r *round) (func() error, error) {
 		if r.twinned || r.sacrificed {
 			return nil, nil
 		}
-		// The copy may be the one that stays, and what it hears is lost with it.
+		// The copy may be the one that stays a member, and the entries that it receives are lost
+		// with it.
 		r.sacrificed = true
 		s := anyone(ctx, r)
 		if r.copied != nil {
@@ -162,12 +163,12 @@ var twinKinds = []kind{
 	}},
 }
 
-// runTwin starts the program on the spare machine as if that were s.
+// runTwin starts the program on the spare machine, under the identity of s.
 func (r *round) runTwin(s *server) (end func() error, err error) {
 	args := make([]string, len(s.args))
 	for i, arg := range s.args {
 		arg = strings.ReplaceAll(arg, s.dataDir(), r.twin.dataDir())
-		if !strings.Contains(arg, ",") { // The list of all stays.
+		if !strings.Contains(arg, ",") { // Keep the list of all servers unchanged.
 			arg = strings.ReplaceAll(arg, s.host.Addr.String(), r.twin.host.Addr.String())
 		}
 		args[i] = arg
@@ -185,9 +186,9 @@ func (r *round) runTwin(s *server) (end func() error, err error) {
 	}, nil
 }
 
-// dismissTwin does what the alarm about a lost voter asks of an operator, where that is the
-// spare machine: it became a voter while the server whose name it had was down for longer
-// than it takes, and both are members then. As anything less it must go by itself.
+// dismissTwin follows the instructions of the alarm about a lost voter, if that voter is the spare
+// machine. The spare machine becomes a voter if the server whose name it used is down long enough,
+// and both are members afterwards. If it is not a voter, it must be removed automatically.
 func (c *cluster) dismissTwin(ctx context.Context, members []storage.Member) error {
 	for _, m := range members {
 		if !m.Voter || m.Alive || !strings.HasPrefix(m.ClusterAddr, c.twin.host.Addr.String()+":") {

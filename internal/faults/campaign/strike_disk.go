@@ -15,10 +15,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/faults/disk"
 )
 
-// bootID is where a process sees that the machine was started anew.
+// bootID is the file that shows a process that the machine has rebooted.
 const bootID = "/proc/sys/kernel/random/boot_id"
 
-// changes are the operations that change what a disk holds.
+// changes are the operations that modify a disk.
 var changes = []disk.Op{disk.Write, disk.Sync, disk.Create, disk.Rename, disk.Remove, disk.Resize}
 
 var diskKinds = []kind{
@@ -64,7 +64,7 @@ var diskKinds = []kind{
 	}},
 }
 
-// lasting is a fault of a disk that goes on until it ends.
+// lasting returns a disk fault that persists until it is ended.
 func lasting(who choice, f disk.Fault) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := who(ctx, r)
@@ -73,7 +73,7 @@ func lasting(who choice, f disk.Fault) func(context.Context, *round) (func() err
 	}
 }
 
-// failing has an operation answer with an error, after some that succeed.
+// failing makes an operation fail with an error, after a few successful ones.
 func failing(op disk.Op, errno syscall.Errno, once bool) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := anyone(ctx, r)
@@ -82,7 +82,7 @@ func failing(op disk.Op, errno syscall.Errno, once bool) func(context.Context, *
 	}
 }
 
-// dying kills a server in the middle of an operation, after some of them.
+// dying kills a server in the middle of an operation, after a few successful ones.
 func dying(op disk.Op, most int) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := anyone(ctx, r)
@@ -95,7 +95,7 @@ func dying(op disk.Op, most int) func(context.Context, *round) (func() error, er
 	}
 }
 
-// losePower ends servers with all that their disks had not been told to keep.
+// losePower kills servers, and discards the unsynced data on their disks.
 func (r *round) losePower(servers ...*server) (end func() error, err error) {
 	var release []func()
 	for _, s := range servers {
@@ -123,7 +123,7 @@ func (r *round) losePower(servers ...*server) (end func() error, err error) {
 	}, nil
 }
 
-// boot gives a host the look of a machine that was started anew.
+// boot makes a host look as if it had rebooted.
 func (r *round) boot(s *server) error {
 	file, err := os.CreateTemp(r.Dir, s.name+".boot-")
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/faults/fabric"
 )
 
-// etcdMembers is how many there are where the documents are in an etcd.
+// etcdMembers is the number of etcd members, if etcd stores the documents.
 const etcdMembers = 3
 
-// etcdKinds strike the members of that etcd.
+// etcdKinds are the faults for the members of that etcd.
 var (
 	etcdKinds = []kind{
 		{"etcd-kill", "a member of etcd is killed", func(_ context.Context, r *round) (func() error, error) {
@@ -65,7 +65,7 @@ var (
 
 func (r *round) anyMember() *server { return r.etcd[r.random.IntN(len(r.etcd))] }
 
-// around changes the links between a host and some others, both ways.
+// around changes the links between a host and some other hosts, in both directions.
 func (r *round) around(s *server, others []*server, l fabric.Link) (end func() error) {
 	set := func(l fabric.Link) {
 		for _, other := range others {
@@ -79,7 +79,7 @@ func (r *round) around(s *server, others []*server, l fabric.Link) (end func() e
 	return func() error { set(fabric.Link{}); return nil }
 }
 
-// addEtcd makes the members of an etcd, and returns where clients find them.
+// addEtcd creates the members of an etcd, and returns their client endpoints.
 func (c *cluster) addEtcd(program string) (endpoints []string, err error) {
 	var members []string
 	for i := range etcdMembers {

@@ -91,7 +91,7 @@ var networkKinds = []kind{
 
 func everywhere(from, to int) bool { return true }
 
-// links changes those between servers that match.
+// links changes the links between the servers that match.
 func (r *round) links(match func(from, to int) bool, l fabric.Link) (end func() error) {
 	set := func(l fabric.Link) {
 		for i, from := range r.servers {
@@ -106,7 +106,7 @@ func (r *round) links(match func(from, to int) bool, l fabric.Link) (end func() 
 	return func() error { set(fabric.Link{}); return nil }
 }
 
-// between changes the links from a server to all others, and those to it.
+// between changes the links from a server to all other servers, and the links back.
 func (r *round) between(s *server, out, in fabric.Link) (end func() error) {
 	set := func(out, in fabric.Link) {
 		for _, other := range r.servers {

@@ -31,13 +31,13 @@ var platformKinds = []kind{
 
 func (r *round) anySim() *sim { return r.sims[r.random.IntN(len(r.sims))] }
 
-// misbehaving has the simulator itself behave badly.
+// misbehaving makes the simulator itself misbehave.
 func misbehaving(faults string) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
 		s := r.anySim()
 		set := func(ctx context.Context, faults string) error {
 			return until(ctx, readyLimit, s.name+" is spoken to", func() error {
-				s.signal(syscall.SIGCONT) // it may hang by another fault, which ends with this one
+				s.signal(syscall.SIGCONT) // another fault may have paused it; that fault ends with this one
 				return s.control(ctx, r.http, http.MethodPut, "/sim/faults", faults, nil)
 			})
 		}

@@ -50,7 +50,7 @@ var pointKinds = []kind{
 	}},
 }
 
-// point picks a failpoint; "" when the program has none.
+// point picks a failpoint, or returns "" if the program has none.
 func (r *round) point() string {
 	if len(r.Failpoints) == 0 {
 		return ""
@@ -58,7 +58,7 @@ func (r *round) point() string {
 	return r.Failpoints[r.random.IntN(len(r.Failpoints))]
 }
 
-// askPoint speaks to the failpoints of a server, past its network.
+// askPoint calls a server's failpoint API, bypassing its network.
 func (s *server) askPoint(ctx context.Context, method, path, body string) (string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -87,7 +87,7 @@ func (s *server) clearPoint(point string) {
 	s.askPoint(context.Background(), http.MethodDelete, point, "")
 }
 
-// atPoint says whether the server has come to a failpoint where it stays.
+// atPoint reports whether the server has reached a failpoint that blocks it.
 func (s *server) atPoint(ctx context.Context, point string) bool {
 	count, ok := s.askPoint(ctx, http.MethodGet, point+"/count", "")
 	return ok && count != "0"

@@ -65,7 +65,7 @@ func stopped(who choice) func(context.Context, *round) (func() error, error) {
 		if p := s.running(); p != nil {
 			p.signal(syscall.SIGTERM)
 		}
-		// It may take longer than the fault: then it is started when it has ended.
+		// The shutdown may outlast the fault. The server then restarts once it has exited.
 		return func() error { release(); return nil }, nil
 	}
 }
@@ -97,7 +97,7 @@ func slowed(ctx context.Context, s *server) (end func() error) {
 	})
 }
 
-// meanwhile does something until the fault ends.
+// meanwhile runs f until the fault ends.
 func meanwhile(ctx context.Context, f func(context.Context)) (end func() error) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

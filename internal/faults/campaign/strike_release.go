@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// releaseKinds strike while servers run two releases. The earlier one stays as it was, so
-// it meets only what it survives.
+// releaseKinds are the faults for servers that run two releases. The earlier release cannot be
+// fixed, so it gets only faults that it survives.
 var (
 	releaseKinds = []kind{
 		{"upgrade", "a server is upgraded", func(_ context.Context, r *round) (func() error, error) {
@@ -16,7 +16,7 @@ var (
 		}},
 		{"step-back", "a server goes back to the earlier release", func(_ context.Context, r *round) (func() error, error) {
 			if len(r.running(r.Earlier)) == 0 {
-				return nil, nil // The last upgrade is for good.
+				return nil, nil // The last upgrade is permanent.
 			}
 			return r.change(r.Program, r.Earlier), nil
 		}},
@@ -24,7 +24,7 @@ var (
 	kindsForReleases = slices.Concat(releaseKinds, releaseKinds, processKinds, networkKinds, platformKinds)
 )
 
-// running are the servers that run a program.
+// running returns the servers that run the given program.
 func (r *round) running(program string) []*server {
 	return slices.DeleteFunc(slices.Clone(r.servers), func(s *server) bool {
 		s.mu.Lock()
@@ -33,7 +33,7 @@ func (r *round) running(program string) []*server {
 	})
 }
 
-// change has a server go on with another program.
+// change restarts a server with another program.
 func (r *round) change(from, to string) (end func() error) {
 	servers := r.running(from)
 	if len(servers) == 0 {
@@ -48,7 +48,7 @@ func (r *round) change(from, to string) (end func() error) {
 	return func() error { release(); return nil }
 }
 
-// upgradeAll has all servers run the present release, for good.
+// upgradeAll permanently upgrades all servers to the current release.
 func (r *round) upgradeAll() {
 	for len(r.running(r.Earlier)) > 0 {
 		_ = r.change(r.Earlier, r.Program)() // It cannot fail.

@@ -17,21 +17,21 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// watcher follows all changes of packages across servers and faults, and keeps them until
-// they are judged.
+// watcher follows all changes to packages, across servers and faults, and keeps them until they are
+// checked.
 type watcher struct {
 	client *client.Client
 	id     int
-	// since is where it begins.
+	// since is the index that it starts from.
 	since uint64
 
 	mu sync.Mutex // guards what follows
-	// seen are the changes in the order in which they came.
+	// seen holds the changes in order of arrival.
 	seen []seen
-	// anew counts how often it had to begin again, because a server did not keep what
-	// came next: it was told so, which is no gap.
+	// anew counts how often it had to start over because a server no longer had the next changes.
+	// The server reported that, so it does not count as a gap.
 	anew int
-	// whole is false until the next judgement then.
+	// whole is false from then until the next check.
 	whole bool
 	err   error
 }
@@ -44,7 +44,7 @@ type seen struct {
 func newWatcher(c *cluster, id int, since uint64) (*watcher, error) {
 	cfg := client.DefaultConfig()
 	cfg.Servers = nil
-	// Each has another server to begin with.
+	// Each watcher starts with a different server.
 	for i := range c.servers {
 		cfg.Servers = append(cfg.Servers, "http://"+c.servers[(id+i)%len(c.servers)].address(apiPort))
 	}
@@ -77,7 +77,7 @@ func (w *watcher) run(ctx context.Context) {
 	}
 }
 
-// lost notes why a stream ended, and returns where to begin again.
+// lost records why a stream ended, and returns the index to resume from.
 func (w *watcher) lost(err error) (since uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -91,7 +91,7 @@ func (w *watcher) lost(err error) (since uint64) {
 	return 0
 }
 
-// reached says whether a change was seen.
+// reached returns an error unless a change has been seen.
 func (w *watcher) reached(name string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -104,8 +104,8 @@ func (w *watcher) reached(name string) error {
 	return nil
 }
 
-// judge checks that the changes came in order, and each of the writes once; what was seen
-// is forgotten.
+// judge checks that the changes arrived in order, and that each write arrived exactly once. It then
+// clears the changes.
 func (w *watcher) judge(writes []made) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

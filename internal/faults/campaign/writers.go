@@ -11,8 +11,8 @@ import (
 	"strconv"
 )
 
-// writer creates packages and rewrites one of its own, one write at a time, each sent
-// again until it is acknowledged. It knows exactly what must be there.
+// writer creates packages, and rewrites one package of its own. It sends one write at a time and
+// retries it until it is acknowledged, so it knows exactly what the state must contain.
 type writer struct {
 	load   *load
 	id     int
@@ -20,8 +20,8 @@ type writer struct {
 
 	sent     int
 	rewrites int
-	// created are the acknowledged creates, made all acknowledged writes by index that
-	// no watcher was asked for yet.
+	// created holds the acknowledged creates. made holds, by index, all acknowledged writes that
+	// have not yet been checked against the watchers.
 	created []string
 	made    []made
 	last    *request
@@ -42,7 +42,7 @@ type request struct {
 
 func (w *writer) rewritten() string { return fmt.Sprintf("rewritten-%d", w.id) }
 
-// run writes until ctx ends; the write under way is finished.
+// run writes until ctx ends, and finishes the write in progress.
 func (w *writer) run(ctx context.Context) {
 	for n := 0; ctx.Err() == nil && len(w.faults) == 0; n++ {
 		w.load.open.RLock()
@@ -70,7 +70,7 @@ func (w *writer) rewrite(ctx context.Context) bool {
 	return true
 }
 
-// write has a write acknowledged.
+// write sends a write until it is acknowledged.
 func (w *writer) write(ctx context.Context, method, path, name, version string) bool {
 	w.sent++
 	r := &request{method: method, path: path, key: fmt.Sprintf("w%d-%d", w.id, w.sent), body: packageOf(name, version)}
@@ -88,11 +88,11 @@ func (w *writer) write(ctx context.Context, method, path, name, version string) 
 	return true
 }
 
-// repeat sends an acknowledged write once more: it must answer what it answered, and
-// change nothing.
+// repeat resends an acknowledged write. The response must be the same as before, and nothing may
+// change.
 func (w *writer) repeat(ctx context.Context) {
 	before := w.last
-	// Another write in between: repeating before would undo it.
+	// Make another write in between, which would be undone if before were applied again.
 	if before == nil || !w.rewrite(ctx) {
 		return
 	}
@@ -105,14 +105,14 @@ func (w *writer) repeat(ctx context.Context) {
 	}
 }
 
-// storedPackage is what a server says of a package.
+// storedPackage is a package as a server returns it.
 type storedPackage struct {
 	Name       string `json:"name"`
 	Version    string `json:"version"`
 	Generation int    `json:"generation"`
 }
 
-// judge compares what a server holds with what must be there.
+// judge compares a server's packages with the expected ones.
 func (w *writer) judge(packages map[string]storedPackage) error {
 	var err error
 	for _, name := range w.created {
