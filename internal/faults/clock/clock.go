@@ -1,5 +1,5 @@
-// Package clock is the wall clock of a program that was built for faults: as wrong as a
-// file says. Time that has passed is measured right, as it is where somebody sets a clock.
+// Package clock is the wall clock of a program that was built for fault tests. A file sets its
+// offset. Elapsed time is still measured correctly, just as when a real clock is set.
 package clock
 
 import (
@@ -10,11 +10,11 @@ import (
 	"unsafe"
 )
 
-// Variable names the file, in the environment. It holds a duration and is read again and
-// again. Without it the clock is right.
+// Variable is the environment variable that names the file. The file holds a duration, and is
+// reread continually. Without it, the clock is correct.
 const Variable = "OPRC_FAULTS_CLOCK"
 
-// shift is by how many seconds the clock is wrong.
+// shift is the clock's offset in seconds.
 var shift atomic.Int64
 
 func init() {
@@ -31,24 +31,24 @@ func init() {
 func follow(path string) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return // Nobody has turned the clock yet.
+		return // The clock has not been shifted yet.
 	}
 	if by, err := time.ParseDuration(strings.TrimSpace(string(text))); err == nil {
 		shift.Store(int64(by / time.Second))
 	}
 }
 
-// Now is time.Now by the wrong clock.
+// Now is time.Now on the shifted clock.
 func Now() time.Time {
 	now := time.Now()
-	// The first word of a time that was just read has the seconds of the wall clock above
-	// 30 bits of nanoseconds; the steady clock's reading is in the second.
+	// In a time that was just read, the first word holds the wall clock's seconds above 30 bits of
+	// nanoseconds. The monotonic reading is in the second word.
 	*(*uint64)(unsafe.Pointer(&now)) += uint64(shift.Load()) << 30
 	return now
 }
 
-// Since is time.Since by the wrong clock.
+// Since is time.Since on the shifted clock.
 func Since(t time.Time) time.Duration { return Now().Sub(t) }
 
-// Until is time.Until by the wrong clock.
+// Until is time.Until on the shifted clock.
 func Until(t time.Time) time.Duration { return t.Sub(Now()) }
