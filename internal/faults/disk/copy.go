@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Copy copies a server's folder. Sockets stay behind: whoever listens makes them.
+// Copy copies a server's directory. It skips sockets, which the listening process creates.
 func Copy(to, from string) error { return os.CopyFS(to, files{os.DirFS(from)}) }
 
 // files is a file system without sockets.

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Disk is a disk of a given size, in memory, with a file system that suffers faults.
+// Disk is an in-memory disk of a given size, with a file system into which faults can be injected.
 type Disk struct {
-	// Dir is where its files are used.
+	// Dir is the mount point.
 	Dir string
 	// store holds the files themselves.
 	store  string
@@ -29,12 +29,12 @@ type Disk struct {
 	ops    map[Op]int
 	hits   int
 
-	// writing guards lost: one change at a time is made and noted.
+	// writing guards lost, so that changes are made and recorded one at a time.
 	writing sync.Mutex
 	lost    unsynced
 }
 
-// New makes a disk in an empty folder, which it creates.
+// New creates an empty directory and a disk in it.
 func New(dir string, bytes int64) (*Disk, error) {
 	d := &Disk{
 		Dir: filepath.Join(dir, "mounted"), store: filepath.Join(dir, "store"),
@@ -60,8 +60,8 @@ func New(dir string, bytes int64) (*Disk, error) {
 	return d, nil
 }
 
-// Data is the folder that holds the files, past all faults: to be looked at, and to be
-// changed while nobody uses the disk.
+// Data returns the directory that holds the files, bypassing all faults. It may be read at any
+// time, and changed while the disk is not in use.
 func (d *Disk) Data() string { return filepath.Join(d.store, "data") }
 
 func (d *Disk) mount() error {
@@ -83,10 +83,10 @@ func (d *Disk) mount() error {
 	return nil
 }
 
-// LosePower makes the files what they would be after a loss of power, and returns how
-// much was lost. Nobody may use the disk meanwhile.
+// LosePower puts the files in a state that a power loss could leave, and returns how much was lost.
+// The disk must not be in use meanwhile.
 func (d *Disk) LosePower(random *rand.Rand) (lost int, err error) {
-	// What the kernel remembers of the files goes with it.
+	// Unmounting also drops the kernel's cache of the files.
 	if err := d.server.Unmount(); err != nil {
 		return 0, fmt.Errorf("take the disk away: %w", err)
 	}
@@ -96,7 +96,7 @@ func (d *Disk) LosePower(random *rand.Rand) (lost int, err error) {
 	return lost, errors.Join(err, d.mount())
 }
 
-// Wipe removes all files for good.
+// Wipe removes all files permanently.
 func (d *Disk) Wipe() error {
 	entries, err := os.ReadDir(d.Dir)
 	for _, entry := range entries {
@@ -108,7 +108,7 @@ func (d *Disk) Wipe() error {
 	return errors.Join(err, d.lost.sync(0))
 }
 
-// Load puts the files of a folder on the disk, for good.
+// Load copies the files of a directory onto the disk, durably.
 func (d *Disk) Load(dir string) error {
 	if err := Copy(d.Dir, dir); err != nil {
 		return err
@@ -119,7 +119,7 @@ func (d *Disk) Load(dir string) error {
 	return d.lost.sync(0)
 }
 
-// Fill leaves only so many bytes free.
+// Fill fills the disk until only free bytes remain.
 func (d *Disk) Fill(free int64) error {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(d.store, &stat); err != nil {
@@ -137,13 +137,13 @@ func (d *Disk) Fill(free int64) error {
 	if err == nil {
 		err = unix.Fallocate(int(file.Fd()), 0, info.Size(), size)
 	}
-	if errors.Is(err, unix.ENOSPC) { // Somebody else was quicker.
+	if errors.Is(err, unix.ENOSPC) { // Another writer filled the disk first.
 		err = nil
 	}
 	return errors.Join(err, file.Close())
 }
 
-// Empty gives back the room that Fill took.
+// Empty frees the space that Fill used.
 func (d *Disk) Empty() error {
 	if err := os.Remove(d.ballast()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -153,8 +153,7 @@ func (d *Disk) Empty() error {
 
 func (d *Disk) ballast() string { return filepath.Join(d.store, "ballast") }
 
-// Close ends the disk, with all that is on it. The files behind it may be let go of a
-// moment later.
+// Close destroys the disk and its content. The underlying files may be released a moment later.
 func (d *Disk) Close() error {
 	d.Heal()
 	return errors.Join(d.server.Unmount(), unix.Unmount(d.store, unix.MNT_DETACH))

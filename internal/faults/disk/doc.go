@@ -1,7 +1,7 @@
-// Package disk is a disk that fails on demand: a file system over a folder, through which
-// a server's files go. It is slow, hangs, answers with errors, ends a process in the
-// middle of a write, and forgets what was not synced when the power goes.
+// Package disk is a disk that fails on demand: a file system on top of a directory, through which a
+// server accesses its files. It can be slow, hang, return errors, kill a process in the middle of a
+// write, and lose unsynced data in a power loss.
 //
-// What it remembers for that is what the kernel promises and no more: a file's bytes are
-// safe once the file was synced, and names once anything was synced after them.
+// It guarantees only what the kernel does: a file's bytes are safe once the file has been synced,
+// and a name is safe once anything has been synced after it.
 package disk

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Op is what a process does to a file.
+// Op is a file operation.
 type Op string
 
 // The operations that can fail.
@@ -22,31 +22,31 @@ const (
 	Resize Op = "resize"
 )
 
-// Fault is what happens to operations. It lasts until Heal.
+// Fault describes what happens to operations. It lasts until Heal.
 type Fault struct {
-	// Ops are those that it strikes; none means all of them.
+	// Ops lists the affected operations; empty means all.
 	Ops []Op
-	// Name is the pattern of the files that it strikes (see filepath.Match), by their
-	// last name; "" means all.
+	// Name is a pattern for the base names of the affected files (see filepath.Match); "" means
+	// all.
 	Name string
-	// Delay is how much longer they take.
+	// Delay is added to each operation.
 	Delay time.Duration
-	// Hang keeps them from ending.
+	// Hang makes the operations block.
 	Hang bool
-	// Err is their answer, when it is not 0.
+	// Err, if not 0, is the error that they return.
 	Err syscall.Errno
-	// Skip lets the first of them pass.
+	// Skip is the number of operations that pass before the fault applies.
 	Skip int
-	// Once ends the fault with the first operation that it struck.
+	// Once ends the fault after the first affected operation.
 	Once bool
-	// Torn has only the first half of a write reach the file.
+	// Torn lets only the first half of a write reach the file.
 	Torn bool
-	// Strike is called when an operation is struck, before anything else. The operation
-	// ends when it returns.
+	// Strike is called first for each affected operation. The operation does not finish until
+	// Strike returns.
 	Strike func(op Op, path string)
 }
 
-// struck finds the fault for an operation, and says when it ends.
+// struck returns the fault for an operation, and a channel that signals its end.
 func (d *Disk) struck(op Op, path string) (Fault, <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -82,7 +82,7 @@ func (f Fault) hits(op Op, path string) bool {
 	return len(f.Ops) == 0
 }
 
-// suffer lets an operation have its fault, and returns it with its error.
+// suffer applies an operation's fault, and returns the fault and its error.
 func (d *Disk) suffer(op Op, path string) (Fault, syscall.Errno) {
 	f, healed := d.struck(op, path)
 	if f.Strike != nil {
@@ -102,14 +102,14 @@ func (d *Disk) suffer(op Op, path string) (Fault, syscall.Errno) {
 	return f, f.Err
 }
 
-// Add has a fault strike from now on.
+// Add activates a fault.
 func (d *Disk) Add(f Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.faults = append(d.faults, f)
 }
 
-// Heal ends all faults; what hangs goes on.
+// Heal ends all faults, and resumes blocked operations.
 func (d *Disk) Heal() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,14 +118,14 @@ func (d *Disk) Heal() {
 	d.healed = make(chan struct{})
 }
 
-// Hits is how many operations were struck.
+// Hits returns the number of affected operations.
 func (d *Disk) Hits() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.hits
 }
 
-// Count is how many operations of a kind there were.
+// Count returns the number of operations of one kind.
 func (d *Disk) Count(op Op) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -19,7 +19,8 @@ type file struct {
 	path string
 }
 
-// PassthroughFd implements fs.FilePassthroughFder: everything goes through here.
+// PassthroughFd implements fs.FilePassthroughFder. It disables passthrough, so that all I/O goes
+// through this file.
 func (f *file) PassthroughFd() (int, bool) { return 0, false }
 
 // Read implements fs.FileReader.

@@ -9,13 +9,15 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 )
 
-// folder is an open folder. Its syncs make names safe, and suffer, as those of files do.
+// folder is an open directory. Syncing it makes names safe, and is subject to faults, as with
+// files.
 type folder struct {
 	folderStream
 	node *node
 }
 
-// folderStream is what the library's open folder can do, but for syncing it past the disk.
+// folderStream is the interface of the library's open directory, without its sync, which would
+// bypass the disk.
 type folderStream interface {
 	fs.FileReaddirenter
 	fs.FileSeekdirer

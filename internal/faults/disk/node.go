@@ -13,7 +13,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// node is a file or folder. What a loss of power could undo is noted before it is done.
+// node is a file or a directory. Any change that a power loss could undo is recorded before it is
+// made.
 type node struct {
 	fs.LoopbackNode
 	disk *Disk
@@ -24,7 +25,7 @@ func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
 	return &node{LoopbackNode: fs.LoopbackNode{RootData: n.RootData}, disk: n.disk}
 }
 
-// real is where the file is kept.
+// real returns the path at which the file is stored.
 func (n *node) real(names ...string) string {
 	return filepath.Join(append([]string{n.disk.Data(), n.Path(n.Root())}, names...)...)
 }
@@ -49,7 +50,8 @@ func (n *node) Create(ctx context.Context, name string, flags, mode uint32, out 
 	return inode, file, fuseFlags, errno
 }
 
-// readable lets a file that is to be written be read as well, for what it held.
+// readable adds read access to a file that is opened for writing, so that its old content can be
+// saved.
 func readable(flags uint32) uint32 {
 	if flags&syscall.O_ACCMODE == syscall.O_WRONLY {
 		flags = flags&^syscall.O_ACCMODE | syscall.O_RDWR
@@ -77,7 +79,7 @@ func (d *Disk) file(path string, flags uint32) (fs.FileHandle, syscall.Errno) {
 	return &file{LoopbackFile: fs.NewLoopbackFileFromOS(raw), raw: raw, disk: d, path: path}, 0
 }
 
-// resize cuts or extends a file.
+// resize truncates or extends a file.
 func (n *node) resize(path string, size int64) (errno syscall.Errno) {
 	if _, errno := n.disk.suffer(Resize, path); errno != 0 {
 		return errno

@@ -14,17 +14,17 @@ import (
 	"syscall"
 )
 
-// pageBytes is what a disk writes at once: of what was not synced, each page reaches it or
-// does not.
+// pageBytes is the unit in which a disk writes. Each unsynced page reaches the disk either fully or
+// not at all.
 const pageBytes = 4096
 
-// unsynced is what would be lost with the power.
+// unsynced tracks what a power loss could destroy.
 type unsynced struct {
-	// names are changes of names in their order, with the way back.
+	// names holds the changes to names, in order, each with a way to undo it.
 	names []change
 	// files are the contents, by inode.
 	files map[uint64]*contents
-	// removed is the folder where files wait whose removal may be lost.
+	// removed is the directory that keeps deleted files while their deletion may still be lost.
 	removed string
 	serial  int
 }
@@ -32,21 +32,21 @@ type unsynced struct {
 // change is one change of names.
 type change struct {
 	undo func() error
-	// safe ends what was kept for undo.
+	// safe discards what was kept for undo.
 	safe func() error
 }
 
-// contents is what a file was when it was synced last.
+// contents is a file's content at its last sync.
 type contents struct {
 	size  int64
 	pages map[int64][]byte
 }
 
-// rename notes a change of names that has been made.
+// rename records a completed change to names.
 func (u *unsynced) rename(c change) { u.names = append(u.names, c) }
 
-// keep moves a file that is about to lose its name aside, and returns how to bring it
-// back. It does nothing when there is no such file.
+// keep moves a file aside before it loses its name, and returns a change that can bring it back. It
+// does nothing if the file does not exist.
 func (u *unsynced) keep(path string) (change, error) {
 	u.serial++
 	aside := filepath.Join(u.removed, fmt.Sprint(u.serial))
@@ -61,8 +61,8 @@ func (u *unsynced) keep(path string) (change, error) {
 	}, nil
 }
 
-// overwrite notes what a file holds where it is about to change: from offset on, for so
-// many bytes, with the size that it will have.
+// overwrite saves the part of a file that is about to change: length bytes from offset, given the
+// size that the file will have.
 func (u *unsynced) overwrite(file *os.File, offset, length int64) error {
 	info, err := file.Stat()
 	if err != nil {
@@ -87,8 +87,7 @@ func (u *unsynced) overwrite(file *os.File, offset, length int64) error {
 	return nil
 }
 
-// sync notes that a file is safe, and with it every name there is. Without a file only
-// the names are.
+// sync marks a file as safe, and all names with it. Without a file, it marks only the names.
 func (u *unsynced) sync(inode uint64) error {
 	delete(u.files, inode)
 	var err error
@@ -101,8 +100,8 @@ func (u *unsynced) sync(inode uint64) error {
 	return err
 }
 
-// lose makes the folder what it would be after a loss of power: some of the newest names
-// are gone, and some of the pages that were not synced.
+// lose puts the directory in a state that a power loss could leave: some of the newest names and
+// some of the unsynced pages are gone.
 func (u *unsynced) lose(root string, random *rand.Rand) (lost int, err error) {
 	if len(u.names) > 0 {
 		kept := random.IntN(len(u.names) + 1)
@@ -142,7 +141,7 @@ func (u *unsynced) lose(root string, random *rand.Rand) (lost int, err error) {
 	return lost, err
 }
 
-// restore gives a file back some of what it held, page by page.
+// restore reverts some of a file's pages to their old content.
 func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int, err error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -150,13 +149,13 @@ func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	if size < c.size && random.IntN(2) == 0 {
-		// It was not cut short after all.
+		// The truncation is lost.
 		if err := file.Truncate(c.size); err != nil {
 			return 0, err
 		}
 		size = c.size
 	}
-	// How much reaches the disk differs from one time to another, and from file to file.
+	// The fraction that reaches the disk varies by power loss and by file.
 	share := random.Float64()
 	for page, old := range c.pages {
 		if random.Float64() < share && page*pageBytes < size {
@@ -168,7 +167,7 @@ func (c *contents) restore(path string, size int64, random *rand.Rand) (lost int
 		}
 	}
 	if size > c.size {
-		// What was added is there in part, as zeros, or not at all.
+		// Appended data survives in part, as zeros, or not at all.
 		return lost + 1, c.restoreEnd(file, size, share, random)
 	}
 	return lost, nil
