@@ -1,5 +1,5 @@
-// Package fabric gives servers hosts of their own on one machine: a network namespace
-// each, joined by a switch in this process that cuts, delays and drops what goes
-// through it, in either direction. It needs Linux, and no privileges where users may
-// have namespaces of their own.
+// Package fabric gives each server its own host on a single machine. Each host is a network
+// namespace, and a switch in this process connects them. The switch can cut, delay and drop traffic
+// in either direction. The package requires Linux, and needs no privileges if users may create
+// their own namespaces.
 package fabric

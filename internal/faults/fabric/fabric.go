@@ -12,15 +12,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxHosts bounds how many hosts a fabric has, this process's own included.
+// maxHosts limits the number of hosts in a fabric, including this process's own.
 const maxHosts = 32
 
-// network is 10.77.0.0/24: nobody outside can see it.
+// network is 10.77.0.0/24. It is not visible from outside.
 var network = [4]byte{10, 77, 0, 0}
 
 // Fabric is a network of hosts and the switch between them.
 type Fabric struct {
-	// hosts are filled from the front; the last byte of an address is the place plus one.
+	// hosts is filled from the front. The last byte of a host's address is its index plus one.
 	hosts   [maxHosts]atomic.Pointer[Host]
 	count   int
 	closed  chan struct{}
@@ -28,11 +28,11 @@ type Fabric struct {
 	dropped atomic.Int64
 }
 
-// New makes a network on which this process is the first host. It must run isolated
-// (see Isolate): this thread's network and mounts are changed.
+// New creates a network with this process as its first host. It must run isolated (see Isolate),
+// because it changes this thread's network and mounts.
 func New() (*Fabric, error) {
 	f := &Fabric{closed: make(chan struct{})}
-	// Hosts see what is mounted later on; nothing gets out of the isolation.
+	// Hosts see later mounts, but no mount escapes the isolation.
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return nil, fmt.Errorf("keep mounts from getting out: %w", err)
 	}
@@ -55,14 +55,14 @@ func (f *Fabric) host(name string) *Host {
 	return h
 }
 
-// Add makes a host. Only one goroutine at a time may do so.
+// Add creates a host. It is not safe for concurrent use.
 func (f *Fabric) Add(name string) (*Host, error) {
 	if f.count == maxHosts {
 		return nil, fmt.Errorf("a network has at most %d hosts", maxHosts)
 	}
 	h := f.host(name)
 	ready := make(chan error, 1)
-	go h.live(ready) // Ends when Close closes its work.
+	go h.live(ready) // Ends when Close closes the work channel.
 	if err := <-ready; err != nil {
 		close(h.work)
 		return nil, fmt.Errorf("make host %s: %w", name, err)
@@ -71,7 +71,7 @@ func (f *Fabric) Add(name string) (*Host, error) {
 	return h, nil
 }
 
-// plug connects a host with the switch.
+// plug connects a host to the switch.
 func (f *Fabric) plug(h *Host) {
 	f.hosts[h.index].Store(h)
 	f.running.Go(func() {
@@ -79,7 +79,7 @@ func (f *Fabric) plug(h *Host) {
 		for {
 			n, err := h.wire.Read(packet)
 			if err != nil {
-				return // The card was closed.
+				return // The network interface was closed.
 			}
 			if to := f.receiver(packet[:n]); to != nil {
 				f.carry(&h.out[to.index], to, packet[:n])
@@ -88,7 +88,8 @@ func (f *Fabric) plug(h *Host) {
 	})
 }
 
-// receiver is the host that a packet is for; nil where there is none, or for all.
+// receiver returns the destination host of a packet, or nil if there is none or the packet is a
+// broadcast.
 func (f *Fabric) receiver(packet []byte) *Host {
 	const destination = 16
 	if len(packet) < destination+4 || packet[0]>>4 != 4 || [3]byte(packet[destination:]) != [3]byte(network[:]) {
@@ -101,7 +102,7 @@ func (f *Fabric) receiver(packet []byte) *Host {
 	return f.hosts[place].Load()
 }
 
-// Set says how packets fare from one host to another, in this direction only.
+// Set configures the link from one host to another, in this direction only.
 func (f *Fabric) Set(from, to *Host, l Link) {
 	if l == (Link{}) {
 		from.out[to.index].rule.Store(nil)
@@ -121,10 +122,10 @@ func (f *Fabric) Heal() {
 	}
 }
 
-// Dropped is how many packets were lost on purpose.
+// Dropped returns the number of packets that were dropped on purpose.
 func (f *Fabric) Dropped() int64 { return f.dropped.Load() }
 
-// Close ends the network. What still runs in the hosts is cut off.
+// Close shuts down the network. Processes that still run in the hosts are cut off.
 func (f *Fabric) Close() error {
 	close(f.closed)
 	var err error
@@ -138,5 +139,5 @@ func (f *Fabric) Close() error {
 	return err
 }
 
-// Here is the host that this process is on.
+// Here returns the host that this process is on.
 func (f *Fabric) Here() *Host { return f.hosts[0].Load() }

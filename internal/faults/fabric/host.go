@@ -18,26 +18,26 @@ import (
 
 const (
 	device = "wire"
-	// packetBytes is large, as it is between the processes of one machine: what counts
-	// is how many packets there are.
+	// packetBytes is large, as it is on loopback, because the cost depends on the number of
+	// packets.
 	packetBytes = 16 << 10
 )
 
-// Host is a machine as far as its processes can tell: with its own network, and where
-// that was asked for its own view of files.
+// Host looks like a separate machine to its processes. It has its own network and, on request, its
+// own view of files.
 type Host struct {
 	Name string
 	Addr netip.Addr
 
 	index int
 	wire  *os.File
-	// work runs on the thread that is in the host.
+	// work carries functions to the thread that is inside the host.
 	work chan func()
 	out  [maxHosts]link
 }
 
-// Do runs f inside the host: what it starts and opens belongs there. The first host is
-// wherever this process is.
+// Do runs f inside the host, so that the processes and sockets that f creates belong to the host.
+// The first host is wherever this process is.
 func (h *Host) Do(f func() error) error {
 	if h.index == 0 {
 		return f()
@@ -47,7 +47,7 @@ func (h *Host) Do(f func() error) error {
 	return <-done
 }
 
-// Start starts a command inside the host. It ends with this process at the latest.
+// Start starts a command inside the host. The command never outlives this process.
 func (h *Host) Start(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
@@ -56,8 +56,8 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	return h.Do(cmd.Start)
 }
 
-// Dial connects from inside the host, past the switch: to its own addresses whatever is
-// cut off. The address must be a literal one.
+// Dial connects from inside the host, bypassing the switch, so it reaches the host's own addresses
+// even if links are cut. The address must be a literal IP address.
 func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	err = h.Do(func() error {
 		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
@@ -66,7 +66,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (conn net.Conn
 	return conn, err
 }
 
-// Replace puts a file in the place of another one, in the eyes of this host only.
+// Replace replaces one file with another, for this host only.
 func (h *Host) Replace(path, by string) error {
 	return h.Do(func() error {
 		if err := unix.Mount(by, path, "", unix.MS_BIND, ""); err != nil {
@@ -76,13 +76,13 @@ func (h *Host) Replace(path, by string) error {
 	})
 }
 
-// live is the host's thread. It is never given back: it ends with the goroutine, and
-// the namespaces with their last process.
+// live runs the host's thread. The thread is never unlocked, so it exits with the goroutine. The
+// namespaces disappear with their last process.
 func (h *Host) live(ready chan<- error) {
 	runtime.LockOSThread()
 	err := unix.Unshare(unix.CLONE_NEWNET | unix.CLONE_NEWNS)
 	if err == nil {
-		// Mounts made outside are seen inside, and not the other way round.
+		// Mounts made outside are visible inside, but not the other way around.
 		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, "")
 	}
 	if err == nil {
@@ -94,7 +94,7 @@ func (h *Host) live(ready chan<- error) {
 	}
 }
 
-// connect makes the host's network card, in the namespace of the calling thread.
+// connect creates the host's network interface, in the namespace of the calling thread.
 func (h *Host) connect() error {
 	if err := up("lo", netip.Addr{}); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (h *Host) connect() error {
 	return up(device, h.Addr)
 }
 
-// up gives a card its address, where there is one, and switches it on.
+// up assigns an interface its address, if there is one, and brings it up.
 func up(name string, addr netip.Addr) error {
 	socket, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -149,5 +149,5 @@ func up(name string, addr netip.Addr) error {
 	return set(unix.SIOCSIFFLAGS, func(r *unix.Ifreq) error { r.SetUint16(unix.IFF_UP | unix.IFF_RUNNING); return nil })
 }
 
-// receive hands a packet to the host. A card that is full drops it, as they do.
+// receive delivers a packet to the host. A full interface drops it, like a real one.
 func (h *Host) receive(packet []byte) { _, _ = h.wire.Write(packet) }

@@ -14,11 +14,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// devices are what hosts and disks are made with, by their numbers. Some systems have them
-// without a file.
+// devices lists the devices that hosts and disks need, with their numbers. Some systems have the
+// devices but no device files.
 var devices = map[string]uint32{"/dev/net/tun": 200, "/dev/fuse": 229}
 
-// findDevices makes the files of the devices that have none.
+// findDevices creates any missing device files.
 func findDevices() error {
 	const misc = 10
 	for path, number := range devices {
@@ -35,9 +35,9 @@ func findDevices() error {
 	return nil
 }
 
-// Isolate runs this program again, with args, where it may make hosts and mounts without
-// the machine's noticing: in namespaces of its own for the network, mounts and processes.
-// Whatever it started ends with it. It returns the exit code.
+// Isolate runs this program again, with args, in its own network, mount and process namespaces,
+// where it can create hosts and mounts without affecting the machine. All processes that it starts
+// exit with it. Isolate returns the exit code.
 func Isolate(args ...string) (int, error) {
 	if err := findDevices(); err != nil {
 		return 0, err
@@ -68,7 +68,7 @@ func Isolate(args ...string) (int, error) {
 	for {
 		select {
 		case s := <-signals:
-			_ = cmd.Process.Signal(s) // It may have ended meanwhile.
+			_ = cmd.Process.Signal(s) // It may have exited in the meantime.
 		case err := <-ended:
 			var exit *exec.ExitError
 			if err != nil && !errors.As(err, &exit) {

@@ -8,27 +8,26 @@ import (
 	"time"
 )
 
-// Link is how packets fare from one host to another. The zero value lets all pass.
+// Link sets what happens to packets from one host to another. The zero value lets all packets pass.
 type Link struct {
 	// Cut drops everything.
 	Cut bool
-	// Loss is the share of packets that are dropped.
+	// Loss is the fraction of packets that are dropped.
 	Loss float64
-	// Delay is how long each packet takes, and Jitter what is added to it at most.
-	// Packets keep their order.
+	// Delay is how long each packet takes, and Jitter is the maximum extra delay. Packets keep
+	// their order.
 	Delay, Jitter time.Duration
-	// Repeat is the share of packets that arrive twice.
+	// Repeat is the fraction of packets that arrive twice.
 	Repeat float64
 }
 
-// maxDelayed bounds the packets that are under way on a link; further ones are dropped,
-// as they are where a queue is full.
+// maxDelayed limits the packets in flight on a link. Further ones are dropped, as by a full queue.
 const maxDelayed = 4096
 
 // link is one direction between two hosts.
 type link struct {
 	rule atomic.Pointer[Link]
-	// late holds what is delayed; it is there from the first delay on.
+	// late holds the delayed packets. It is created on the first delay.
 	late atomic.Pointer[chan delayed]
 }
 
@@ -37,8 +36,8 @@ type delayed struct {
 	packet []byte
 }
 
-// carry takes a packet to a host as the rule says. The packet is the caller's again
-// when it returns.
+// carry delivers a packet to a host according to the link's rule. The caller may reuse the packet
+// after carry returns.
 func (f *Fabric) carry(l *link, to *Host, packet []byte) {
 	rule := l.rule.Load()
 	if rule == nil {
@@ -70,7 +69,7 @@ func (f *Fabric) carry(l *link, to *Host, packet []byte) {
 	}
 }
 
-// queue returns the queue of a link. Only the pump of the sending host asks for it.
+// queue returns the queue of a link. Only the pump of the sending host calls it.
 func (f *Fabric) queue(l *link, to *Host) chan<- delayed {
 	if queue := l.late.Load(); queue != nil {
 		return *queue
