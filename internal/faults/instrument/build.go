@@ -16,15 +16,15 @@ import (
 // program is the package that is built.
 const program = "github.com/oprc/oprc-pm/cmd/oprc-pm"
 
-// Options say what is put into a program.
+// Options select what is added to a program.
 type Options struct {
 	// Clock makes the wall clock follow a file (see the package clock).
 	Clock bool
-	// Plant is the name of a planted fault; "" is none.
+	// Plant is the name of a planted fault, or "" for none.
 	Plant string
 }
 
-// goPackage is what the go command says of a package.
+// goPackage is the go command's description of a package.
 type goPackage struct {
 	Dir, ImportPath, Name string
 	GoFiles               []string
@@ -93,7 +93,7 @@ func listPackages(ctx context.Context) (packages []goPackage, err error) {
 	}
 }
 
-// run runs the go command as the program's own build does, without cgo.
+// run runs the go command without cgo, like the program's normal build.
 func run(ctx context.Context, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
@@ -106,16 +106,16 @@ func run(ctx context.Context, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// overlay is what the go command reads in the place of files, as its flag -overlay
-// wants it.
+// overlay holds the files that the go command reads instead of the real ones, in the format of its
+// -overlay flag.
 type overlay struct {
 	dir string
-	// modFile is a go.mod that is used in place of the real one; "" is none.
+	// modFile is a go.mod that replaces the real one, or "" for none.
 	modFile string
 	Replace map[string]string
 }
 
-// read returns a file as it will be compiled so far.
+// read returns a file's content, with the changes made so far.
 func (o *overlay) read(path string) ([]byte, error) {
 	if changed, ok := o.Replace[path]; ok {
 		path = changed
@@ -123,7 +123,7 @@ func (o *overlay) read(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// write has a file be compiled with other content.
+// write sets the content with which a file is compiled.
 func (o *overlay) write(path string, content []byte) error {
 	changed := filepath.Join(o.dir, fmt.Sprintf("%d-%s", len(o.Replace), filepath.Base(path)))
 	if known, ok := o.Replace[path]; ok {
@@ -133,7 +133,7 @@ func (o *overlay) write(path string, content []byte) error {
 	return os.WriteFile(changed, content, 0o600)
 }
 
-// change replaces a text that must be there exactly once.
+// change replaces a text that must occur exactly once.
 func (o *overlay) change(path, old, next string) error {
 	from, known := o.Replace[path]
 	if !known {
@@ -143,7 +143,7 @@ func (o *overlay) change(path, old, next string) error {
 	return replaceOnce(from, o.Replace[path], old, next)
 }
 
-// replaceOnce writes a file with one text replaced, which must be there exactly once.
+// replaceOnce copies a file and replaces one text, which must occur exactly once.
 func replaceOnce(from, to, old, next string) error {
 	content, err := os.ReadFile(from)
 	if err != nil {
@@ -155,7 +155,7 @@ func replaceOnce(from, to, old, next string) error {
 	return os.WriteFile(to, bytes.Replace(content, []byte(old), []byte(next), 1), 0o600)
 }
 
-// moduleRoot is the folder of this module's go.mod.
+// moduleRoot returns the directory of this module's go.mod.
 func moduleRoot() (string, error) {
 	out, err := run(context.Background(), "list", "-m", "-f", "{{.Dir}}")
 	return strings.TrimSpace(string(out)), err

@@ -7,10 +7,10 @@ import (
 	"regexp"
 )
 
-// readsClock is where a package reads the clock of the system.
+// readsClock matches the calls that read the system clock.
 var readsClock = regexp.MustCompile(`\btime\.(Now|Since|Until)\b`)
 
-// clockOf is the source by which a package reads the other one.
+// clockOf is the source code through which a package reads the shifted clock.
 const clockOf = `package %s
 
 import "github.com/oprc/oprc-pm/internal/faults/clock"
@@ -18,7 +18,7 @@ import "github.com/oprc/oprc-pm/internal/faults/clock"
 var wallNow, wallSince, wallUntil = clock.Now, clock.Since, clock.Until
 `
 
-// turnClock has the program's own packages read the clock of the package clock.
+// turnClock makes the program's own packages read the time from package clock.
 func (o *overlay) turnClock(packages []goPackage) error {
 	for _, p := range packages {
 		if p.Module == nil || !p.Module.Main {

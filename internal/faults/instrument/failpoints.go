@@ -9,8 +9,7 @@ import (
 	"go.etcd.io/gofail/code"
 )
 
-// addFailpoints switches on the failpoints of the program's own packages, and returns
-// their names.
+// addFailpoints enables the failpoints of the program's own packages, and returns their names.
 func (o *overlay) addFailpoints(packages []goPackage) (names []string, err error) {
 	for _, p := range packages {
 		if p.Module == nil || !p.Module.Main {

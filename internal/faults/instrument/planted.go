@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 )
 
-// Planted is a fault put in on purpose, to see that a campaign finds it.
+// Planted is a bug that is introduced on purpose, to check that a campaign finds it.
 type Planted struct {
-	// Name is what asks for it, What says what it is.
+	// Name selects it, and What describes it.
 	Name, What string
 	// Package and File are where it is planted: Old becomes New there.
 	Package, File, Old, New string
 }
 
-// PlantedFaults are all there are.
+// PlantedFaults returns all planted faults.
 func PlantedFaults() []Planted { return planted }
 
 const (
@@ -68,7 +68,7 @@ var planted = []Planted{
 	},
 }
 
-// plant puts a planted fault in.
+// plant applies a planted fault.
 func (o *overlay) plant(name string, packages []goPackage) error {
 	for _, fault := range planted {
 		if fault.Name != name {
@@ -88,8 +88,8 @@ func (o *overlay) plant(name string, packages []goPackage) error {
 	return fmt.Errorf("there is no planted fault %q", name)
 }
 
-// plantInLibrary has the program be built with a changed copy of a library: the go command
-// reads its own copies as they are.
+// plantInLibrary builds the program with a modified copy of a library, because the go command does
+// not apply overlays to its module cache.
 func (o *overlay) plantInLibrary(fault Planted, p goPackage) error {
 	copied := filepath.Join(o.dir, "library")
 	if err := os.CopyFS(copied, os.DirFS(p.Module.Dir)); err != nil {
@@ -109,7 +109,7 @@ func (o *overlay) plantInLibrary(fault Planted, p goPackage) error {
 	return o.useLibrary(p.Module.Path, copied)
 }
 
-// useLibrary writes a go.mod, and its go.sum, that lead to another folder.
+// useLibrary writes a go.mod, and its go.sum, that replace a module with another directory.
 func (o *overlay) useLibrary(module, dir string) error {
 	root, err := moduleRoot()
 	if err != nil {

@@ -40,7 +40,7 @@ func BuildRelease(ctx context.Context, into, commit string) (err error) {
 	return nil
 }
 
-// BuildEtcd builds the etcd that this module's tests use into a file.
+// BuildEtcd builds the version of etcd that this module's tests use, and writes it to a file.
 func BuildEtcd(ctx context.Context, into string) error {
 	if _, err := run(ctx, "build", "-trimpath", "-o", into, "go.etcd.io/etcd/server/v3"); err != nil {
 		return fmt.Errorf("build etcd: %w", err)
