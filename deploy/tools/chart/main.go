@@ -1,5 +1,5 @@
-// Command chart renders deploy/chart into the manifests of deploy/kubernetes, for those who
-// install without Helm.
+// Command chart renders deploy/chart into the manifests of deploy/kubernetes, for users who install
+// without Helm.
 package main
 
 import (

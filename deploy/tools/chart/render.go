@@ -17,10 +17,11 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// A manifest is the chart with certain values, as a file.
+// A manifest is the chart, rendered with specific values into one file.
 type manifest struct {
 	file string
-	// values is a file, by its path from top where that is not absolute; "" means the chart's own.
+	// values is the path of a values file, either absolute or relative to top. "" means the chart's
+	// own values.
 	values string
 	about  string
 }
@@ -35,7 +36,7 @@ const (
 	namespace = "oprc-pm"
 )
 
-// render makes the whole file.
+// render returns the content of the whole file.
 func (m manifest) render(top string) (string, error) {
 	values := map[string]any{}
 	if m.values != "" {
@@ -74,10 +75,10 @@ metadata:
 	return head + "---\n" + strings.Join(objects, "\n---\n") + "\n", nil
 }
 
-// placeholder stands for the image where no values name one.
+// placeholder is the image to use if the values name none.
 var placeholder = map[string]any{"repository": "registry.example.com/oprc-pm", "tag": "TAG"}
 
-// render gives the objects of a new release, in the order in which Helm would make them.
+// render returns the objects of a new release, in the order in which Helm would create them.
 func render(dir string, values map[string]any) ([]string, error) {
 	return target{release: "oprc-pm", namespace: namespace}.render(dir, values)
 }
@@ -85,7 +86,8 @@ func render(dir string, values map[string]any) ([]string, error) {
 // target is where the chart is installed.
 type target struct {
 	release, namespace string
-	// kinds are those that the cluster has besides its own, as GROUP/VERSION/KIND.
+	// kinds lists the kinds that the cluster has in addition to the built-in ones, as
+	// GROUP/VERSION/KIND.
 	kinds []string
 }
 
