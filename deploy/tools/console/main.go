@@ -1,5 +1,5 @@
-// Command console builds the web console: one page out of the sources in httpapi/ui/src
-// and of Preact, which `npm ci` has installed beside them.
+// Command console builds the web console: a single page from the sources in httpapi/ui/src and from
+// Preact, which `npm ci` installs next to them.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 )
 
-// budget is how large the page may be on its way to a browser.
+// budget is the maximum transfer size of the page.
 const budget = 100_000
 
 func main() {
@@ -88,7 +88,7 @@ func build(ui string) ([]byte, error) {
 	return []byte(page), nil
 }
 
-// bundle makes one piece of text out of a source and all that it imports.
+// bundle combines a source file and all its imports into one text.
 func bundle(ui, entry string) (string, error) {
 	root, err := filepath.Abs(ui)
 	if err != nil {
