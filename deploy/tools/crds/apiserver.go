@@ -16,9 +16,10 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// This file has what an API server does with definitions and with resources, made of its own parts.
+// This file reproduces how an API server handles definitions and resources, using the API server's
+// own libraries.
 
-// read reads a definition as an API server does when somebody applies it.
+// read parses a definition as an API server does when the definition is applied.
 func read(text []byte) (*apiextensions.CustomResourceDefinition, error) {
 	var written v1.CustomResourceDefinition
 	if err := yaml.UnmarshalStrict(text, &written); err != nil {
@@ -43,7 +44,7 @@ func validate(text []byte) error {
 	return validation.ValidateCustomResourceDefinition(context.Background(), definition).ToAggregate()
 }
 
-// A server judges the resources of one kind.
+// A server validates the resources of one kind.
 type server struct {
 	schema *structural.Structural
 	values objects.SchemaValidator
@@ -70,8 +71,8 @@ func newServer(text []byte) (*server, error) {
 	return s, nil
 }
 
-// take changes a resource as it would be stored, or returns why it is refused: as kubectl does, it
-// takes no fields that are not known. before is what is stored; nil: nothing.
+// take converts a resource to the form in which it would be stored, or returns why it is refused.
+// Like kubectl, it refuses unknown fields. before is the stored resource, or nil.
 func (s *server) take(resource, before map[string]any) error {
 	unknown := pruning.PruneWithOptions(resource, s.schema, true, structural.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
 	if len(unknown) > 0 {
@@ -81,7 +82,7 @@ func (s *server) take(resource, before map[string]any) error {
 	defaulting.Default(resource, s.schema)
 	found := objects.ValidateCustomResource(nil, resource, s.values)
 	if len(found) == 0 {
-		// A nil map is no nil.
+		// A nil map in an interface is not nil.
 		var old any
 		if before != nil {
 			old = before

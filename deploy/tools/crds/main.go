@@ -1,5 +1,5 @@
-// Command crds makes the definitions of deploy/crds, by which Kubernetes knows packages,
-// deployments and clusters, from the types of the program and their comments.
+// Command crds generates the definitions in deploy/crds from the program's types and their
+// comments. They define packages, deployments and clusters as Kubernetes resources.
 package main
 
 import (

@@ -19,13 +19,13 @@ const (
 	version = "v1alpha1"
 )
 
-// A resource is a document of the control plane as a kind of Kubernetes.
+// A resource describes a kind of control plane document as a Kubernetes kind.
 type resource struct {
 	kind string
 	spec reflect.Type
-	// name is the field by which the document is known, which stays.
+	// name is the immutable field that identifies the document.
 	name string
-	// also is required here, and elsewhere said by what is around the document.
+	// also lists fields that are required here, but that the document's context supplies elsewhere.
 	also    []string
 	columns []apiextensions.CustomResourceColumnDefinition
 }
@@ -48,12 +48,12 @@ var resources = []resource{
 
 func (r resource) plural() string { return strings.ToLower(r.kind) + "s" }
 
-// file is where the definition stands, below the top of the repository.
+// file returns the path of the definition, relative to the top of the repository.
 func (r resource) file() string {
 	return filepath.Join("deploy/crds/templates", r.plural()+".yaml")
 }
 
-// definitions makes all files, by their names.
+// definitions generates all files, by name.
 func definitions(top string) (map[string]string, error) {
 	documents, err := readSource(filepath.Join(top, "model"))
 	if err != nil {
@@ -68,7 +68,7 @@ func definitions(top string) (map[string]string, error) {
 		return nil, err
 	}
 	status.Description = states.types["Status"]
-	// Without it, whoever waits takes a new resource for one that was dealt with.
+	// Without this default, a waiting client would mistake a new resource for a reconciled one.
 	start := encoded(map[string]int{"observedGeneration": -1})
 	status.Default = &start
 	conditions := status.Properties["conditions"]
@@ -104,7 +104,8 @@ func (r resource) definition(documents *source, status schema) (string, error) {
 		TypeMeta: meta.TypeMeta{APIVersion: "apiextensions.k8s.io/v1", Kind: "CustomResourceDefinition"},
 		ObjectMeta: meta.ObjectMeta{
 			Name: r.plural() + "." + group,
-			// With it, all resources would go, and what they say is wanted.
+			// Deleting the definition would delete all resources, and the desired state that they
+			// hold.
 			Annotations: map[string]string{"helm.sh/resource-policy": "keep"},
 		},
 		Spec: apiextensions.CustomResourceDefinitionSpec{
@@ -128,7 +129,7 @@ func (r resource) definition(documents *source, status schema) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// What the API server writes is none of ours.
+	// Drop the status, which the API server writes.
 	plain, _, _ := strings.Cut(string(text), "\nstatus:\n")
 	if strings.Contains(plain, "{{") {
 		return "", fmt.Errorf("a comment holds {{, which Helm would take for its own")

@@ -14,8 +14,8 @@ import (
 
 type schema = apiextensions.JSONSchemaProps
 
-// required are the fields without which the program refuses a document, by type. Those with
-// another name are in rules.
+// required lists, by type, the fields without which the program refuses a document. Fields that
+// have an alternative name are in rules.
 var required = map[reflect.Type][]string{
 	reflect.TypeFor[model.Package]():                {"name"},
 	reflect.TypeFor[model.Class]():                  {"key"},
@@ -30,25 +30,26 @@ var required = map[reflect.Type][]string{
 	reflect.TypeFor[model.Cluster]():                {"name"},
 }
 
-// rules are what the fields of a type say together.
+// rules are the validation rules that involve several fields of a type.
 var rules = map[reflect.Type][]apiextensions.ValidationRule{
 	reflect.TypeFor[model.AffinityTerm](): {{Rule: "has(self.class) != has(self.deployment)", Message: "must name a class or a deployment, and not both"}},
 	reflect.TypeFor[model.Cluster]():      {{Rule: "has(self.base_url) || has(self.url)", Message: "base_url is required"}},
 }
 
-// longest are the lists with rules inside: what these may cost is worked out from it.
+// longest holds the maximum lengths of the lists that contain rules. Kubernetes estimates the cost
+// of the rules from them.
 var longest = map[string]int64{"deployments": model.MaxDeployments, "affinity": model.MaxLabels, "anti_affinity": model.MaxLabels}
 
-// scalars are texts that files often give as numbers, without quotes: 80, 1.2, 0.5.
+// scalars are the string types that files often give as unquoted numbers: 80, 1.2, 0.5.
 var scalars = map[reflect.Type]bool{
 	reflect.TypeFor[model.Quantity](): true, reflect.TypeFor[model.Duration](): true, reflect.TypeFor[model.Share](): true,
 }
 
-// observed are written by the control plane.
+// observed lists the types that the control plane writes.
 var observed = map[reflect.Type]bool{reflect.TypeFor[model.Meta](): true, reflect.TypeFor[model.DeploymentObserved](): true}
 
-// schemaOf is the schema of a type. Whatever takes more than a look at one field is left to the
-// program, which says it better.
+// schemaOf returns the schema of a type. Checks that involve more than one field are left to the
+// program, which gives better messages.
 func (s *source) schemaOf(t reflect.Type) (schema, error) {
 	switch {
 	case scalars[t]:
@@ -84,7 +85,8 @@ func (s *source) schemaOf(t reflect.Type) (schema, error) {
 	return schema{}, fmt.Errorf("there is no schema for %v", t)
 }
 
-// anyScalar takes what may stand for text in a file; the program refuses the rest.
+// anyScalar accepts any value that may stand for a string in a file. The program refuses the
+// invalid ones.
 func anyScalar() schema {
 	yes := true
 	return schema{XPreserveUnknownFields: &yes}
@@ -111,7 +113,7 @@ func number(t reflect.Type) schema {
 	return of
 }
 
-// object is the schema of a struct.
+// object returns the schema of a struct.
 func (s *source) object(t reflect.Type) (schema, error) {
 	of := schema{Type: "object", Properties: map[string]schema{}, Required: required[t], XValidations: rules[t]}
 	for i := range t.NumField() {
@@ -147,7 +149,7 @@ func (s *source) object(t reflect.Type) (schema, error) {
 	return of, nil
 }
 
-// member is the name of a field in documents.
+// member returns the name of a field in documents.
 func member(field reflect.StructField) string {
 	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 	return name
@@ -156,12 +158,12 @@ func member(field reflect.StructField) string {
 func encoded(value any) apiextensions.JSON {
 	raw, err := json.Marshal(value)
 	if err != nil {
-		panic(err) // of texts and numbers
+		panic(err) // strings and numbers can always be encoded
 	}
 	return apiextensions.JSON{Raw: raw}
 }
 
-// condition is the schema of Kubernetes' own type.
+// condition returns the schema of Kubernetes' own condition type.
 func condition() schema {
 	text := func(description string) schema { return schema{Type: "string", Description: description} }
 	status, since := text("True, False or Unknown."), text("When the status last became another one.")

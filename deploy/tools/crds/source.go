@@ -11,15 +11,15 @@ import (
 	"strings"
 )
 
-// source is what reflection cannot tell of the types of a package: comments and constants.
+// source holds what reflection cannot reveal about a package's types: comments and constants.
 type source struct {
-	// types are the comments of types, by name, and fields those of their fields.
+	// types holds the comments of types by name, and fields the comments of their fields.
 	types  map[string]string
 	fields map[string]map[string]string
-	// values are the constants of each type, in order; literals are all constants that are text.
+	// values holds the constants of each type, in order. literals holds all string constants.
 	values   map[string][]string
 	literals map[string]string
-	// anyCase are the types whose values may be written in any case.
+	// anyCase marks the types whose values are case-insensitive.
 	anyCase map[string]bool
 }
 
@@ -85,8 +85,8 @@ func (s *source) constants(spec *ast.ValueSpec) {
 	}
 }
 
-// fieldComments are the comments of a type's fields. One that names several fields is for those
-// right below it, too.
+// fieldComments returns the comments of a type's fields. A comment that names several fields also
+// applies to those directly below it.
 func fieldComments(body *ast.StructType) map[string]string {
 	comments := map[string]string{}
 	above := ""
@@ -114,11 +114,11 @@ func text(groups ...*ast.CommentGroup) string {
 
 var (
 	word = regexp.MustCompile(`\b[A-Z][A-Za-z0-9]+\b`)
-	// spoken are words of Go, for people who write YAML.
+	// spoken rewords Go terms for people who write YAML.
 	spoken = strings.NewReplacer("nil means", "left out means", "nil:", "left out:", "nil when", "left out when", "A nil ", "A missing ")
 )
 
-// describe is what people read about a field: its own comment, or else that of its type.
+// describe returns a field's description: its own comment, or else that of its type.
 func (s *source) describe(owner reflect.Type, field reflect.StructField) string {
 	comment := s.fields[owner.Name()][field.Name]
 	if comment == "" && field.Type.Kind() != reflect.String {
@@ -133,7 +133,7 @@ func (s *source) describe(owner reflect.Type, field reflect.StructField) string 
 	return s.worded(comment, owner)
 }
 
-// worded calls fields and constants as YAML does.
+// worded replaces the Go names of fields and constants with their YAML names.
 func (s *source) worded(comment string, owner reflect.Type) string {
 	comment = word.ReplaceAllStringFunc(spoken.Replace(comment), func(name string) string {
 		if field, ok := owner.FieldByName(name); ok && !field.Anonymous {
@@ -147,7 +147,7 @@ func (s *source) worded(comment string, owner reflect.Type) string {
 	return strings.ReplaceAll(comment, ". left out", ". Left out")
 }
 
-// begun makes a sentence of the rest of one.
+// begun turns the remainder of a sentence into a sentence of its own.
 func begun(rest string) string {
 	rest = strings.TrimSpace(rest)
 	if rest == "" {
