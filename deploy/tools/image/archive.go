@@ -13,22 +13,22 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 )
 
-// A dockerImage is an entry of manifest.json, in which Docker's classic store looks for what to
-// load. Layers and configuration are the blobs of the OCI layout.
+// A dockerImage is an entry of manifest.json, which tells Docker's classic store what to load. Its
+// layers and configuration are the blobs of the OCI layout.
 type dockerImage struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
 }
 
-// writeArchive writes the index as an OCI archive. For engines that know only their own format, the
-// first image is described in that as well.
+// writeArchive writes the index as an OCI archive. It also describes the first image in Docker's
+// own format, for engines that support only that.
 func writeArchive(target, repository string, r release, index v1.ImageIndex, images []platformImage) error {
 	dir, err := os.MkdirTemp(path.Dir(target), ".layout-")
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // what is left of it harms nobody
+	defer func() { _ = os.RemoveAll(dir) }() // leftovers are harmless
 	tag := tagOf(r.version)
 	files, err := layout.Write(dir, empty.Index)
 	if err != nil {
@@ -63,7 +63,7 @@ func dockerManifest(image v1.Image, name string) ([]byte, error) {
 	return json.Marshal([]dockerImage{entry})
 }
 
-// archiveOf packs a directory, in the order of names.
+// archiveOf packs a directory, sorted by name.
 func archiveOf(dir, target string, r release) error {
 	out, err := os.Create(target)
 	if err != nil {

@@ -14,15 +14,16 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// pages is where the platform's own package manager keeps its web pages.
+// pages is where the platform's legacy package manager keeps its web pages.
 const pages = "app/static"
 
-// fieldSettings is the environment of the image for the platform's chart, beside that of ours.
-// deploy/field/Dockerfile says the same.
+// fieldSettings are the additional environment variables of the image for the platform's chart.
+// deploy/field/Dockerfile sets the same.
 var fieldSettings = []string{"OPRC_COMPATIBLE=field", "STATIC_DIR=/" + pages}
 
-// fieldImage makes of our image the one that takes the place of theirs in their chart, which
-// starts it without arguments. Without theirs it has no web pages of the platform.
+// fieldImage turns our image into a replacement for the legacy package manager's image (theirs) in
+// the platform's chart, which starts it without arguments. Without theirs, the result lacks the
+// platform's web pages.
 func (r release) fieldImage(ours, theirs v1.Image) (v1.Image, error) {
 	image := ours
 	if theirs != nil {

@@ -26,8 +26,8 @@ type file struct {
 	source string
 }
 
-// contents are the files of the image: the program, what it needs to know who it is and whom
-// to trust, and the two directories that it writes to where nothing is mounted.
+// contents returns the files of the image: the program, the files that define its user and its
+// trusted authorities, and the two directories that it writes to if nothing is mounted.
 func contents(binary string, bill []byte) []file {
 	users := fmt.Sprintf("root:x:0:0:root:/:/sbin/nologin\noprc-pm:x:%d:%d:oprc-pm:/data:/sbin/nologin\n", userID, userID)
 	groups := fmt.Sprintf("root:x:0:\noprc-pm:x:%d:\n", userID)
@@ -42,8 +42,8 @@ func contents(binary string, bill []byte) []file {
 	}
 }
 
-// authorities are the public certificate authorities that browsers trust, where they trust
-// them without conditions, which a file of certificates cannot hold.
+// authorities returns the public certificate authorities that browsers trust unconditionally. A
+// certificate file cannot express conditions.
 func authorities() []byte {
 	var b bytes.Buffer
 	for root := range bundle.Roots() {
@@ -83,7 +83,7 @@ func addFiles(archive *tar.Writer, at time.Time, files []file) error {
 	return nil
 }
 
-// addAbove adds a directory and those above it, where they are not there.
+// addAbove adds a directory and its parents, unless they are already in the archive.
 func addAbove(archive *tar.Writer, at time.Time, dir string, there map[string]bool) error {
 	if there[dir] {
 		return nil

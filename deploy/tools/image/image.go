@@ -14,14 +14,15 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// userID is who the program runs as. A number, since Kubernetes cannot tell whether a name is root.
+// userID is the user that the program runs as. It is a number, because Kubernetes cannot tell
+// whether a name is root.
 const userID = 65532
 
 // A release is what all platforms of an image have in common.
 type release struct {
 	version  string
 	revision string
-	// time stands for every time in the image.
+	// time is used for every timestamp in the image.
 	time time.Time
 }
 
@@ -29,11 +30,11 @@ type release struct {
 type platformImage struct {
 	v1.Image
 	platform v1.Platform
-	// size is that of its layer, compressed.
+	// size is the compressed size of its layer.
 	size int64
 }
 
-// settings are what a container of the image starts with. deploy/image/Dockerfile says the same.
+// settings returns the image's container configuration. deploy/image/Dockerfile sets the same.
 func settings() v1.Config {
 	return v1.Config{
 		Cmd:          []string{"oprc-pm"},
@@ -45,7 +46,7 @@ func settings() v1.Config {
 	}
 }
 
-// labels describe the image, in the words of the OCI.
+// labels returns the OCI labels of the image.
 func (r release) labels() map[string]string {
 	const prefix = "org.opencontainers.image."
 	labels := map[string]string{
@@ -62,8 +63,8 @@ func (r release) labels() map[string]string {
 	return labels
 }
 
-// image makes the image of one binary, whose build says for which platform it is. Its
-// layer is a file in dir, which a Dockerfile can take as well.
+// image builds the image of one binary, whose build info gives the platform. The layer is a file in
+// dir, which a Dockerfile can also use.
 func (r release) image(binary, dir string) (platformImage, error) {
 	info, err := buildinfo.ReadFile(binary)
 	if err != nil {
@@ -104,7 +105,7 @@ func (r release) image(binary, dir string) (platformImage, error) {
 	return result, err
 }
 
-// platformOf reads for which platform a program was built.
+// platformOf returns the platform that a program was built for.
 func platformOf(info *buildinfo.BuildInfo) v1.Platform {
 	var p v1.Platform
 	for _, setting := range info.Settings {

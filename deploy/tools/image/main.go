@@ -1,8 +1,7 @@
-// Command image makes the container image of oprc-pm from built binaries, one for
-// each platform, without a container engine: it writes an OCI archive, and can send
-// the image to a registry.
+// Command image builds the container image of oprc-pm from prebuilt binaries, one per platform,
+// without a container engine. It writes an OCI archive, and can push the image to a registry.
 //
-// The same binaries, version, revision and time give the same bytes.
+// The same binaries, version, revision and time produce the same bytes.
 package main
 
 import (
@@ -63,7 +62,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return o.build(ctx, flags.Args(), out)
 }
 
-// build makes the image of the binaries and writes it to where it was asked for.
+// build builds the image from the binaries and writes it to the requested destinations.
 func (o options) build(ctx context.Context, binaries []string, out io.Writer) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
@@ -96,7 +95,7 @@ func (o options) build(ctx context.Context, binaries []string, out io.Writer) er
 	return o.send(ctx, index, digest, out)
 }
 
-// platform makes the image of one binary.
+// platform builds the image of one binary.
 func (o options) platform(ctx context.Context, binary string, out io.Writer) (platformImage, error) {
 	image, err := o.release.image(binary, o.out)
 	if err != nil {
@@ -139,5 +138,5 @@ func (o options) send(ctx context.Context, index v1.ImageIndex, digest v1.Hash, 
 	return nil
 }
 
-// tagOf makes a tag of a version: semantic versions may have a plus sign, tags may not.
+// tagOf turns a version into a tag. Semantic versions may contain a plus sign, but tags may not.
 func tagOf(version string) string { return strings.ReplaceAll(version, "+", "-") }

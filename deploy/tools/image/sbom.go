@@ -18,8 +18,8 @@ import (
 // rootsModule is where the certificate authorities of the image come from.
 const rootsModule = "golang.org/x/crypto/x509roots/fallback"
 
-// billOfMaterials lists, in CycloneDX's JSON, what a binary was built from, as it says itself,
-// and what the image has beside it.
+// billOfMaterials lists, in CycloneDX JSON, the modules in a binary's build info and the other
+// contents of the image.
 func billOfMaterials(info *buildinfo.BuildInfo, binary string, r release) ([]byte, error) {
 	sum, err := fileSum(binary)
 	if err != nil {
@@ -49,12 +49,12 @@ func billOfMaterials(info *buildinfo.BuildInfo, binary string, r release) ([]byt
 	bill.Metadata = &cyclonedx.Metadata{Timestamp: r.time.Format(time.RFC3339), Component: &program}
 	bill.Components = &modules
 	var out bytes.Buffer
-	// A version that scanners read today.
+	// Use a version that current scanners support.
 	err = cyclonedx.NewBOMEncoder(&out, cyclonedx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bill, cyclonedx.SpecVersion1_6)
 	return out.Bytes(), err
 }
 
-// component describes a module; one that was replaced is what it was replaced by.
+// component describes a module or, if it was replaced, its replacement.
 func component(module *debug.Module) cyclonedx.Component {
 	if module.Replace != nil {
 		module = module.Replace
