@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// interruption is for how long nothing may be written when nodes are lost without a word. With a
-// shorter bound a case is of the kind that clients must not notice.
+// interruption is how long writes may fail when nodes are lost without warning. A case with a
+// shorter limit is one that clients must not notice.
 const interruption = 30 * time.Second
 
 // A testCase does something to the control plane.
 type testCase struct {
 	name string
-	// gap bounds the time between two writes that succeed.
+	// gap limits the time between two successful writes.
 	gap time.Duration
-	// voters there are afterwards.
+	// voters is the expected number of voters afterwards.
 	voters int
-	// faults: it needs a program that breaks machines.
+	// faults is true if the case needs a program that breaks machines.
 	faults bool
 	strike func(ctx context.Context, t *test) error
-	// before, if any, makes another installation for it.
+	// before, if set, prepares a different installation for the case.
 	before func(ctx context.Context, t *test) error
 }
 
@@ -48,7 +48,7 @@ var cases = []testCase{
 	}},
 	{name: "a machine dies", gap: interruption, voters: 3, faults: true, strike: machine("kill", "start")},
 	{name: "a machine is cut off", gap: interruption, voters: 3, faults: true, strike: machine("cut", "heal")},
-	// gap 0: without load.
+	// A gap of 0 means that the case runs without load.
 	{name: "resources", voters: 3, strike: gitops},
 	{name: "backup and restore", voters: 3, strike: restore},
 	{name: "a team's account", voters: 3, strike: aTeamsAccount},
@@ -61,13 +61,13 @@ func scale(replicas string) func(context.Context, *test) error {
 	}
 }
 
-// kill ends pods without a word, and waits for those that take their places.
+// kill kills pods without warning, and waits for their replacements.
 func (t *test) kill(ctx context.Context, pods ...string) error {
 	args := append([]string{"delete", "pod", "--force", "--grace-period=0"}, pods...)
 	return errors.Join(t.kubectl(ctx, args...), t.kubectl(ctx, "rollout", "status", "statefulset/oprc-pm", "--timeout=5m"))
 }
 
-// machine breaks the one with the leader for a minute.
+// machine breaks the leader's machine for a minute.
 func machine(breaks, mends string) func(context.Context, *test) error {
 	return func(ctx context.Context, t *test) error {
 		leader, err := t.leader(ctx)

@@ -17,9 +17,9 @@ type test struct {
 	top    string
 	image  string
 	faults string
-	// helm is the program, dir a directory for its values.
+	// helm is the Helm program, and dir is a directory for its values.
 	helm, dir string
-	// backups is where the nodes reach the store for them.
+	// backups is the address at which the nodes reach the backup store.
 	backups string
 	clients *client
 }
@@ -43,7 +43,7 @@ func (t *test) output(ctx context.Context, args ...string) (string, error) {
 	return run(ctx, "", "kubectl", args...)
 }
 
-// inside runs a verb of ours in the first pod, as its owner.
+// inside runs an oprc-pm command in the first pod, as the node's owner.
 func (t *test) inside(ctx context.Context, input string, args ...string) (string, error) {
 	return run(ctx, input, "kubectl", append([]string{"exec", "-i", "oprc-pm-0", "--", "oprc-pm"}, args...)...)
 }
@@ -60,7 +60,7 @@ func (t *test) fault(ctx context.Context, what, machine string) error {
 	return nil
 }
 
-// health is what is read of `oprc-pm cluster health`.
+// health holds the fields that are read from `oprc-pm cluster health`.
 type health struct {
 	Healthy bool
 	Voters  int
@@ -76,7 +76,7 @@ func (t *test) health(ctx context.Context) (h health, err error) {
 	}
 	failures := []error{errors.New("no node tells how the control plane is")}
 	for _, pod := range strings.Fields(pods) {
-		// The exit code says that it is not healthy; so does the answer.
+		// An unhealthy control plane gives a nonzero exit code, but the output shows that too.
 		out, err := t.output(ctx, "exec", pod, "--", "oprc-pm", "cluster", "health", "-o", "json", "--timeout", "3s")
 		if err == nil {
 			return h, json.Unmarshal([]byte(out), &h)
@@ -86,7 +86,7 @@ func (t *test) health(ctx context.Context) (h health, err error) {
 	return h, errors.Join(failures...)
 }
 
-// leader names the pod that leads.
+// leader returns the name of the leader's pod.
 func (t *test) leader(ctx context.Context) (string, error) {
 	h, err := t.health(ctx)
 	if err != nil {
@@ -100,7 +100,7 @@ func (t *test) leader(ctx context.Context) (string, error) {
 	return "", errors.New("there is no leader")
 }
 
-// healthy waits until there are so many voters and nothing is wrong.
+// healthy waits until there are the given number of voters and nothing is wrong.
 func (t *test) healthy(ctx context.Context, voters int) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

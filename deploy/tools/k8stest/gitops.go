@@ -16,17 +16,17 @@ metadata: {name: %s}
 spec: {key: Record, package_name: example, class_key: Record, target_envs: [sim], odgm: {log: %s}}
 `
 
-// definedKinds are those of deploy/crds.
+// definedKinds are the kinds in deploy/crds.
 var definedKinds = []string{"opackages.pm.oaas.io", "oclassdeployments.pm.oaas.io", "oclusters.pm.oaas.io"}
 
-// gitops applies resources, and then does to them, and to the control plane, what docs/kubernetes.md
-// says of both.
+// gitops applies resources, and then tests the behavior that docs/kubernetes.md describes for them
+// and for the control plane.
 func gitops(ctx context.Context, t *test) error {
 	crds := filepath.Join(t.top, "deploy/crds/templates")
 	defer func() {
 		ctx := context.WithoutCancel(ctx)
-		// While the pod runs, or resources would wait for it for ever.
-		_ = t.kubectl(ctx, append([]string{"delete", "crd", "--ignore-not-found", "--timeout=1m"}, definedKinds...)...) // what is left is seen next time
+		// Delete them while the pod still runs, or the resources would wait for it forever.
+		_ = t.kubectl(ctx, append([]string{"delete", "crd", "--ignore-not-found", "--timeout=1m"}, definedKinds...)...) // any leftovers show up in the next run
 		_ = t.kubectl(ctx, "delete", "clusterrole,clusterrolebinding", "oprc-pm-oprc-pm-gitops", "--ignore-not-found")  // likewise
 	}()
 	for _, step := range []struct {
@@ -92,25 +92,25 @@ func gitops(ctx context.Context, t *test) error {
 	return nil
 }
 
-// wish applies a resource that wants a level of logs.
+// wish applies a resource that sets a log level.
 func (t *test) wish(ctx context.Context, name, level string) error {
 	_, err := run(ctx, fmt.Sprintf(deployed, name, level), "kubectl", "apply", "-f", "-")
 	return err
 }
 
-// runs waits until what a resource says now runs.
+// runs waits until the current spec of a resource is running.
 func (t *test) runs(ctx context.Context, name string) error {
 	generation, err := t.output(ctx, "get", "oclassdeployment", name, "-o", "jsonpath={.metadata.generation}")
 	return errors.Join(err, t.kubectl(ctx, "wait", "--for=jsonpath={.status.observedGeneration}="+generation, "oclassdeployment/"+name, "--timeout=1m"),
 		t.kubectl(ctx, "wait", "--for=condition=Ready", "oclassdeployment/"+name, "--timeout=2m"))
 }
 
-// logs waits until the control plane wants that level of logs.
+// logs waits until the desired state in the control plane has that log level.
 func (t *test) logs(ctx context.Context, level string) error {
 	return t.until(ctx, func() (string, error) { return t.inside(ctx, "", "get", "deployment", "Record", "-o", "yaml") }, "log: "+level)
 }
 
-// until waits up to 30 s for a text in what ask returns.
+// until waits up to 30 s for a text to appear in the result of ask.
 func (t *test) until(ctx context.Context, ask func() (string, error), text string) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

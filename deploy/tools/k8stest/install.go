@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// promptly is how soon an installation is ready.
+// promptly is how soon an installation must be ready.
 const promptly = 15 * time.Second
 
-// values are those of every installation here: small, with a store for backups and a cluster.
+// values are common to all installations here: small, with a backup store and a cluster.
 const values = `image: {repository: %q, tag: %q}
 volume: {size: 1Gi}
 resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}
@@ -24,8 +24,8 @@ backup:
   secret: s3
 `
 
-// around is what an installation has beside it: rules for its pods, the store's keys, and a
-// cluster that refuses control planes that are out of date.
+// around holds the objects that accompany an installation: rules for its pods, the store's keys,
+// and a cluster that refuses outdated control planes.
 const around = `
 apiVersion: v1
 kind: Namespace
@@ -53,7 +53,7 @@ spec:
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
 `
 
-// prepare makes an empty namespace, and what is around an installation.
+// prepare creates an empty namespace, and the objects that accompany an installation.
 func (t *test) prepare(ctx context.Context) error {
 	t.uninstall(ctx)
 	if _, err := run(ctx, fmt.Sprintf(around, t.image), "kubectl", "apply", "-f", "-"); err != nil {
@@ -62,7 +62,7 @@ func (t *test) prepare(ctx context.Context) error {
 	return t.kubectl(ctx, "wait", "--for=condition=Ready", "pod/crm-sim", "--timeout=2m")
 }
 
-// uninstall removes everything, the volumes too.
+// uninstall removes everything, including the volumes.
 func (t *test) uninstall(ctx context.Context) {
 	if err := t.kubectl(ctx, "delete", "namespace", namespace, "--ignore-not-found", "--timeout=3m"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -86,7 +86,7 @@ func (t *test) apply(ctx context.Context, settings ...string) error {
 	return t.kubectl(ctx, "wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/oprc-pm", "--timeout=5m")
 }
 
-// change is apply in an installation that runs.
+// change is apply for a running installation.
 func (t *test) change(ctx context.Context, settings ...string) error {
 	if err := t.apply(ctx, settings...); err != nil {
 		return fmt.Errorf("%s: %w", settings, err)
@@ -122,7 +122,7 @@ func (t *test) install(ctx context.Context) error {
 
 var errSlow = errors.New("the installation was not ready in time")
 
-// admit makes an admin's token for the clients, and tells them whom to trust.
+// admit creates an admin token for the clients, and gives them the authority to trust.
 func (t *test) admit(ctx context.Context) error {
 	token, err := t.inside(ctx, "", "access", "init")
 	if err != nil {

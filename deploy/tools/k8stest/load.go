@@ -19,7 +19,7 @@ import (
 // outcome is what clients saw.
 type outcome struct {
 	writes, again, failed, lost int
-	// gap is the longest time between two writes that succeeded.
+	// gap is the longest time between two successful writes.
 	gap      time.Duration
 	failures []string
 }
@@ -28,16 +28,16 @@ type outcome struct {
 const (
 	writers = 2
 	pause   = 100 * time.Millisecond
-	// shown bounds the failures that are told.
+	// shown limits the number of failures that are printed.
 	shown = 5
 )
 
-// client writes to the nodes that the Service has, as Kubernetes tells of them.
+// client writes to the nodes that Kubernetes lists as the Service's endpoints.
 type client struct {
 	http *http.Client
 
 	mu sync.Mutex // guards the fields below
-	// token is shown over HTTPS; "" is a client that knows of neither.
+	// token is sent over HTTPS. If it is empty, the client uses neither a token nor HTTPS.
 	token     string
 	roots     *x509.CertPool
 	endpoints []string
@@ -50,13 +50,13 @@ func newClient() *client {
 	c := &client{}
 	c.http = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		// The authority may be another after a while, so it is looked up at each connection.
+		// The authority may change, so look it up for each connection.
 		InsecureSkipVerify: true, VerifyConnection: c.verify, //nolint:gosec // verify does it.
 	}}}
 	return c
 }
 
-// verify is what the library does by itself for an authority that stays.
+// verify does what the library would do by itself for a fixed authority.
 func (c *client) verify(state tls.ConnectionState) error {
 	between := x509.NewCertPool()
 	for _, certificate := range state.PeerCertificates[1:] {
@@ -69,7 +69,7 @@ func (c *client) verify(state tls.ConnectionState) error {
 	return err
 }
 
-// become makes the client one that has a token and trusts an authority, or neither.
+// become sets the client's token and trusted authority, or clears both.
 func (c *client) become(token, authority string) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(authority))
@@ -78,12 +78,12 @@ func (c *client) become(token, authority string) {
 	c.token, c.roots = token, roots
 }
 
-// load writes while something happens, and then reads all that was acknowledged.
+// load writes while happens runs, and then reads back all acknowledged writes.
 func (t *test) load(ctx context.Context, happens func() error) (outcome, error) {
 	c := t.clients
 	c.last, c.acked, c.outcome = time.Now(), nil, outcome{}
 	c.mu.Lock()
-	c.endpoints = nil // those of the last case may be of an installation that is gone
+	c.endpoints = nil // the previous case's endpoints may belong to a deleted installation
 	c.mu.Unlock()
 	defer c.http.CloseIdleConnections()
 	watching, unwatch := context.WithCancel(ctx)
@@ -105,7 +105,7 @@ func (t *test) load(ctx context.Context, happens func() error) (outcome, error) 
 		}
 	}
 	unwatch()
-	if err := <-watched; err == nil { // it ends with an error because it was told to end
+	if err := <-watched; err == nil { // it returns an error because it was told to stop
 		c.failures = append(c.failures, "watch: it ended by itself")
 	}
 	if len(c.failures) > shown {
@@ -117,7 +117,7 @@ func (t *test) load(ctx context.Context, happens func() error) (outcome, error) 
 	return c.outcome, err
 }
 
-// watch keeps the addresses of the nodes that are ready.
+// watch tracks the addresses of the ready nodes.
 func (c *client) watch(ctx context.Context) error {
 	command := exec.CommandContext(ctx, "kubectl", "-n", namespace, "get", "endpointslices", "-l", "kubernetes.io/service-name=oprc-pm", "--watch", "--output-watch-events", "-o", "json")
 	out, err := command.StdoutPipe()
@@ -128,7 +128,7 @@ func (c *client) watch(ctx context.Context) error {
 		return err
 	}
 	changes := json.NewDecoder(out)
-	slices := map[string][]string{} // a change of ports makes another slice
+	slices := map[string][]string{} // a change of ports creates a new slice
 	for {
 		var change struct {
 			Type   string
@@ -162,7 +162,7 @@ func (c *client) watch(ctx context.Context) error {
 	}
 }
 
-// patience is how long a document may be out of reach before it counts as lost.
+// patience is how long a document may be unreadable before it counts as lost.
 const patience = 30 * time.Second
 
 // read reads a document, and returns the last failure if that does not succeed.
@@ -183,7 +183,7 @@ func (c *client) read(ctx context.Context, name string) (failure string) {
 	}
 }
 
-// ready are the addresses of the nodes that are.
+// ready returns the addresses of the ready nodes.
 func (c *client) ready() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -201,10 +201,10 @@ func (c *client) write(ctx context.Context) {
 		}
 		endpoints := c.ready()
 		if len(endpoints) == 0 {
-			continue // the gap tells
+			continue // this shows up in the gap
 		}
 		name := fmt.Sprintf("k8stest-%016x", rand.Uint64()) //nolint:gosec // A name, no secret.
-		// What is under way when the load ends is still answered.
+		// A request in flight when the load ends still gets its response.
 		failure := c.twice(context.WithoutCancel(ctx), http.MethodPut, name, endpoints)
 		c.mu.Lock()
 		c.writes++

@@ -1,10 +1,10 @@
-// Command k8stest installs the chart in a real Kubernetes and does to it what happens to
-// control planes there, under load. It needs kubectl with access (KUBECONFIG), a cluster of
-// three machines or more whose pods can be reached from here, and the image on them:
+// Command k8stest installs the chart in a real Kubernetes cluster, and subjects it, under load, to
+// what happens to control planes there. It needs kubectl with access (KUBECONFIG), a cluster of
+// three or more machines whose pods are reachable from here, and the image on those machines:
 //
 //	k8stest -image oprc-pm:VERSION -faults ./node.sh TOP
 //
-// Everything happens in namespace oprc-pm, which is deleted before and after.
+// Everything happens in the namespace oprc-pm, which is deleted before and after the run.
 package main
 
 import (
@@ -52,7 +52,7 @@ func start(ctx context.Context) error {
 	if t.dir, err = os.MkdirTemp("", "k8stest-"); err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(t.dir) }() // what is left of it harms nobody
+	defer func() { _ = os.RemoveAll(t.dir) }() // leftovers are harmless
 	if err := t.serveBackups(ctx); err != nil {
 		return err
 	}
@@ -88,8 +88,8 @@ func builtHelm(ctx context.Context, top string) (string, error) {
 	return strings.TrimSpace(string(path)), err
 }
 
-// judge runs a case under load, waits until everything is well again, and holds the outcome
-// against what is promised.
+// judge runs a case under load, waits until the control plane is healthy again, and checks the
+// outcome against the guarantees.
 func (t *test) judge(ctx context.Context, c testCase) bool {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()

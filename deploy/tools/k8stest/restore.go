@@ -16,14 +16,14 @@ import (
 
 const bucket = "backups"
 
-// serveBackups is a store for backups, which outlives every installation. It returns the
-// address under which pods reach it.
+// serveBackups starts a backup store that outlives every installation, and records the address at
+// which pods reach it.
 func (t *test) serveBackups(ctx context.Context) error {
 	machine, err := t.output(ctx, "get", "nodes", "-o", `jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}`)
 	if err != nil {
 		return err
 	}
-	// Nothing is sent: this finds out which of our addresses leads there.
+	// Nothing is sent. This only finds out which local address routes there.
 	route, err := (&net.Dialer{}).DialContext(ctx, "udp", net.JoinHostPort(machine, "9"))
 	if err != nil {
 		return err
@@ -51,16 +51,18 @@ func (t *test) serveBackups(ctx context.Context) error {
 	return nil
 }
 
-// shop is a class that runs in the cluster; %[1]s tells one version, and deployment, from the next.
+// shop is a class that runs in the cluster. %[1]s distinguishes one version and deployment from the
+// next.
 const shop = `name: shop
 classes: [{key: Cart, function_bindings: [{name: add, function_key: add, access_modifier: PUBLIC, stateless: true}]}]
 functions: [{key: add, function_type: CUSTOM, provision_config: {container_image: "example.com/add:1"}, config: {STEP: "%[1]s"}}]
 deployments: [{key: cart-%[1]s, package_name: shop, class_key: Cart, target_envs: [sim]}]
 `
 
-// restore makes a backup, deletes everything but the cluster's runtime manager, and installs
-// again with the backup. Then the documents are the same, the tokens are good, and the cluster
-// takes a change: it refuses a control plane that looks older than the one before.
+// restore creates a backup, deletes everything except the cluster's runtime manager, and reinstalls
+// from the backup. Afterwards the documents must be the same, the tokens must work, and the cluster
+// must accept a change, although it refuses any control plane that looks older than the previous
+// one.
 func restore(ctx context.Context, t *test) error {
 	if _, err := t.inside(ctx, fmt.Sprintf(shop, "1"), "apply", "-f", "-", "--wait=60s"); err != nil {
 		return err
@@ -101,8 +103,8 @@ func restore(ctx context.Context, t *test) error {
 	return err
 }
 
-// documents are all that people asked for. What comes before the first one names the cluster,
-// which is another after a restore.
+// documents returns all documents that users have stored. It drops the text before the first one,
+// which names the control plane and changes with a restore.
 func (t *test) documents(ctx context.Context) (string, error) {
 	all, err := t.inside(ctx, "", "export")
 	_, documents, found := strings.Cut(all, "\n---\n")

@@ -16,14 +16,14 @@ var steps = [][]string{
 	{"auth.mode=enforce"},
 }
 
-// openInstallation is what begins there.
+// openInstallation creates the open installation that the steps start from.
 func openInstallation(ctx context.Context, t *test) error {
 	t.clients.become("", "")
 	return errors.Join(t.prepare(ctx), t.apply(ctx, steps[0]...), t.healthy(ctx, 3))
 }
 
-// secure closes the installation while clients go on, and opens it again. They move to
-// tokens and encryption, and back, where both ways are open.
+// secure secures the installation while clients keep writing, and then opens it again. The clients
+// switch to tokens and encryption, and back, at steps where both ways work.
 func secure(ctx context.Context, t *test) error {
 	for _, step := range steps[1:3] {
 		if err := t.change(ctx, step...); err != nil {
@@ -43,7 +43,7 @@ func secure(ctx context.Context, t *test) error {
 	return errors.Join(t.change(ctx, steps[1]...), t.change(ctx, steps[0]...))
 }
 
-// closed asks as a stranger, at both ports.
+// closed checks that both ports refuse a caller without credentials.
 func (t *test) closed(ctx context.Context) error {
 	stranger := newClient()
 	defer stranger.http.CloseIdleConnections()

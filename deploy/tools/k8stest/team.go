@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// issuer makes the cluster's own service accounts callers of the control plane, as
-// docs/kubernetes.md says it.
+// issuer lets the cluster's own service accounts call the control plane, as docs/kubernetes.md
+// describes.
 func issuer(ctx context.Context, t *test) ([]string, error) {
 	announced, err := t.output(ctx, "get", "--raw", "/.well-known/openid-configuration")
 	if err != nil {
@@ -27,7 +27,7 @@ func issuer(ctx context.Context, t *test) ([]string, error) {
 	}, nil
 }
 
-// a team's pod has an account of its own, and a token for the control plane from Kubernetes.
+// A team's pod has its own service account, and gets a token for the control plane from Kubernetes.
 const member = `{"spec": {
   "serviceAccountName": "ci",
   "securityContext": {"runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
@@ -40,7 +40,7 @@ const member = `{"spec": {
   "volumes": [{"name": "oprc", "projected": {"sources": [{"configMap": {"name": "oprc-pm-ca"}}, {"serviceAccountToken": {"audience": "oprc-pm", "path": "token"}}]}}]
 }}`
 
-// asTeam runs a verb of ours in a pod of the team, and returns what it says.
+// asTeam runs an oprc-pm command in a pod of the team, and returns its output.
 func (t *test) asTeam(ctx context.Context, input string, args ...string) (string, error) {
 	quoted := make([]string, len(args))
 	for i, arg := range args {
@@ -49,7 +49,7 @@ func (t *test) asTeam(ctx context.Context, input string, args ...string) (string
 	name := fmt.Sprintf("ci-%d", time.Now().UnixNano())
 	_, failed := run(ctx, input, "kubectl", "run", name, "--image", t.image, "--restart=Never", "-i", "--quiet",
 		"--overrides", fmt.Sprintf(member, name, t.image, strings.Join(quoted, ", ")))
-	// What a pod says before kubectl listens is in its log only.
+	// Output from before kubectl attaches is only in the pod's log.
 	out, err := t.output(ctx, "logs", name)
 	if err := errors.Join(err, t.kubectl(ctx, "delete", "pod", name, "--wait=false")); err != nil {
 		return "", err
@@ -67,7 +67,8 @@ functions: [{key: add, function_type: CUSTOM, provision_config: {container_image
 deployments: [{key: cart-%[1]s, package_name: %[1]s, class_key: Cart, target_envs: [sim]}]
 `
 
-// aTeamsAccount lets a service account deploy in its project: its own package, and no other.
+// aTeamsAccount checks that a service account can deploy its own package in its project, and no
+// other package.
 func aTeamsAccount(ctx context.Context, t *test) error {
 	settings, err := issuer(ctx, t)
 	if err != nil {
