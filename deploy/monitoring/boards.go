@@ -1,9 +1,9 @@
 package main
 
-// Colours by their names in Grafana.
+// Colors, by their names in Grafana.
 const green, yellow, orange, red, blue = "green", "yellow", "orange", "red", "semi-dark-blue"
 
-// Probes and scrapes are no work of a user's.
+// Probes and scrapes are not user requests.
 const asked = `route!~"health|livez|readyz|metrics"`
 
 var boards = []board{controlPlane, clustersAndDeployments, sharedEtcd}
@@ -177,10 +177,10 @@ var sharedEtcd = board{
 	},
 }
 
-// fullness is how much of its quota each database has, where etcd tells that.
+// fullness is the fraction of its quota that each database uses, if etcd reports it.
 const fullness = `oprc_etcd_server_database_size_bytes{@} / (oprc_etcd_server_database_quota_bytes{@} > 0)`
 
-// quantile is a quantile of a histogram's buckets, for each value of the labels beside le.
+// quantile returns the query for a quantile of a histogram, grouped by the labels other than le.
 func quantile(q, buckets, by string) string {
 	return "histogram_quantile(" + q + ", sum by (" + by + ") (rate(" + buckets + "[$__rate_interval])))"
 }

@@ -33,27 +33,27 @@ const (
 	lines  look = iota
 	areas       // on top of each other
 	number      // the newest value alone
-	states      // one bar for each series, coloured by panel.says
+	states      // one bar per series, colored by panel.says
 )
 
 // A panel answers one question.
 type panel struct {
 	title string
 	look  look
-	// unit is one of Grafana's.
+	// unit is a Grafana unit.
 	unit string
-	// about says what is not plain from the title.
+	// about explains what the title does not.
 	about   string
 	queries []query
-	// says gives values a text and a colour.
+	// says maps values to a text and a color.
 	says []saying
-	// paint gives series a colour by their legend, where colours mean something.
+	// paint maps the legend of a series to its color, where colors have a meaning.
 	paint map[string]string
-	// bad is the value from which on a number is red.
+	// bad is the threshold at which a number turns red.
 	bad float64
 }
 
-// A query's expression has {@} or {@,…} for the control plane that was chosen.
+// A query's expression uses {@} or {@,…} as a placeholder for the selected control plane.
 type query struct{ expr, legend string }
 
 type saying struct {
@@ -61,12 +61,13 @@ type saying struct {
 	text, colour string
 }
 
-// The variables of each dashboard, as queries name them.
+// The variables of each dashboard, as queries refer to them.
 const here = `namespace=~"$namespace",job="$job"`
 
 func (q query) text() string { return strings.ReplaceAll(q.expr, "{@", "{"+here) }
 
-// Grafana's grid is 24 wide. Panels of a row share it: numbers are small, the others three in a line.
+// Grafana's grid is 24 columns wide, and the panels of a row share it. Number panels are small;
+// other panels fit three to a line.
 const (
 	numberWidth, numberHeight = 4, 4
 	panelWidth, panelHeight   = 8, 8
@@ -159,7 +160,7 @@ func (p panel) Build() (dashboard.Panel, error) {
 	return built, nil
 }
 
-// visual is the panel's look, without what all have.
+// visual builds the settings that are specific to the panel's look.
 func (p panel) visual() cog.Builder[dashboard.Panel] {
 	switch p.look {
 	case number:

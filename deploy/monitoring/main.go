@@ -1,5 +1,5 @@
-// Command monitoring writes the dashboards for Grafana, a JSON file each, and gives the chart
-// copies of them and of the alerts: a chart cannot read what is outside its folder.
+// Command monitoring writes the Grafana dashboards, one JSON file each. It also copies them and the
+// alerts into the chart, because a chart cannot read files outside its directory.
 package main
 
 import (
@@ -37,7 +37,7 @@ func run() error {
 	return nil
 }
 
-// made is all that is written, by its path from this folder.
+// made returns all generated files, by their paths relative to this directory.
 func made() (map[string][]byte, error) {
 	alerts, err := os.ReadFile(alertsFile)
 	if err != nil {
