@@ -198,8 +198,8 @@ func (s *Store) connect(ctx context.Context) error {
 	return nil
 }
 
-// dial creates the client. etcd must respond within the timeout for one request; a load has no such
-// limit, because its duration depends on the data.
+// dial creates the client. etcd must respond within the timeout for one request. The duration of
+// the load that follows depends on the amount of data.
 func (s *Store) dial(ctx context.Context) error {
 	secured, err := newHandshake(s.cfg)
 	if err != nil {
