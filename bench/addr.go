@@ -8,13 +8,12 @@ import (
 	"strconv"
 )
 
-// freeAddrs finds n loopback addresses that are free for TCP and UDP, all different. Their ports
-// are not of those that the system gives to connections, which could take one while the process
-// that has it does not run.
+// freeAddrs finds n distinct loopback addresses that are free for TCP and UDP. The ports are
+// outside the ephemeral range, so that a connection cannot take one while its process is down.
 func freeAddrs(n int) (free []string, err error) {
 	var held []interface{ Close() error }
 	defer func() {
-		for _, listener := range held { // only once all are found, so that none is found twice
+		for _, listener := range held { // close only after all are found, so that none is found twice
 			err = errors.Join(err, listener.Close())
 		}
 	}()

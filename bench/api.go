@@ -13,7 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// statusError is an answer other than 2xx.
+// statusError is a response other than 2xx.
 type statusError struct {
 	operation string
 	status    int
@@ -24,8 +24,8 @@ func (e *statusError) Error() string {
 	return fmt.Sprintf("%s: status %d: %s", e.operation, e.status, e.body)
 }
 
-// refusal says what an unexpected status means for a measured operation: a server
-// may be unable (5xx, 429), but any other answer is wrong.
+// refusal classifies an unexpected status of a measured operation. A server may be unavailable
+// (5xx, 429), but any other status is a wrong answer.
 func refusal(operation string, resp *fasthttp.Response) error {
 	status := resp.StatusCode()
 	if status >= 500 || status == fasthttp.StatusTooManyRequests {
@@ -34,8 +34,7 @@ func refusal(operation string, resp *fasthttp.Response) error {
 	return wrongf(operation, "status %d: %s", status, excerpt(resp.Body()))
 }
 
-// call sends one request while nothing is measured, and returns the body, which
-// is valid until the next call.
+// call sends one unmeasured request and returns the body, which is valid until the next call.
 func (c *connection) call(ctx context.Context, method, uri string, body []byte) ([]byte, error) {
 	c.req.Reset()
 	c.req.Header.SetMethod(method)
@@ -55,8 +54,8 @@ func (c *connection) call(ctx context.Context, method, uri string, body []byte) 
 	return c.resp.Body(), nil
 }
 
-// captureAnswer keeps a response with the headers that a handler set. (Those that
-// every fasthttp server adds by itself are left out.)
+// captureAnswer saves a response with the headers that a handler set. It omits the headers that
+// every fasthttp server adds itself.
 func captureAnswer(uri string, resp *fasthttp.Response) answer {
 	a := answer{URI: uri, Body: bytes.Clone(resp.Body())}
 	for key, value := range resp.Header.All() {
@@ -95,14 +94,14 @@ func ParseServers(urls []string) ([]string, error) {
 	return addrs, nil
 }
 
-// Member is what the harness wants to know of a node.
+// Member is the information that the harness needs about a node.
 type Member struct {
 	Name     string `json:"name"`
 	Role     string `json:"role"`
 	HTTPAddr string `json:"http_addr"`
 }
 
-// Members asks a server who belongs to the cluster.
+// Members asks a server for the members of the control plane.
 func Members(ctx context.Context, addr string, timeout time.Duration) ([]Member, error) {
 	c := newConnection(addr, timeout)
 	defer c.close()

@@ -8,13 +8,13 @@ import (
 	"os"
 )
 
-// BinaryOptions is of the measuring of the executable. There is nothing to choose.
+// BinaryOptions is the experiment that measures the executable. It has no options.
 type BinaryOptions struct{}
 
 // Validate implements Experiment.
 func (BinaryOptions) Validate() error { return nil }
 
-// binaryPromise is of the size of the executable, in megabytes.
+// binaryPromise is the promised maximum size of the executable, in megabytes.
 const binaryPromise = 60
 
 // Run measures the executable.
@@ -38,8 +38,8 @@ func (BinaryOptions) Run(ctx context.Context, h Host) (Run, error) {
 	})
 }
 
-// staticallyLinked reports whether an executable needs nothing but the kernel, else
-// what it needs.
+// staticallyLinked reports whether an executable needs only the kernel. If not, why describes what
+// else it needs.
 func staticallyLinked(path string) (static bool, why string, err error) {
 	file, err := elf.Open(path)
 	var format *elf.FormatError

@@ -11,10 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// bulk is a large set of packages of one form: they differ in their names and
-// versions only, both of a fixed width, so that each takes a few bytes of the load
-// generator's memory and none of its time. It knows, as Documents does, which
-// version of each was sent and which acknowledged.
+// bulk is a large set of packages with the same shape. They differ only in name and version, both
+// of fixed width, so each costs the load generator a few bytes and no time. Like Documents, it
+// tracks which version of each was sent and which was acknowledged.
 type bulk struct {
 	prefix string
 	size   int
@@ -26,7 +25,7 @@ type bulk struct {
 // bulkForm is package number 0 in one of the forms.
 type bulkForm struct {
 	*template
-	// number is where its number stands in body.
+	// number is the offset of the package number in body.
 	number int
 }
 
@@ -34,16 +33,16 @@ type bulkForm struct {
 type bulkState struct{ proposed, acked atomic.Uint32 }
 
 const (
-	// Every package has one of two tags, of one length: every fifth the second.
+	// Every package has one of two tags of equal length. Every fifth package has the second.
 	bulkTag, bulkFifthTag = "bench", "fifth"
 	bulkFifth             = 5
-	// bulkWidth is that of the number in a name.
+	// bulkWidth is the width of the number in a name.
 	bulkWidth = 7
 	// fillers is how many packages are stored at a time.
 	fillers = 64
 )
 
-// newBulk makes a set of count packages of size bytes. It does no I/O.
+// newBulk returns a set of count packages of size bytes. It does no I/O.
 func newBulk(prefix string, count, size int) (*bulk, error) {
 	b := &bulk{prefix: prefix, size: size, docs: make([]bulkState, count)}
 	for i := range b.forms {
@@ -63,10 +62,10 @@ func newBulk(prefix string, count, size int) (*bulk, error) {
 	return b, nil
 }
 
-// name of package number i.
+// name returns the name of package number i.
 func (b *bulk) name(i int) string { return fmt.Sprintf("%s-%0*d", b.prefix, bulkWidth, i) }
 
-// form of package number i.
+// form returns the form of package number i.
 func (b *bulk) form(i int) *bulkForm {
 	if i%bulkFifth == 0 {
 		return &b.forms[1]
@@ -92,7 +91,7 @@ func (b *bulk) appendBody(dst []byte, i int, seq uint64) []byte {
 	return dst
 }
 
-// learn reads one package of each form, so that all can be recognised.
+// learn reads one package of each form, so that all can be recognized.
 func (b *bulk) learn(ctx context.Context, c *connection) error {
 	for i := range min(2, len(b.docs)) {
 		body, err := c.call(ctx, fasthttp.MethodGet, b.path(i), nil)
@@ -110,8 +109,8 @@ func (b *bulk) learn(ctx context.Context, c *connection) error {
 	return nil
 }
 
-// recognise returns which version of package number i an answer holds. learn must
-// have been called.
+// recognise returns the version of package number i that a response holds. learn must have been
+// called.
 func (b *bulk) recognise(i int, answer []byte) (uint64, error) {
 	const member = `"name":"`
 	f := b.form(i)
@@ -134,8 +133,8 @@ func (b *bulk) recognise(i int, answer []byte) (uint64, error) {
 	return sequenceOf(got[f.storedSeq:])
 }
 
-// check checks that an answer holds a version of package number i that a read may
-// see which began when version acked was acknowledged.
+// check verifies that a response holds a valid version of package number i. acked is the latest
+// version that was acknowledged when the read began.
 func (b *bulk) check(i int, answer []byte, acked uint32) error {
 	seq, err := b.recognise(i, answer)
 	if err != nil {
@@ -147,8 +146,7 @@ func (b *bulk) check(i int, answer []byte, acked uint32) error {
 	return nil
 }
 
-// fill stores the first version of the packages from number first up to, and
-// without, number end.
+// fill stores the first version of the packages numbered first to end-1.
 func (b *bulk) fill(ctx context.Context, h *Host, addrs []string, first, end int) error {
 	var next atomic.Int64
 	next.Store(int64(first))
@@ -196,7 +194,7 @@ func (b *bulk) store(ctx context.Context, c *connection, i int, body []byte) err
 	return nil
 }
 
-// checkStored checks that the answer to a put says that it was done.
+// checkStored checks that the response to a put reports success.
 func (b *bulk) checkStored(i int, answer []byte) error {
 	const id, status = `{"id":"`, `","status":"`
 	rest, ok := bytes.CutPrefix(answer, []byte(id))
@@ -212,9 +210,9 @@ func (b *bulk) checkStored(i int, answer []byte) error {
 	return nil
 }
 
-// verify reads, from every server, all packages that were ever rewritten and every
-// step-th of the others, up to number count, and compares them with what was
-// acknowledged. Nothing may be writing.
+// verify reads packages from every server and compares them with what was acknowledged. Of the
+// first count packages, it reads all that were rewritten and every step-th of the others. There
+// must be no concurrent writes.
 func (b *bulk) verify(ctx context.Context, h *Host, addrs []string, count, step int) error {
 	for _, addr := range addrs {
 		err := forEach(ctx, []string{addr}, h.opTimeout(), count, func(c *connection, i int) error {

@@ -6,16 +6,16 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// puts replaces one of the first count packages at a time, at random, by its next
-// version. Every client has packages of its own.
+// puts returns a workload that replaces a random one of the first count packages with its next
+// version. Each client has its own packages.
 func (b *bulk) puts(count, clients int) *Workload {
 	return &Workload{Name: "put", open: func(client int) operation {
 		return &bulkPut{docs: b, random: newRand(client), client: client, clients: clients, count: count}
 	}}
 }
 
-// gets reads one of the first count packages at a time, at random. It must not
-// miss a version that was acknowledged before it began.
+// gets returns a workload that reads a random one of the first count packages. A read must not miss
+// a version that was acknowledged before it began.
 func (b *bulk) gets(count int) *Workload {
 	return &Workload{Name: "get", Consistency: Consistencies[0], open: func(client int) operation {
 		return &bulkGet{docs: b, random: newRand(client), count: count}
@@ -33,8 +33,8 @@ type bulkPut struct {
 	body []byte
 }
 
-// ownPackage chooses one of the first count packages at random, out of those that only one
-// of several clients writes.
+// ownPackage picks a random package that belongs to client, out of the first count. Only that
+// client writes it.
 func ownPackage(random *rand.Rand, count, client, clients int) int {
 	own := (count - client + clients - 1) / clients
 	return client + clients*random.IntN(own)
@@ -76,7 +76,7 @@ func (o *bulkGet) next(req *fasthttp.Request) {
 	o.i = o.random.IntN(o.count)
 	o.acked = o.docs.docs[o.i].acked.Load()
 	o.uri = o.docs.appendPath(o.uri[:0], o.i)
-	req.Reset() // A client that also writes makes its puts of it.
+	req.Reset() // A client that also writes reuses the request for its puts.
 	req.Header.SetRequestURIBytes(o.uri)
 }
 

@@ -21,9 +21,9 @@ const (
 	// startTimeout is how long a child may take to listen, and a cluster to
 	// become ready.
 	startTimeout = time.Minute
-	// stopTimeout is how long a child may take to end before it is killed.
+	// stopTimeout is how long a child may take to exit before it is killed.
 	stopTimeout = time.Minute
-	// pollInterval is how often a file or an address is looked at.
+	// pollInterval is how often a file or an address is polled.
 	pollInterval = 5 * time.Millisecond
 )
 
@@ -35,7 +35,7 @@ type ready struct {
 	PID         int    `json:"pid"`
 }
 
-// writeReadyFile writes r in one step, so that a reader never sees half of it.
+// writeReadyFile writes r atomically, so that a reader never sees a partial file.
 func writeReadyFile(path string, r ready) error {
 	data, err := json.Marshal(r)
 	if err != nil {
@@ -50,25 +50,25 @@ func writeReadyFile(path string, r ready) error {
 	return nil
 }
 
-// childConfig says what to start.
+// childConfig describes the process to start.
 type childConfig struct {
 	name       string
 	executable string
 	args       []string
 	// env is the whole environment.
 	env []string
-	// readyFile is what the child writes when it listens; empty: it does not.
+	// readyFile is the file that the child writes once it listens, or empty if it writes none.
 	readyFile string
-	// logFile takes what the child prints.
+	// logFile receives the child's output.
 	logFile string
 }
 
-// child is a process of this harness. It ends with it.
+// child is a process that the harness started. It does not outlive the harness.
 type child struct {
 	cfg   childConfig
 	cmd   *exec.Cmd
 	ready ready
-	// done is closed when the process has ended; err says how.
+	// done is closed when the process has exited; err is its result.
 	done chan struct{}
 	err  error
 
@@ -91,14 +91,14 @@ func startChild(ctx context.Context, cfg childConfig) (*child, error) {
 	return c, nil
 }
 
-// spawnChild starts a process and waits for nothing.
+// spawnChild starts a process without waiting for it.
 func spawnChild(cfg childConfig) (*child, error) {
 	log, err := os.OpenFile(cfg.logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", cfg.name, err)
 	}
 	defer func() { _ = log.Close() }() // The child has its own descriptor.
-	// Not CommandContext: when ctx ends the child is stopped, not killed.
+	// Not CommandContext: when ctx is done, the child is stopped gracefully, not killed.
 	cmd := exec.Command(cfg.executable, cfg.args...)
 	cmd.Env = cfg.env
 	cmd.Stdout, cmd.Stderr = log, log
@@ -130,7 +130,7 @@ func (c *child) awaitReady(ctx context.Context) error {
 	})
 }
 
-// poll waits until condition holds, the child ends, or the time is up.
+// poll waits until condition holds, the child exits, or the timeout expires.
 func (c *child) poll(ctx context.Context, what string, condition func() (bool, error)) error {
 	limit, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -152,7 +152,7 @@ func (c *child) poll(ctx context.Context, what string, condition func() (bool, e
 	}
 }
 
-// exitError is err, or what stands for a clean exit where none was wanted.
+// exitError returns err or, if err is nil, an error for an unexpected clean exit.
 func exitError(err error) error {
 	if err == nil {
 		return errors.New("exit status 0")
@@ -160,11 +160,11 @@ func exitError(err error) error {
 	return err
 }
 
-// stop ends the child: politely, then not. It fails when the child did not end
-// well. It may be called more than once.
+// stop sends SIGTERM to the child and kills it if it does not exit. It fails if the child did not
+// exit cleanly. It may be called more than once.
 func (c *child) stop() error {
 	c.stopOnce.Do(func() {
-		// An error means that the process has ended already.
+		// An error means that the process has already exited.
 		_ = c.cmd.Process.Signal(syscall.SIGTERM)
 		timer := time.NewTimer(stopTimeout)
 		defer timer.Stop()
@@ -187,7 +187,7 @@ func (c *child) process() Process {
 	return Process{Name: c.cfg.name, PID: c.cmd.Process.Pid, MetricsAddr: c.ready.HTTPAddr}
 }
 
-// logTail is the end of what the child printed, for an error text.
+// logTail returns the end of the child's output, for an error message.
 func (c *child) logTail() string {
 	const most = 2 << 10
 	data, err := os.ReadFile(c.cfg.logFile)

@@ -2,8 +2,8 @@ package bench
 
 import "syscall"
 
-// childAttributes keeps ^C from the child, whose end is for its parent to order,
-// and kills it when the parent is killed.
+// childAttributes shields the child from ^C, because the parent decides when it stops. The child is
+// killed if the parent is killed.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -12,25 +12,25 @@ import (
 // Comparison is what two reports have in common.
 type Comparison struct {
 	Rows []ComparisonRow `json:"rows"`
-	// Figures are those of experiments, Promises what was promised of both.
+	// Figures compares the figures of experiments, and Promises the promises in both reports.
 	Figures  []FigureComparison  `json:"figures,omitempty"`
 	Promises []PromiseComparison `json:"promises,omitempty"`
-	// OnlyA and OnlyB are what only one of them measured.
+	// OnlyA and OnlyB list what only one of the reports measured.
 	OnlyA []string `json:"only_a,omitempty"`
 	OnlyB []string `json:"only_b,omitempty"`
-	// SameMachine is false when the machines differ: then the ratios say little.
+	// SameMachine is false if the machines differ, in which case the ratios mean little.
 	SameMachine bool `json:"same_machine"`
 }
 
-// ComparisonRow is one subject of one run in both reports. Ratios are B over A:
-// above 1 is more. A ratio is 0 when A has no figure.
+// ComparisonRow is one subject of one run in both reports. Ratios are B divided by A, so above 1
+// means that B is higher. A ratio is 0 if A has no figure.
 type ComparisonRow struct {
 	Run     string `json:"run"`
 	Subject string `json:"subject"`
 	// OpsA and OpsB are operations per second.
 	OpsA Spread `json:"ops_per_second_a"`
 	OpsB Spread `json:"ops_per_second_b"`
-	// Ops is of the medians. Clear says that the turns of A and B do not overlap.
+	// Ops is the ratio of the medians. Clear means that the turns of A and B do not overlap.
 	Ops       float64 `json:"ops_ratio"`
 	Clear     bool    `json:"clear"`
 	P50       float64 `json:"p50_ratio"`
@@ -153,7 +153,7 @@ func (c *Comparison) writeRows(out io.Writer) {
 			row.OpsA.Median, row.OpsA.Min, row.OpsA.Max, row.OpsB.Median, row.OpsB.Min, row.OpsB.Max,
 			row.Ops, clearText(row.Clear), knownRatio(row.P50), knownRatio(row.P99), knownRatio(row.ServerCPU), knownRatio(row.Allocs), knownRatio(row.Memory))
 	}
-	_ = columns.Flush() // It writes to out, whose Flush tells of errors.
+	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }
 
 func clearText(clear bool) string {

@@ -11,12 +11,12 @@ type FigureComparison struct {
 	Run    string `json:"run"`
 	Figure string `json:"figure"`
 	Unit   string `json:"unit"`
-	// A and B are all one value where there was one turn.
+	// A and B each hold a single value if there was only one turn.
 	A Spread `json:"a"`
 	B Spread `json:"b"`
-	// Ratio is of the medians, B over A; 0 when A is.
+	// Ratio is the median of B divided by the median of A, or 0 if A is 0.
 	Ratio float64 `json:"ratio"`
-	// Clear says that there were turns, and that those of A and B do not overlap.
+	// Clear means that there were several turns, and that those of A and B do not overlap.
 	Clear bool `json:"clear"`
 }
 
@@ -49,7 +49,7 @@ func figuresOf(r *Report) []figureOfRun {
 	return figures
 }
 
-// spread is that of the turns, or the value at both ends.
+// spread returns the spread of the turns or, without turns, the value as both minimum and maximum.
 func (f Figure) spread() Spread {
 	if f.Spread != nil {
 		return *f.Spread
@@ -97,7 +97,7 @@ func (c *Comparison) writeFigures(out io.Writer) {
 			valueText(row.A.Median, row.Unit), spreadText(&row.A, row.Unit), valueText(row.B.Median, row.Unit), spreadText(&row.B, row.Unit),
 			knownRatio(row.Ratio), verdict)
 	}
-	_ = columns.Flush() // It writes to out, whose Flush tells of errors.
+	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }
 
 func (c *Comparison) writePromises(out io.Writer) {
@@ -115,5 +115,5 @@ func (c *Comparison) writePromises(out io.Writer) {
 		}
 		fmt.Fprintf(columns, "%s\t%s\t%s %s\t%s %s\t%s\n", p.Name, p.Wanted, a.valueText(), a.verdict(), b.valueText(), b.verdict(), change)
 	}
-	_ = columns.Flush() // It writes to out, whose Flush tells of errors.
+	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }

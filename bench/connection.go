@@ -11,9 +11,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// connection is one keep-alive HTTP/1.1 connection with one request in flight at
-// most. It is not fasthttp's client, which would hide a lost connection by
-// sending a request again. It is for one goroutine.
+// connection is one keep-alive HTTP/1.1 connection with at most one request in flight. It replaces
+// fasthttp's client, which would hide a lost connection by resending the request. It is not safe
+// for concurrent use.
 type connection struct {
 	addr    string
 	timeout time.Duration
@@ -21,7 +21,7 @@ type connection struct {
 	authorization string
 
 	conn net.Conn
-	// release stops the watch that closes conn when its context ends.
+	// release stops the watcher that closes conn when its context is done.
 	release func() bool
 	br      *bufio.Reader
 	bw      *bufio.Writer
@@ -34,7 +34,7 @@ type connection struct {
 
 const connectionBuffer = 16 << 10
 
-// withToken makes addresses of servers that want a token: newConnection takes it off again.
+// withToken embeds a token in server addresses. newConnection extracts it again.
 func withToken(token string, addrs []string) []string {
 	if token == "" {
 		return addrs
@@ -46,7 +46,7 @@ func withToken(token string, addrs []string) []string {
 	return with
 }
 
-// withoutToken takes the token off an address: what is compared and told has none.
+// withoutToken splits the token off an address. Addresses are compared and printed without it.
 func withoutToken(addr string) (plain, token string) {
 	token, plain, found := strings.Cut(addr, "@")
 	if !found {
@@ -67,9 +67,9 @@ func newConnection(addr string, timeout time.Duration) *connection {
 	}
 }
 
-// roundTrip sends c.req and reads c.resp, which is valid until the next call. It
-// dials when there is no connection. After an error the connection is gone and
-// whether the server acted on the request is unknown.
+// roundTrip sends c.req and reads c.resp, which is valid until the next call. It dials if there is
+// no connection. After an error the connection is closed, and it is unknown whether the server
+// acted on the request.
 func (c *connection) roundTrip(ctx context.Context, now time.Time) error {
 	if c.conn == nil {
 		if err := c.dial(ctx); err != nil {
@@ -113,7 +113,7 @@ func (c *connection) exchange(now time.Time) error {
 	return nil
 }
 
-// dial connects. The connection is closed when ctx ends, whatever it waits for.
+// dial connects. The connection is closed when ctx is done, even if it is blocked.
 func (c *connection) dial(ctx context.Context) error {
 	dialer := net.Dialer{Timeout: c.timeout}
 	conn, err := dialer.DialContext(ctx, "tcp", c.addr)

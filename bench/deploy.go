@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// DeployOptions is how much is deployed: the first part of what is orchestrated.
+// DeployOptions sets the size of the deploy experiment, which is the first part of Orchestrate.
 type DeployOptions struct {
-	// Nodes of the control plane, simulated Clusters, and Deployments, each with
-	// UnitsEach units in clusters that the control plane chooses.
+	// The number of control plane Nodes, simulated Clusters and Deployments. Each deployment has
+	// UnitsEach units, in clusters that the control plane chooses.
 	Nodes, Clusters, Deployments, UnitsEach int
-	// TimeToRunning is from a cluster's acceptance of a unit until it runs.
+	// TimeToRunning is the time from when a cluster accepts a unit until the unit is running.
 	TimeToRunning time.Duration
-	// Limit is how long deployments may take to run.
+	// Limit is how long deployments may take to start running.
 	Limit time.Duration
 }
 
-// DefaultDeployOptions takes some ten seconds.
+// DefaultDeployOptions returns options for a run of about ten seconds.
 func DefaultDeployOptions() DeployOptions {
 	o := DefaultOrchestrateOptions()
 	return DeployOptions{
@@ -26,14 +26,14 @@ func DefaultDeployOptions() DeployOptions {
 	}
 }
 
-// SmokeDeployOptions takes seconds.
+// SmokeDeployOptions returns options for a run of a few seconds.
 func SmokeDeployOptions() DeployOptions {
 	o := DefaultDeployOptions()
 	o.Clusters, o.Deployments = 10, 50
 	return o
 }
 
-// orchestrate are the options of the parts that it shares with Orchestrate.
+// orchestrate returns the options for the parts shared with Orchestrate.
 func (o DeployOptions) orchestrate() OrchestrateOptions {
 	whole := DefaultOrchestrateOptions()
 	whole.Nodes, whole.Clusters, whole.Deployments, whole.UnitsEach = o.Nodes, o.Clusters, o.Deployments, o.UnitsEach
@@ -44,8 +44,8 @@ func (o DeployOptions) orchestrate() OrchestrateOptions {
 // Validate implements Experiment.
 func (o DeployOptions) Validate() error { return o.orchestrate().Validate() }
 
-// Run measures how fast deployments come to run in many clusters. It fails when the
-// clusters do not hold exactly what is recorded.
+// Run measures how fast deployments start running in many clusters. It fails if the clusters do not
+// hold exactly what is recorded.
 func (o DeployOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name: "deploy, " + countText(o.Nodes, "node") + ", " + countText(o.Clusters, "cluster"), Clients: preparers,

@@ -1,21 +1,19 @@
-// Package bench is the load harness: it puts a load on a running control plane,
-// or on one that it starts itself, and tells how fast the answers came, whether
-// they were right, and what they cost.
+// Package bench is the load harness. It puts load on a running control plane, or on one that it
+// starts itself, and reports how fast the responses came, whether they were correct, and what they
+// cost.
 //
-// It sees only what a client sees, HTTP, the metrics that servers tell and the files
-// of /proc, so that its figures are those of any client and hold for any version. It never imports
-// what runs inside a node.
+// It sees only what a client sees: HTTP, the servers' metrics and the files in /proc. So its
+// figures apply to any client and any version. It never imports code that runs inside a node.
 //
-// Absolute figures say more about the machine than about the program. What the
-// package is built for is the ratio: several subjects measured in turns
-// (A B A B …) in one run, and compared turn by turn. The subject "etcd" is a real
-// etcd of the same size with the same documents. "plain" is the limit of HTTP on the
-// machine: a server that answers the same bytes with the same headers from memory.
-// "fsync" is the limit of its disk: groups of records, written and synced.
+// Absolute figures say more about the machine than about the program, so the package is built to
+// measure ratios. One run measures several subjects in alternating turns (A B A B …) and compares
+// them turn by turn. The subject "etcd" is a real etcd of the same size with the same documents.
+// "plain" is the machine's HTTP limit: a server that returns the same bytes and headers from
+// memory. "fsync" is its disk limit: groups of records, written and synced.
 //
-// A load that did nothing, or got a wrong answer, is a failure and not a figure.
+// If a load did nothing or got a wrong answer, the result is a failure, not a figure.
 //
-// Goroutines: a turn runs one per client and waits for all; a Process has one
-// that waits for the child; an experiment one for each stream that it watches and
-// one for what it does beside its load. Nothing outlives the call that started it.
+// Goroutines: a turn runs one per client and waits for all of them. A Process has one that waits
+// for the child. An experiment has one for each stream that it watches, and one for its work
+// alongside the load. None outlives the call that started it.
 package bench

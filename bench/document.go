@@ -12,37 +12,36 @@ import (
 )
 
 const (
-	// minDocumentBytes is what a package with a class and a function takes.
+	// minDocumentBytes is the size needed for a package with a class and a function.
 	minDocumentBytes = 3 << 9
 	maxDocumentBytes = 1 << 20
 
-	// Every package has the tag allTag, one in tenthOf also tenthTag.
+	// Every package has the tag allTag. One in tenthOf also has tenthTag.
 	allTag   = "bench"
 	tenthTag = "tenth"
 	tenthOf  = 10
 
-	// sequenceMark stands before the number that tells the versions of a
-	// document apart. The number has a fixed width, so that they are equal in
-	// length and differ nowhere else.
+	// sequenceMark precedes a document's version number. The number has a fixed width, so all
+	// versions have the same length and differ only there.
 	sequenceMark  = "version "
 	sequenceWidth = 12
 )
 
-// template is a package document of which every version can be made, and
-// recognised, without encoding or decoding JSON.
+// template is a package document whose versions can be generated and recognized without encoding or
+// decoding JSON.
 type template struct {
 	name string
-	// body is version 0 as it is sent; seq is where its number stands.
+	// body is version 0 as it is sent; seq is the offset of its version number.
 	body []byte
 	seq  int
-	// stored is version 0 as a server answers it, from the member "name" on,
-	// and storedSeq where its number stands there (see learn).
+	// stored is version 0 as a server returns it, from the member "name" on. storedSeq is the
+	// offset of the version number in it (see learn).
 	stored    []byte
 	storedSeq int
 }
 
-// newTemplate makes the document of a package, of exactly size bytes as it is
-// sent. It has the tag that all have, and those given.
+// newTemplate builds a package document that is exactly size bytes as sent. It has the common tag
+// and the given tags.
 func newTemplate(name string, size int, tags ...string) (*template, error) {
 	if size < minDocumentBytes || size > maxDocumentBytes {
 		return nil, fmt.Errorf("document size is %d bytes, must be %d to %d", size, minDocumentBytes, maxDocumentBytes)
@@ -66,7 +65,7 @@ func newTemplate(name string, size int, tags ...string) (*template, error) {
 	return &template{name: name, body: body, seq: seq}, nil
 }
 
-// sequenceAt returns where the version number stands, or -1.
+// sequenceAt returns the offset of the version number, or -1.
 func sequenceAt(document []byte) int {
 	at := bytes.Index(document, []byte(sequenceMark))
 	if at < 0 || at+len(sequenceMark)+sequenceWidth > len(document) {
@@ -91,8 +90,8 @@ func encodePackage(name string, values []int, tags []string) ([]byte, error) {
 	return slices.Concat([]byte("{"), members, []byte("}")), nil
 }
 
-// benchPackage is a package as they are in the field: one class with two
-// functions, and configuration that takes most of the space.
+// benchPackage returns a typical package: one class with two functions, and configuration that
+// takes up most of the space.
 func benchPackage(name string, values []int) model.Package {
 	version, description := "1.0.0", sequenceMark+fmt.Sprintf("%0*d", sequenceWidth, 0)
 	image, port := "registry.local/bench/record:1.0.0", uint16(8080)
@@ -147,9 +146,9 @@ func putSequence(digits []byte, seq uint64) {
 	}
 }
 
-// learn remembers how the server writes the document, from an answer that holds
-// it. The answer must mean what was sent; how it is written (a newer server may
-// know more fields) is the server's choice.
+// learn records how the server encodes the document, from a response that holds it. The response
+// must be equivalent to what was sent, but the server chooses the encoding (a newer server may have
+// more fields).
 func (t *template) learn(answer []byte) error {
 	start := t.nameAt(answer)
 	if start < 0 {
@@ -181,9 +180,9 @@ func (t *template) learn(answer []byte) error {
 	return nil
 }
 
-// recognise returns which version of the document an answer holds. What the
-// server adds (resource version, times) comes before the name and is not looked
-// at; from there on every byte counts. learn must have been called.
+// recognise returns the version of the document that a response holds. It ignores the fields that
+// the server adds before the name (resource version, times); from the name on, every byte must
+// match. learn must have been called.
 func (t *template) recognise(answer []byte) (uint64, error) {
 	start := t.nameAt(answer)
 	if start < 0 {
@@ -208,8 +207,7 @@ func sequenceOf(digits []byte) (uint64, error) {
 	return seq, nil
 }
 
-// nameAt returns where the member "name" begins, which is the first of those
-// that the user wrote.
+// nameAt returns the offset of the member "name", the first member that the user wrote.
 func (t *template) nameAt(answer []byte) int {
 	const member = `"name":"`
 	at := bytes.Index(answer, []byte(member))
@@ -219,7 +217,7 @@ func (t *template) nameAt(answer []byte) int {
 	return at
 }
 
-// excerpt is the beginning of a body, for an error text.
+// excerpt returns the beginning of a body, for an error message.
 func excerpt(body []byte) string {
 	const most = 160
 	if len(body) > most {

@@ -10,32 +10,30 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Documents is the set of packages that a run reads and writes. It knows which
-// version of each has been sent and which acknowledged, and so what a read may
-// answer. Several workloads may share it.
+// Documents is the set of packages that a run reads and writes. It tracks which version of each was
+// sent and which was acknowledged, and therefore what a read may return. Several workloads may
+// share it.
 type Documents struct {
 	addrs   []string
 	timeout time.Duration
 	docs    []*document
 }
 
-// document is one package and the history of its writes. At most one write of it
-// is under way at a time.
+// document is one package and the history of its writes. It has at most one write in flight.
 type document struct {
 	*template
 	path string
 	// proposed is the newest version that was ever sent, acked the newest that
 	// was acknowledged.
 	proposed, acked atomic.Uint64
-	// doubtful is set when a write got no answer: it may still happen, even
-	// after the next one, so that nothing is known of the order any more.
+	// doubtful is set if a write got no response. That write may still take effect, even after the
+	// next one, so the order of writes is no longer known.
 	doubtful atomic.Bool
-	// answer is what a GET answered when the set was last settled.
+	// answer is the response to a GET when the set was last settled.
 	answer answer
 }
 
-// answer is a response to be compared with, and to be served by the plain
-// server.
+// answer is a saved response, used for comparison and served by the plain server.
 type answer struct {
 	// URI is path and query of the request.
 	URI     string      `json:"uri"`
@@ -43,12 +41,11 @@ type answer struct {
 	Body    []byte      `json:"body"`
 }
 
-// preparers is how many documents are written or read at a time while nothing is
-// measured.
+// preparers is how many documents are written or read concurrently outside of measurements.
 const preparers = 64
 
-// NewDocuments makes a set of count packages of size bytes, for the control plane
-// at addrs (HOST:PORT). Their names begin with prefix. It does no I/O.
+// NewDocuments returns a set of count packages of size bytes, for the control plane at addrs
+// (HOST:PORT). Their names begin with prefix. It does no I/O.
 func NewDocuments(addrs []string, prefix string, count, size int, timeout time.Duration) (*Documents, error) {
 	if count < 1 {
 		return nil, fmt.Errorf("number of documents is %d, must be at least 1", count)
@@ -68,7 +65,7 @@ func NewDocuments(addrs []string, prefix string, count, size int, timeout time.D
 	return set, nil
 }
 
-// tagged is how many documents have a tag; all have none.
+// tagged returns how many documents have a tag. The empty tag matches all.
 func (s *Documents) tagged(tag string) int {
 	switch tag {
 	case "", allTag:
@@ -81,8 +78,8 @@ func (s *Documents) tagged(tag string) int {
 
 const packagesPath = "/api/v1/packages"
 
-// Store writes a version of every document, and settles the set: every server
-// has them all, and what a read answers is known.
+// Store writes a version of every document and settles the set, so that every server has all
+// documents and the expected responses are known.
 func (s *Documents) Store(ctx context.Context) error {
 	err := s.each(ctx, func(c *connection, d *document) error {
 		seq := d.proposed.Add(1)
@@ -102,8 +99,8 @@ func (s *Documents) Store(ctx context.Context) error {
 	return s.Settle(ctx)
 }
 
-// Settle reads every document, waits until every server has applied what was
-// acknowledged, and remembers the answers. Nothing may be writing.
+// Settle reads every document, waits until every server has applied the acknowledged writes, and
+// saves the responses. There must be no concurrent writes.
 func (s *Documents) Settle(ctx context.Context) error {
 	err := s.each(ctx, func(c *connection, d *document) error {
 		body, err := c.call(ctx, fasthttp.MethodGet, d.path, nil)
@@ -130,8 +127,8 @@ func (s *Documents) awaitAll(ctx context.Context) error {
 	return awaitApplied(ctx, s.addrs, s.docs[0].path, s.timeout)
 }
 
-// awaitApplied reads a document once from every server at the strongest consistency: it
-// answers when it has applied all that was acknowledged before.
+// awaitApplied reads a document once from every server at the strongest consistency. A server
+// responds once it has applied all writes that were acknowledged before.
 func awaitApplied(ctx context.Context, addrs []string, path string, timeout time.Duration) error {
 	for _, addr := range addrs {
 		c := newConnection(addr, timeout)
@@ -177,8 +174,8 @@ func (s *Documents) Remove(ctx context.Context) error {
 	return nil
 }
 
-// propose is called before a write is sent, and returns its version. When the one
-// before got no answer, nothing is known any more of their order.
+// propose is called before a write is sent, and returns its version. If the previous write got no
+// response, the order of writes is no longer known.
 func (d *document) propose() uint64 {
 	if d.proposed.Load() != d.acked.Load() {
 		d.doubtful.Store(true)
@@ -186,8 +183,8 @@ func (d *document) propose() uint64 {
 	return d.proposed.Add(1)
 }
 
-// checkVersion checks that an answer holds a version that a read may see which
-// began when version acked was acknowledged.
+// checkVersion verifies that a response holds a valid version. acked is the latest version that was
+// acknowledged when the read began.
 func (d *document) checkVersion(body []byte, acked uint64) error {
 	seq, err := d.recognise(body)
 	if err != nil {

@@ -13,14 +13,14 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// EtcdName is the subject that is an etcd of the same size.
+// EtcdName is the name of the subject that is an etcd of the same size.
 const EtcdName = "etcd"
 
-// etcdBesides is the executable that `make bench-etcd` builds, beside ours.
+// etcdBesides is the executable that `make bench-etcd` builds next to ours.
 const etcdBesides = "bench-etcd"
 
-// FindEtcd returns an executable of etcd: named, when that is not empty, else the
-// one in PATH, else the one beside the program.
+// FindEtcd returns an etcd executable: named if it is not empty, or else the one in PATH, or else
+// the one next to the program.
 func FindEtcd(named, program string) (string, error) {
 	if named != "" {
 		path, err := exec.LookPath(named)
@@ -39,8 +39,7 @@ func FindEtcd(named, program string) (string, error) {
 		"or build it from the sources of this program with: make bench-etcd")
 }
 
-// LocalEtcd is an etcd cluster on loopback, each member a process, all of this
-// harness.
+// LocalEtcd is an etcd cluster on loopback. Each member is a child process of the harness.
 type LocalEtcd struct {
 	members []*etcdMember
 }
@@ -50,9 +49,8 @@ type etcdMember struct {
 	client, peer string
 }
 
-// startEtcd starts an etcd of as many members as told and waits until each is
-// healthy. It has the defaults of etcd, but for the quota of its database, which a
-// long run would reach.
+// startEtcd starts an etcd with the given number of members and waits until each is healthy. It
+// uses etcd's defaults, except for the database quota, which a long run would reach.
 func (h *Host) startEtcd(ctx context.Context, members int, dir string) (*LocalEtcd, error) {
 	binary, err := FindEtcd(h.EtcdBinary, h.Executable)
 	if err != nil {
@@ -78,8 +76,7 @@ func (e *LocalEtcd) start(ctx context.Context, binary string, env []string, memb
 	for i := range members {
 		initial[i] = etcdMemberName(i) + "=http://" + addrs[2*i+1]
 	}
-	// A member is healthy when most are there, so all are started before any is
-	// waited for.
+	// A member is healthy only with a quorum, so start all members before waiting for any.
 	for i := range members {
 		m := &etcdMember{client: addrs[2*i], peer: addrs[2*i+1]}
 		if m.child, err = spawnChild(m.config(binary, env, etcdMemberName(i), filepath.Join(dir, etcdMemberName(i)), strings.Join(initial, ","))); err != nil {
@@ -129,7 +126,7 @@ func (e *LocalEtcd) Addrs() []string {
 	return addrs
 }
 
-// Processes are those of the members.
+// Processes returns the members' processes.
 func (e *LocalEtcd) Processes() []Process {
 	processes := make([]Process, len(e.members))
 	for i, m := range e.members {
@@ -151,7 +148,7 @@ func (e *LocalEtcd) Close() error {
 	return errors.Join(errs...)
 }
 
-// stopEtcd is stop for a program that ends by the signal that it was told with.
+// stopEtcd is like stop, for a program that exits by re-raising the signal that it received.
 func (m *etcdMember) stopEtcd() error {
 	err := m.stop()
 	var ended *exec.ExitError
@@ -161,7 +158,7 @@ func (m *etcdMember) stopEtcd() error {
 	return err
 }
 
-// endedBySignal tells whether a process ended by the signal of a polite stop.
+// endedBySignal reports whether a process was terminated by the signal for a graceful stop.
 func endedBySignal(state *os.ProcessState) bool {
 	return strings.HasPrefix(state.String(), "signal: terminated")
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// EtcdDocuments is the set of values that a run reads and writes in an etcd: the
-// same documents, byte by byte, that Documents stores in a control plane.
+// EtcdDocuments is the set of values that a run reads and writes in an etcd. They are byte for byte
+// the documents that Documents stores in a control plane.
 type EtcdDocuments struct {
 	addrs   []string
 	prefix  string
@@ -23,8 +23,8 @@ type EtcdDocuments struct {
 	docs    []*document
 }
 
-// NewEtcdDocuments makes a set of count documents of size bytes, for the etcd at
-// addrs (HOST:PORT). It does no I/O.
+// NewEtcdDocuments returns a set of count documents of size bytes, for the etcd at addrs
+// (HOST:PORT). It does no I/O.
 func NewEtcdDocuments(addrs []string, prefix string, count, size int, timeout time.Duration) (*EtcdDocuments, error) {
 	set, err := NewDocuments(addrs, prefix, count, size, timeout)
 	if err != nil {
@@ -32,14 +32,14 @@ func NewEtcdDocuments(addrs []string, prefix string, count, size int, timeout ti
 	}
 	for _, d := range set.docs {
 		d.path = "/oprc/packages/" + d.name
-		// etcd answers what it was sent.
+		// etcd returns exactly what it was sent.
 		start := d.nameAt(d.body)
 		d.stored, d.storedSeq = bytes.Clone(d.body[start:]), d.seq-start
 	}
 	return &EtcdDocuments{addrs: addrs, prefix: "/oprc/packages/" + prefix, timeout: timeout, docs: set.docs}, nil
 }
 
-// dialEtcd makes a client of one member. It does no I/O.
+// dialEtcd creates a client for one member. It does no I/O.
 func dialEtcd(addr string) (*clientv3.Client, error) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, Logger: zap.NewNop()})
 	if err != nil {
@@ -64,8 +64,8 @@ func (s *EtcdDocuments) Store(ctx context.Context) error {
 	return s.Settle(ctx)
 }
 
-// Settle remembers what a read answers, and waits until every member has applied
-// what was acknowledged. Nothing may be writing.
+// Settle saves the expected responses and waits until every member has applied the acknowledged
+// writes. There must be no concurrent writes.
 func (s *EtcdDocuments) Settle(ctx context.Context) error {
 	for _, d := range s.docs {
 		d.answer.Body = d.appendVersion(nil, d.acked.Load())
@@ -91,8 +91,8 @@ func (s *EtcdDocuments) Verify(ctx context.Context) error {
 	return nil
 }
 
-// checkEtcd checks that an answer holds a version that a read may see which began
-// when version acked was acknowledged.
+// checkEtcd verifies that a response holds a valid version. acked is the latest version that was
+// acknowledged when the read began.
 func (d *document) checkEtcd(resp *pb.RangeResponse, acked uint64) error {
 	if len(resp.Kvs) != 1 {
 		return wrongf("get "+d.path, "%d values", len(resp.Kvs))
@@ -115,8 +115,8 @@ func (s *EtcdDocuments) Remove(ctx context.Context) error {
 	return nil
 }
 
-// each calls fn for every document, several at a time, with a context that the
-// time of one operation bounds.
+// each calls fn for every document, several at a time, with a context limited to the timeout of one
+// operation.
 func (s *EtcdDocuments) each(ctx context.Context, addrs []string, fn func(ctx context.Context, kv pb.KVClient, d *document) error) error {
 	var next atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)

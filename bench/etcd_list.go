@@ -10,8 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// NewEtcdList reads limit documents that follow each other, from a random one on.
-// Nobody writes.
+// NewEtcdList returns a read-only workload that reads limit consecutive documents, starting at a
+// random one.
 func NewEtcdList(docs *EtcdDocuments, limit int, consistency string) (*EtcdWorkload, error) {
 	serializable, err := etcdSerializable(consistency)
 	if err != nil {

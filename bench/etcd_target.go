@@ -13,12 +13,12 @@ type etcdTarget struct {
 	addrs     []string
 	processes []Process
 	docs      *EtcdDocuments
-	// local is nil when the etcd runs already.
+	// local is nil if the etcd was already running.
 	local *LocalEtcd
 }
 
-// openEtcd starts an etcd of as many members as there are nodes, or finds the one
-// that is the target.
+// openEtcd starts an etcd with as many members as there are nodes, or connects to the etcd given as
+// the target.
 func (h *Host) openEtcd(ctx context.Context, o Options, dir string) (_ target, err error) {
 	t := &etcdTarget{host: h, options: o}
 	if o.Target == EtcdName && o.Local == 0 {
@@ -66,7 +66,7 @@ func (t *etcdTarget) workload(ctx context.Context, consistency string) (loadable
 	}}, nil
 }
 
-// etcdWorkload is that of o.
+// etcdWorkload returns the etcd workload that o selects.
 func (o Options) etcdWorkload(docs *EtcdDocuments, consistency string) (*EtcdWorkload, error) {
 	switch o.Workload {
 	case "get":

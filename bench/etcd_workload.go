@@ -12,10 +12,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// etcdConns is over how many connections the clients of an etcd are spread, at
-// most, to each member. With 64 clients that wrote over one connection each, both
-// ends took about twice the processor time for a write. Whether one is better than
-// four was not settled: on a busy machine the order of the runs mattered more.
+// etcdConns is the maximum number of connections to each etcd member; the clients share them. When
+// 64 writing clients each had their own connection, both ends needed about twice the CPU time per
+// write. It is unclear whether one connection beats four: on a busy machine the order of the runs
+// mattered more.
 const etcdConns = 4
 
 // EtcdWorkload is a mix of operations over documents in an etcd.
@@ -33,8 +33,8 @@ type etcdOperation interface {
 	do(ctx context.Context, kv pb.KVClient) error
 }
 
-// NewEtcdGet reads one document at a time, chosen at random. Nobody writes. A
-// stale read is what etcd calls serializable; there is nothing like a lease read.
+// NewEtcdGet returns a read-only workload that reads one random document at a time. A stale read
+// maps to etcd's serializable read; etcd has no equivalent of a lease read.
 func NewEtcdGet(docs *EtcdDocuments, consistency string) (*EtcdWorkload, error) {
 	serializable, err := etcdSerializable(consistency)
 	if err != nil {
@@ -91,7 +91,7 @@ func newEtcdWriting(docs *EtcdDocuments, clients int, name, consistency string, 
 	}, nil
 }
 
-// Subject makes the workload a subject: its clients are spread over addrs, a few
+// Subject turns the workload into a subject. Its clients are spread over addrs, with a few
 // connections to each.
 func (w *EtcdWorkload) Subject(name string, addrs []string, timeout time.Duration, processes []Process) *Subject {
 	labels := map[string]string{"workload": w.Name, "target": EtcdName}
@@ -110,8 +110,8 @@ func (w *EtcdWorkload) Subject(name string, addrs []string, timeout time.Duratio
 	}
 }
 
-// etcdPool are the connections that the sessions of a subject share. They are
-// opened with the first session and closed with the last.
+// etcdPool holds the connections that the sessions of a subject share. They are opened with the
+// first session and closed with the last.
 type etcdPool struct {
 	addrs []string
 
@@ -120,7 +120,7 @@ type etcdPool struct {
 	users int
 }
 
-// etcdConn is one connection, or why there is none.
+// etcdConn is one connection, or the error from creating it.
 type etcdConn struct {
 	client *clientv3.Client
 	kv     pb.KVClient
@@ -147,7 +147,7 @@ func (p *etcdPool) open(i int) *etcdConn {
 	return p.conns[at]
 }
 
-// close gives a connection back.
+// close releases a connection.
 func (p *etcdPool) close() {
 	var conns []*etcdConn
 	p.mu.Lock()

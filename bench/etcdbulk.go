@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// etcdBulk is a bulk in an etcd: the same documents, byte by byte.
+// etcdBulk is a bulk stored in an etcd, with byte-identical documents.
 type etcdBulk struct {
 	*bulk
 	addrs []string
@@ -20,12 +20,12 @@ type etcdBulk struct {
 
 const (
 	etcdPackages = "/oprc/packages/"
-	// etcdBatch is how many documents are stored or read at a time while nothing is
-	// measured: as many operations as etcd takes in one transaction.
+	// etcdBatch is how many documents are stored or read at a time outside of measurements. It is
+	// etcd's limit on operations per transaction.
 	etcdBatch = 128
 )
 
-// newEtcdBulk makes a set of count documents of size bytes. It does no I/O.
+// newEtcdBulk returns a set of count documents of size bytes. It does no I/O.
 func newEtcdBulk(addrs []string, count, size int) (*etcdBulk, error) {
 	b, err := newBulk(newPrefix(), count, size)
 	if err != nil {
@@ -33,7 +33,7 @@ func newEtcdBulk(addrs []string, count, size int) (*etcdBulk, error) {
 	}
 	for i := range b.forms {
 		f := &b.forms[i]
-		// etcd answers what it was sent.
+		// etcd returns exactly what it was sent.
 		start := f.nameAt(f.body)
 		f.stored, f.storedSeq = bytes.Clone(f.body[start:]), f.seq-start
 	}
@@ -85,8 +85,8 @@ func (b *etcdBulk) await(ctx context.Context) error {
 	return nil
 }
 
-// verify reads every document from every member and compares it with what was
-// acknowledged. Nothing may be writing.
+// verify reads every document from every member and compares it with what was acknowledged. There
+// must be no concurrent writes.
 func (b *etcdBulk) verify(ctx context.Context) error {
 	for _, addr := range b.addrs {
 		err := b.batches(ctx, []string{addr}, func(ctx context.Context, kv pb.KVClient, first, end int) error {
@@ -111,8 +111,7 @@ func (b *etcdBulk) verify(ctx context.Context) error {
 	return nil
 }
 
-// batches calls fn for all documents, those from number first up to, and without,
-// number end at a time, over a few connections.
+// batches calls fn for all documents in batches numbered first to end-1, over a few connections.
 func (b *etcdBulk) batches(ctx context.Context, addrs []string, fn func(ctx context.Context, kv pb.KVClient, first, end int) error) error {
 	var next atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
@@ -164,7 +163,7 @@ func (o *etcdBulkGet) do(ctx context.Context, kv pb.KVClient) error {
 	return o.docs.check(i, resp.Kvs[0].Value, acked)
 }
 
-// etcdChange makes changes that are watched.
+// etcdChange makes the changes that the watchers observe.
 type etcdChange struct {
 	changer
 	docs *etcdBulk

@@ -9,11 +9,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// followEtcd reads streams of an etcd, each a call of its own, over shared connections.
+// followEtcd reads etcd watch streams, each as a separate call, over shared connections.
 func (b *etcdBulk) followEtcd(pool *etcdPool) follower {
 	req := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
 		Key: []byte(etcdPackages + b.prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(etcdPackages + b.prefix)),
-		// Messages are of a bounded size, whatever a stream has to catch up with.
+		// Limit the size of messages, however far a stream has to catch up.
 		Fragment: true,
 	}}}
 	return func(ctx context.Context, w *watcher) error {
@@ -36,7 +36,7 @@ func (b *etcdBulk) followEtcd(pool *etcdPool) follower {
 	}
 }
 
-// etcdEvents takes what a stream of an etcd said.
+// etcdEvents processes one response of an etcd watch stream.
 func (w *watcher) etcdEvents(b *etcdBulk, resp *pb.WatchResponse) error {
 	switch {
 	case resp.Canceled && resp.CompactRevision > 0:

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// Experiment is what is done and measured as a whole: processes are killed,
-// watched, filled. It starts its own, verifies that what was acknowledged is
-// there, and fails when something does not work, never because it is slow.
+// Experiment is a scenario that is run and measured as a whole, such as killing, watching or
+// filling servers. It starts its own processes and verifies that all acknowledged writes are
+// present. It fails if something does not work, but never because something is slow.
 type Experiment interface {
 	// Validate returns what is wrong with the options.
 	Validate() error
-	// Run holds what was measured up to an error.
+	// Run runs the experiment. After an error, the result holds what was measured so far.
 	Run(ctx context.Context, h Host) (Run, error)
 }
 
-// Perform makes a report of one experiment. It holds what was measured up to an
-// error.
+// Perform runs one experiment and returns its report. After an error, the report holds what was
+// measured so far.
 func Perform(ctx context.Context, h Host, e Experiment) (*Report, error) {
 	if err := e.Validate(); err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func Perform(ctx context.Context, h Host, e Experiment) (*Report, error) {
 	return report, err
 }
 
-// experiment is one that is under way.
+// experiment is an experiment in progress.
 type experiment struct {
 	host Host
 	// dir is for the files of its processes.
@@ -41,7 +41,7 @@ type experiment struct {
 	run Run
 }
 
-// perform runs the steps of an experiment in a folder of its own, up to an error.
+// perform runs the steps of an experiment in its own folder, and stops at the first error.
 func (h Host) perform(ctx context.Context, run Run, steps ...func(context.Context, *experiment) error) (_ Run, err error) {
 	dir, remove, err := h.scratch()
 	if err != nil {
@@ -62,7 +62,7 @@ func (h Host) perform(ctx context.Context, run Run, steps ...func(context.Contex
 	return x.run, nil
 }
 
-// setting tells in the report what was set, if there is something to tell.
+// setting records a setting in the report, unless it is empty.
 func (x *experiment) setting(name, value string) {
 	if value == "" {
 		return
@@ -73,13 +73,13 @@ func (x *experiment) setting(name, value string) {
 	x.run.Settings[name] = value
 }
 
-// figure adds a figure to the report and tells of it.
+// figure adds a figure to the report and prints it as progress.
 func (x *experiment) figure(f Figure) {
 	x.run.Figures = append(x.run.Figures, f)
 	x.host.progress("%s: %s", x.run.Name, f)
 }
 
-// median adds the median of values, one for each turn, with both ends.
+// median adds the median of values, one per turn, with their minimum and maximum.
 func (x *experiment) median(f Figure, values []float64) {
 	spread := spreadOf(values)
 	f.Value = spread.Median
@@ -96,10 +96,10 @@ func (x *experiment) series(name, unit string, points [][2]float64) {
 	}
 }
 
-// promised is a bound of a figure.
+// promised returns a promised bound for a figure.
 func promised(value float64) *float64 { return &value }
 
-// within checks numbers of options.
+// within checks the range of a numeric option.
 func within(name string, value, least, most int) error {
 	if value < least || value > most {
 		return fmt.Errorf("%s is %d, must be %d to %d", name, value, least, most)
@@ -107,7 +107,7 @@ func within(name string, value, least, most int) error {
 	return nil
 }
 
-// longEnough checks times of options.
+// longEnough checks that a duration option is positive.
 func longEnough(name string, d time.Duration) error {
 	if d <= 0 {
 		return fmt.Errorf("%s is %s, must be positive", name, d)
@@ -115,8 +115,8 @@ func longEnough(name string, d time.Duration) error {
 	return nil
 }
 
-// checkAtRate is check for a turn at a fixed rate. When the machine was too slow for
-// anything that was due, that is slow, and nothing is wrong.
+// checkAtRate is check for a turn at a fixed rate. If the machine was too slow to run any due
+// operation, the result is slow, but not an error.
 func (t Turn) checkAtRate() error {
 	if t.Operations == 0 && t.Missed > 0 {
 		t.Operations = t.Missed

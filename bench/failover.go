@@ -11,24 +11,23 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// FailoverOptions says how often the leader is taken away, and under what load.
+// FailoverOptions sets how often the leader is taken down, and under what load.
 type FailoverOptions struct {
-	// Nodes of the cluster, of which one is down at a time.
+	// Nodes is the size of the control plane. One node is down at a time.
 	Nodes int
-	// Kills is how often the leader is killed, Stops how often it is stopped in
-	// good order (SIGTERM).
+	// Kills is how often the leader is killed, and Stops how often it is stopped gracefully
+	// (SIGTERM).
 	Kills, Stops int
-	// Clients write packages of Bytes, each its own Documents.
+	// Each of the Clients writes its own Documents packages of size Bytes.
 	Clients, Documents, Bytes int
-	// Calm is for how long the cluster runs whole before the leader is taken away
-	// and without it before it is started again.
+	// Calm is how long the control plane runs with all nodes before the leader is taken down, and
+	// how long it runs without that node before the restart.
 	Calm time.Duration
-	// Limit is after how long a write has failed, and a node that was started
-	// again has not become a voter that has caught up.
+	// Limit is the timeout for a write, and for a restarted node to become a caught-up voter.
 	Limit time.Duration
 }
 
-// DefaultFailoverOptions takes a minute and a half.
+// DefaultFailoverOptions returns options for a run of a minute and a half.
 func DefaultFailoverOptions() FailoverOptions {
 	return FailoverOptions{
 		Nodes: 3, Kills: 9, Stops: 9, Clients: 64, Documents: 8, Bytes: 2 << 10,
@@ -36,7 +35,7 @@ func DefaultFailoverOptions() FailoverOptions {
 	}
 }
 
-// SmokeFailoverOptions takes seconds.
+// SmokeFailoverOptions returns options for a run of a few seconds.
 func SmokeFailoverOptions() FailoverOptions {
 	o := DefaultFailoverOptions()
 	o.Kills, o.Stops, o.Clients, o.Calm = 1, 1, 8, 200*time.Millisecond
@@ -53,16 +52,16 @@ func (o FailoverOptions) Validate() error {
 		longEnough("calm", o.Calm), longEnough("limit", o.Limit), err)
 }
 
-// What was promised of the gap in acknowledged writes, in milliseconds: the median
-// after the leader was killed, and after it was stopped.
+// The promised median gap in acknowledged writes, in milliseconds, after the leader is killed and
+// after it is stopped.
 const (
 	killPromise = 1000
 	stopPromise = 100
 )
 
-// Run takes the leader away again and again while clients write, and measures the
-// longest time without an acknowledged write each time. At the end every node must
-// hold every acknowledged write, applied exactly once.
+// Run repeatedly takes the leader down while clients write, and measures the longest gap in
+// acknowledged writes each time. At the end every node must hold every acknowledged write, applied
+// exactly once.
 func (o FailoverOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name: "failover, " + countText(o.Nodes, "node") + ", " + countText(o.Clients, "client"), Clients: o.Clients, Turns: max(o.Kills, o.Stops),
@@ -71,7 +70,7 @@ func (o FailoverOptions) Run(ctx context.Context, h Host) (Run, error) {
 	return h.perform(ctx, run, o.run)
 }
 
-// failing is one call of it.
+// failing is the state of one failover run.
 type failing struct {
 	*experiment
 	options FailoverOptions
@@ -81,11 +80,11 @@ type failing struct {
 	rounds  []failoverRound
 }
 
-// failoverRound is one leader taken away. Times are since the load began.
+// failoverRound is one loss of the leader. Times are relative to the start of the load.
 type failoverRound struct {
 	killed bool
-	// gone is when the signal was sent, ended when the process had ended, and
-	// whole when the cluster was whole again.
+	// gone is when the signal was sent, ended is when the process exited, and whole is when all
+	// nodes were healthy again.
 	gone, ended, whole time.Duration
 }
 
@@ -116,7 +115,7 @@ func (o FailoverOptions) run(ctx context.Context, x *experiment) (err error) {
 	return nil
 }
 
-// takeLeaders kills and stops leaders in turns, under the load that runs.
+// takeLeaders alternately kills and stops the leader while the load is running.
 func (f *failing) takeLeaders(ctx context.Context) error {
 	for turn := range max(f.options.Kills, f.options.Stops) {
 		if turn < f.options.Kills {
@@ -170,8 +169,8 @@ func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 	return nil
 }
 
-// verify reads every package from every node: it holds the last acknowledged
-// write, and was written as often as was acknowledged.
+// verify reads every package from every node. Each must hold the last acknowledged write and must
+// have been written exactly as often as was acknowledged.
 func (f *failing) verify(ctx context.Context) error {
 	for _, addr := range f.cluster.addrs {
 		err := forEach(ctx, []string{addr}, f.host.opTimeout(), len(f.docs.docs), func(c *connection, i int) error {
@@ -195,7 +194,7 @@ func (f *failing) verify(ctx context.Context) error {
 	return nil
 }
 
-// memberNumber returns the first member of that name, a number, of a document.
+// memberNumber returns the value of the first numeric member with the given name in a document.
 func memberNumber(document []byte, name string) (uint64, bool) {
 	_, rest, found := bytes.Cut(document, []byte(`"`+name+`":`))
 	end := bytes.IndexAny(rest, ",}")

@@ -14,9 +14,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// failoverLoad is clients that write in a closed loop. A client that gets no
-// answer, or that the node is unable, sends the write to the next node with the
-// same Idempotency-Key, until one acknowledges it.
+// failoverLoad is a set of clients that write in a closed loop. If a client gets no response, or
+// the node is unavailable, it resends the write to the next node with the same Idempotency-Key
+// until a node acknowledges it.
 type failoverLoad struct {
 	docs    *bulk
 	addrs   []string
@@ -25,18 +25,19 @@ type failoverLoad struct {
 	clients []*failoverClient
 	group   sync.WaitGroup
 	cancel  context.CancelFunc
-	// ends counts, for each node, how often its process has ended.
+	// ends counts, for each node, how often its process has exited.
 	ends []atomic.Int64
 }
 
-// failoverClient is one of them. What it collects is for others once it has ended.
+// failoverClient is one client of the load. Other goroutines may read its results only after it has
+// stopped.
 type failoverClient struct {
 	load   *failoverLoad
 	number int
-	// at is the node that it uses, conns one connection to each.
+	// at is the node that it currently uses. conns has one connection per node.
 	at    int
 	conns []*connection
-	// ends are those that it had seen when it dialled.
+	// ends holds the exit counts that it saw when it dialed.
 	ends []int64
 
 	writes   []failoverWrite
@@ -46,10 +47,10 @@ type failoverClient struct {
 	key, uri, body []byte
 }
 
-// failoverWrite is an acknowledged write; times are since the beginning.
+// failoverWrite is an acknowledged write. Times are relative to the start of the load.
 type failoverWrite struct {
 	began, acked time.Duration
-	// failed is how many attempts a node took and did not acknowledge.
+	// failed is how many attempts reached a node and were not acknowledged.
 	failed int
 }
 
@@ -65,20 +66,20 @@ type troubleKind int
 const (
 	// troubleRefused: there was no connection, nothing was sent.
 	troubleRefused troubleKind = iota
-	// troubleLost: the connection ended before the answer.
+	// troubleLost: the connection closed before the response.
 	troubleLost
-	// troubleUnable: the answer was that the node is unable.
+	// troubleUnable: the node responded that it is unavailable.
 	troubleUnable
 )
 
-// attemptTimeout is longer than a server takes to give up by itself.
+// attemptTimeout is longer than the server's own timeout.
 const attemptTimeout = 20 * time.Second
 
-// homesick is after how many writes a client looks whether the node that it began
-// with is back, so that the load stays spread over all.
+// homesick is the number of writes after which a client checks whether its original node is back.
+// This keeps the load spread over all nodes.
 const homesick = 50
 
-// startFailoverLoad starts the clients. They end with stop.
+// startFailoverLoad starts the clients. They run until stop is called.
 func startFailoverLoad(ctx context.Context, docs *bulk, addrs []string, clients int, limit time.Duration) *failoverLoad {
 	running, cancel := context.WithCancel(ctx)
 	l := &failoverLoad{docs: docs, addrs: addrs, limit: limit, began: time.Now(), cancel: cancel, ends: make([]atomic.Int64, len(addrs))}
@@ -96,8 +97,8 @@ func startFailoverLoad(ctx context.Context, docs *bulk, addrs []string, clients 
 	return l
 }
 
-// stop ends the load. Writes under way are finished: only then is it known what
-// must be there.
+// stop ends the load. It lets writes in flight finish, because only then is the expected state
+// known.
 func (l *failoverLoad) stop() error {
 	l.cancel()
 	l.group.Wait()
@@ -108,7 +109,7 @@ func (l *failoverLoad) stop() error {
 	return errors.Join(errs...)
 }
 
-// run writes until running ends, and finishes the write under way unless ctx ends.
+// run writes until running is done. It finishes the write in flight unless ctx is done.
 func (c *failoverClient) run(ctx, running context.Context) {
 	defer func() {
 		for _, conn := range c.conns {
@@ -134,7 +135,7 @@ func (c *failoverClient) run(ctx, running context.Context) {
 	}
 }
 
-// write sends the write that was made ready until it is acknowledged.
+// write resends the prepared write until it is acknowledged.
 func (c *failoverClient) write(ctx context.Context, i int) error {
 	began := time.Now()
 	write := failoverWrite{began: began.Sub(c.load.began)}
@@ -161,7 +162,7 @@ func (c *failoverClient) write(ctx context.Context, i int) error {
 		} else {
 			write.failed++
 		}
-		// A node that is down is not hammered, nor is one that is unable.
+		// Don't hammer a node that is down or unavailable.
 		if trouble.kind == troubleUnable || refused >= len(c.conns) {
 			refused = 0
 			if err := pause(ctx, 5*time.Millisecond); err != nil {
@@ -171,12 +172,12 @@ func (c *failoverClient) write(ctx context.Context, i int) error {
 	}
 }
 
-// attempt sends the write to one node. An error is an answer that a correct server
-// does not give.
+// attempt sends the write to one node. An error means a response that a correct server would not
+// send.
 func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*failoverTrouble, error) {
 	conn := c.conns[c.at]
 	if ended := c.load.ends[c.at].Load(); ended != c.ends[c.at] {
-		// An idle connection to a process that has ended is known to be closed.
+		// An idle connection to a process that has exited is known to be closed.
 		conn.close()
 		c.ends[c.at] = ended
 	}
@@ -208,7 +209,7 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 	return nil, c.load.docs.checkStored(i, conn.resp.Body())
 }
 
-// reason is an error without what tells one attempt from another.
+// reason returns the text of err without the details that vary between attempts.
 func reason(err error) string {
 	var status *statusError
 	if errors.As(err, &status) {
@@ -221,7 +222,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// acks are the times of all acknowledgements, in order.
+// acks returns the times of all acknowledgments, sorted.
 func (l *failoverLoad) acks() []time.Duration {
 	var acks []time.Duration
 	for _, c := range l.clients {
@@ -233,8 +234,8 @@ func (l *failoverLoad) acks() []time.Duration {
 	return acks
 }
 
-// longestGap is the longest time without an acknowledgement that ends after from
-// and begins before to. acks are in order.
+// longestGap returns the longest gap between acknowledgments that overlaps the interval between
+// from and to. acks must be sorted.
 func longestGap(acks []time.Duration, from, to time.Duration) time.Duration {
 	last, longest := time.Duration(0), time.Duration(0)
 	for _, ack := range acks {
@@ -248,7 +249,7 @@ func longestGap(acks []time.Duration, from, to time.Duration) time.Duration {
 	return max(longest, to-last)
 }
 
-// throughput is how many acknowledgements there were, for each step of the time.
+// throughput returns the rate of acknowledgments for each time step.
 func throughput(acks []time.Duration, step time.Duration) [][2]float64 {
 	if len(acks) == 0 {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// fixedCluster is a local cluster whose nodes keep their addresses when they are
-// started again, as those of a deployment do.
+// fixedCluster is a local control plane whose nodes keep their addresses across restarts, as they
+// do in production.
 type fixedCluster struct {
 	*Local
 	host  Host
@@ -57,7 +57,7 @@ func (c *fixedCluster) startAll(ctx context.Context) error {
 	return nil
 }
 
-// start starts node number i (from 0), which does not run.
+// start starts node number i (from 0), which must not be running.
 func (c *fixedCluster) start(ctx context.Context, i int) error {
 	node, err := startNode(ctx, LocalConfig{
 		Executable: c.host.Executable, Env: c.host.Env, Nodes: len(c.args), Dir: c.dir,
@@ -89,7 +89,7 @@ func (c *fixedCluster) Close() error {
 	return started.Close()
 }
 
-// memberState is a node as the cluster tells of it.
+// memberState is a node as the control plane reports it.
 type memberState struct {
 	Name         string `json:"name"`
 	Role         string `json:"role"`
@@ -104,8 +104,8 @@ type memberState struct {
 // while clients write.
 const closeBehind = 2000
 
-// whole returns which node leads, when all live, vote and have caught up; else
-// what is missing.
+// whole returns the leader if all nodes are alive, are voters and have caught up. Otherwise missing
+// describes the problem.
 func (c *fixedCluster) whole(ctx context.Context, addr string) (leader int, missing string, err error) {
 	conn := newConnection(addr, readyTimeout)
 	defer conn.close()
@@ -137,8 +137,7 @@ func (c *fixedCluster) whole(ctx context.Context, addr string) (leader int, miss
 	return leader, "", nil
 }
 
-// awaitWhole waits until every node says that the cluster is whole, and returns
-// which leads.
+// awaitWhole waits until every node reports that all nodes are healthy, and returns the leader.
 func (c *fixedCluster) awaitWhole(ctx context.Context, limit time.Duration) (leader int, err error) {
 	until, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

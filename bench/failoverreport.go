@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// report makes figures of what the clients have seen.
+// report computes figures from what the clients observed.
 func (f *failing) report() {
 	acks := f.load.acks()
 	f.run.TurnSeconds = acks[len(acks)-1].Seconds()
@@ -18,8 +18,8 @@ func (f *failing) report() {
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
-// reportRounds makes figures of the rounds of one kind. A round lasts until the
-// next begins: what comes late belongs to it.
+// reportRounds computes the figures for the rounds of one kind. A round lasts until the next
+// begins, so it includes late effects.
 func (f *failing) reportRounds(acks []time.Duration, killed bool, way string, most float64) {
 	var gaps, whole, ended []float64
 	var troubles [3]troubleCount
@@ -45,7 +45,7 @@ func (f *failing) reportRounds(acks []time.Duration, killed bool, way string, mo
 	f.median(Figure{Name: "gap in acknowledged writes after " + way, Unit: "ms", Most: promised(most)}, gaps)
 	failures := Figure{Name: "writes that failed at every node after " + way, Value: float64(failed), Unit: "writes"}
 	if !killed {
-		// In good order nobody loses anything.
+		// A graceful stop must not make any write fail.
 		failures.Most = promised(0)
 		f.median(Figure{Name: "the leader has ended after " + way, Unit: "ms"}, ended)
 	}
@@ -70,7 +70,7 @@ func (c *troubleCount) add(text string) {
 	c.texts[text]++
 }
 
-// text is the most frequent reason.
+// text returns the most frequent reason.
 func (c *troubleCount) text() string {
 	most, text := 0, ""
 	for t, n := range c.texts {
@@ -95,8 +95,8 @@ func (f *failing) countTroubles(from, to time.Duration, counts *[3]troubleCount)
 	}
 }
 
-// writesAround returns, of the writes acknowledged between two times, how many as many nodes
-// as there are have failed to acknowledge before, and the longest time that one took.
+// writesAround examines the writes acknowledged between two times. It returns how many of them
+// first failed as many times as there are nodes, and the duration of the slowest.
 func (f *failing) writesAround(from, to time.Duration) (failed int, slowest time.Duration) {
 	for _, c := range f.load.clients {
 		for _, w := range c.writes {

@@ -11,13 +11,13 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Farm is simulated clusters, all in one process of its own.
+// Farm is a set of simulated clusters in one child process.
 type Farm struct {
 	child    *child
 	clusters int
 }
 
-// farmName begins the names of the clusters.
+// farmName is the prefix of the cluster names.
 const farmName = "sim"
 
 // FarmUnit is a unit that one of the clusters holds.
@@ -27,9 +27,8 @@ type FarmUnit struct {
 	Deployment string `json:"deployment"`
 }
 
-// StartFarm starts clusters in which a unit runs timeToRunning after it was
-// accepted. args are the verb of the executable that makes it simulated
-// clusters; dir is for its files.
+// StartFarm starts simulated clusters in which a unit is running timeToRunning after it is
+// accepted. args select the executable's subcommand for simulated clusters; dir is for its files.
 func StartFarm(ctx context.Context, executable string, args, env []string, dir string, clusters int, timeToRunning time.Duration) (*Farm, error) {
 	readyFile := filepath.Join(dir, "farm-ready.json")
 	args = append(args[:len(args):len(args)],
@@ -44,18 +43,18 @@ func StartFarm(ctx context.Context, executable string, args, env []string, dir s
 	return &Farm{child: c, clusters: clusters}, nil
 }
 
-// Name is that of cluster number i (from 0), and where its CRM answers.
+// cluster returns the name of cluster number i (from 0) and the URL of its CRM.
 func (f *Farm) cluster(i int) (name, baseURL string) {
 	name = fmt.Sprintf("%s-%04d", farmName, i+1)
 	return name, "http://" + f.child.ready.HTTPAddr + "/c/" + name
 }
 
-// units are those of all clusters.
+// units returns the units of all clusters.
 func (f *Farm) units(ctx context.Context, timeout time.Duration) (units []FarmUnit, err error) {
 	return units, f.get(ctx, timeout, "/farm/units", &units)
 }
 
-// calls is how many calls there have been of each name.
+// calls returns the number of calls by name.
 func (f *Farm) calls(ctx context.Context, timeout time.Duration) (counts map[string]uint64, err error) {
 	return counts, f.get(ctx, timeout, "/farm/counts", &counts)
 }
@@ -69,7 +68,7 @@ func (f *Farm) get(ctx context.Context, timeout time.Duration, path string, into
 // Close stops the clusters. It may be called more than once.
 func (f *Farm) Close() error { return f.child.stop() }
 
-// getJSON reads a document while nothing is measured.
+// getJSON reads a document outside of measurements.
 func (c *connection) getJSON(ctx context.Context, path string, into any) error {
 	body, err := c.call(ctx, fasthttp.MethodGet, path, nil)
 	if err != nil {

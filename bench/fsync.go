@@ -12,28 +12,27 @@ import (
 	"time"
 )
 
-// FsyncName is the subject that is a disk.
+// FsyncName is the name of the subject that measures the disk.
 const FsyncName = "fsync"
 
-// Fsync is the limit of the disk: groups of records are written behind each other
-// to a file, and synced. The file has its blocks already, as the segments of a
-// log do that is made for speed, and begins anew when it is full. It runs in this
-// process: what it takes of the processor is the load generator's.
+// Fsync measures the limit of the disk: it writes groups of records sequentially to a file and
+// syncs them. Like the segments of a fast log, the file is preallocated; when it is full, writing
+// wraps around. Fsync runs in this process, so its CPU time counts as the load generator's.
 type Fsync struct {
 	path  string
 	file  *os.File
 	size  int
 	group int
-	// turn is held by who writes.
+	// turn is held by the current writer.
 	turn chan struct{}
-	// at, last and lastAt, where the next group goes and what the last was, belong to
-	// who holds turn.
+	// at is where the next group goes; last and lastAt are the previous group and its offset. The
+	// holder of turn owns them.
 	at     int64
 	last   []byte
 	lastAt int64
 
 	mu sync.Mutex // guards what follows
-	// users are the sessions that are open.
+	// users is the number of open sessions.
 	users int
 	// gathering is the group that is not full yet.
 	gathering *syncGroup
@@ -43,16 +42,15 @@ type Fsync struct {
 type syncGroup struct {
 	records []byte
 	members int
-	// done is closed when the records are on disk, or err says why they are not.
+	// done is closed when the records are on disk, or when the write has failed with err.
 	done chan struct{}
 	err  error
 }
 
-// fsyncSegment is the least size of the file.
+// fsyncSegment is the minimum size of the file.
 const fsyncSegment = 16 << 20
 
-// NewFsync makes a file in dir for records of size bytes that are synced in groups
-// of group.
+// NewFsync creates a file in dir for records of size bytes, which are synced in groups of group.
 func NewFsync(dir string, size, group int) (*Fsync, error) {
 	if size < 1 || size > maxDocumentBytes {
 		return nil, fmt.Errorf("record size is %d bytes, must be 1 to %d", size, maxDocumentBytes)
@@ -92,7 +90,7 @@ func (f *Fsync) Close() error {
 	return nil
 }
 
-// Subject makes it a subject. The records are documents, each client's its own.
+// Subject turns f into a subject. The records are documents, and each client has its own.
 func (f *Fsync) Subject(name string) (*Subject, error) {
 	if _, err := newTemplate("fsync", f.size); err != nil {
 		return nil, err
@@ -134,8 +132,8 @@ type fsyncSession struct {
 	closed bool
 }
 
-// Do puts a record into the group that gathers, and waits until that is on disk.
-// Who makes it full writes it.
+// Do adds a record to the current group and waits until the group is on disk. The client that fills
+// the group writes it.
 func (s *fsyncSession) Do(ctx context.Context, _ time.Time) error {
 	if s.err != nil {
 		return s.err
@@ -155,7 +153,7 @@ func (s *fsyncSession) Do(ctx context.Context, _ time.Time) error {
 	}
 }
 
-// Close writes what waits for one more who will not come.
+// Close writes the current group if it was only waiting for this session.
 func (s *fsyncSession) Close() {
 	if s.closed {
 		return
@@ -166,8 +164,8 @@ func (s *fsyncSession) Close() {
 	}
 }
 
-// add appends a record to the group that gathers, and tells whether that is full
-// now: then the caller writes it.
+// add appends a record to the current group and reports whether the group is now full. If so, the
+// caller must write it.
 func (f *Fsync) add(record []byte) (group *syncGroup, full bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -180,7 +178,7 @@ func (f *Fsync) add(record []byte) (group *syncGroup, full bool) {
 	return group, f.takeFull() != nil
 }
 
-// leave ends a session, and returns the group that is full without it, if any.
+// leave ends a session. It returns the current group if that is now full.
 func (f *Fsync) leave() *syncGroup {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -188,8 +186,7 @@ func (f *Fsync) leave() *syncGroup {
 	return f.takeFull()
 }
 
-// takeFull returns the group that gathers when it has all that it can have. mu is
-// held.
+// takeFull returns the current group if no more records can join it. The caller holds mu.
 func (f *Fsync) takeFull() *syncGroup {
 	group := f.gathering
 	if group == nil || group.members < min(f.group, f.users) {
@@ -199,7 +196,7 @@ func (f *Fsync) takeFull() *syncGroup {
 	return group
 }
 
-// write puts a group on disk and tells its members.
+// write writes a group to disk and wakes its members.
 func (f *Fsync) write(group *syncGroup) {
 	defer close(group.done)
 	f.turn <- struct{}{}

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// syncData waits until what was written to file is on disk, but for its times.
+// syncData waits until the data written to file is on disk. It does not sync the file's timestamps.
 func syncData(file *os.File) error {
 	raw, err := file.SyscallConn()
 	if err != nil {

@@ -10,17 +10,17 @@ const (
 	// subBits sets the resolution: each power of two is cut into 2^subBits
 	// buckets of equal width, so that a value is known to within 1/128.
 	subBits = 7
-	// maxExponent bounds the range: 2^maxExponent ns are 137 s. Longer times
-	// share the last bucket; the maximum is kept exactly all the same.
+	// maxExponent bounds the range: 2^maxExponent ns is 137 s. Longer times share the last bucket,
+	// but the maximum is still exact.
 	maxExponent = 37
 
 	subBuckets  = 1 << subBits
 	bucketCount = (maxExponent-subBits)<<subBits + subBuckets
 )
 
-// Histogram counts times with a bounded relative error and in fixed memory, so
-// that recording costs a few nanoseconds and histograms can be added up. The
-// zero value is empty and ready. It is for one goroutine.
+// Histogram counts durations in fixed memory with a bounded relative error. Recording takes a few
+// nanoseconds, and histograms can be merged. The zero value is empty and ready to use. It is not
+// safe for concurrent use.
 type Histogram struct {
 	counts   [bucketCount]uint64
 	count    uint64
@@ -56,7 +56,7 @@ func (h *Histogram) Merge(other *Histogram) {
 	}
 }
 
-// Count is how many times were recorded.
+// Count returns the number of recorded durations.
 func (h *Histogram) Count() uint64 { return h.count }
 
 // Min and Max are exact; 0 when nothing was recorded.
@@ -84,7 +84,7 @@ func (h *Histogram) Quantile(q float64) time.Duration {
 	var seen uint64
 	for i, n := range h.counts {
 		if seen += n; seen >= rank {
-			// The last bucket has no upper end but the maximum.
+			// The only upper bound of the last bucket is the maximum.
 			if i == bucketCount-1 {
 				break
 			}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// histogramJSON is how a histogram is written: only the buckets that hold
-// something, as pairs of lower bound (ns) and count.
+// histogramJSON is the encoded form of a histogram: its non-empty buckets, as pairs of lower bound
+// (ns) and count.
 type histogramJSON struct {
 	Count   uint64      `json:"count"`
 	Sum     uint64      `json:"sum_ns"`
@@ -28,8 +28,7 @@ func (h *Histogram) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote, and refuses what it cannot have
-// written.
+// UnmarshalJSON reads the output of MarshalJSON and rejects anything else.
 func (h *Histogram) UnmarshalJSON(data []byte) error {
 	var in histogramJSON
 	if err := json.Unmarshal(data, &in); err != nil {
@@ -51,7 +50,7 @@ func (h *Histogram) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Latency is what people read of a histogram, in microseconds.
+// Latency is a readable summary of a histogram, in microseconds.
 type Latency struct {
 	Mean float64 `json:"mean_us"`
 	P50  float64 `json:"p50_us"`
@@ -61,7 +60,7 @@ type Latency struct {
 	Max  float64 `json:"max_us"`
 }
 
-// Latency sums the histogram up.
+// Latency summarizes the histogram.
 func (h *Histogram) Latency() Latency {
 	return Latency{
 		Mean: micros(h.Mean()),

@@ -9,39 +9,37 @@ import (
 	"time"
 )
 
-// Host is what the harness needs of the process it runs in.
+// Host is what the harness needs from the process that it runs in.
 type Host struct {
 	// Version of the program, for reports.
 	Version string
-	// Executable is the program that children are started from. PlainVerb are
-	// the arguments that make it a plain server, ProfileVerb those that, before
-	// --out FILE -- and another verb, make it profile that, and SimVerb those
-	// that make it simulated clusters.
+	// Executable is the program that children are started from. PlainVerb holds the arguments that
+	// run it as a plain server, and SimVerb those that run simulated clusters. ProfileVerb holds
+	// the arguments that profile another verb; they are followed by --out FILE -- and that verb.
 	Executable  string
 	PlainVerb   []string
 	ProfileVerb []string
 	SimVerb     []string
 	// Env is the whole environment of children.
 	Env []string
-	// Dir takes the files of children, in a folder that is removed at the end;
-	// empty means the system's place for such files. Where it is decides how
-	// much a durable write costs.
+	// Dir is where the children's files go, in a subfolder that is removed at the end. Empty means
+	// the system's temporary directory. Its file system determines the cost of a durable write.
 	Dir string
-	// EtcdBinary is an executable of etcd; empty: what FindEtcd finds.
+	// EtcdBinary is an etcd executable. If it is empty, FindEtcd looks for one.
 	EtcdBinary string
 	// ServerArgs are added to the arguments of every local node.
 	ServerArgs []string
-	// CPUProfileDir, when not empty, takes a CPU profile of every local node.
+	// CPUProfileDir, if not empty, receives a CPU profile of every local node.
 	CPUProfileDir string
-	// Token is shown to the servers of a control plane that are named; "": none.
+	// Token, if not empty, is sent to the servers of an existing control plane.
 	Token string
-	// OpTimeout is after how long an operation without an answer has failed.
+	// OpTimeout is the timeout of one operation.
 	OpTimeout time.Duration
-	// Progress is told, line by line, what is going on.
+	// Progress is called with each line of progress output.
 	Progress func(format string, args ...any)
 }
 
-// DefaultOpTimeout is longer than a server takes to give up by itself.
+// DefaultOpTimeout is longer than the server's own timeout.
 const DefaultOpTimeout = 30 * time.Second
 
 func (h *Host) progress(format string, args ...any) {
@@ -50,14 +48,14 @@ func (h *Host) progress(format string, args ...any) {
 	}
 }
 
-// turnProgress tells of the turns of a run.
+// turnProgress returns a function that reports the turns of a run as progress.
 func (h *Host) turnProgress(run string, turns int) func(string, int, Turn) {
 	return func(subject string, turn int, t Turn) {
 		h.progress("%s: %s, turn %d of %d: %.0f ops/s, p99 %s", run, subject, turn, turns, t.OpsPerSecond, microText(t.Latency.P99))
 	}
 }
 
-// scratch makes a folder for one call of the harness, and what removes it.
+// scratch creates a folder for one call of the harness, and returns a function that removes it.
 func (h *Host) scratch() (dir string, remove func() error, err error) {
 	if h.Dir != "" {
 		if err := os.MkdirAll(h.Dir, 0o755); err != nil {
@@ -81,8 +79,8 @@ func (h *Host) scratch() (dir string, remove func() error, err error) {
 	}, nil
 }
 
-// newPrefix names the documents of one call, so that it finds and removes only
-// its own.
+// newPrefix returns a name prefix for the documents of one call, so that the call finds and removes
+// only its own.
 func newPrefix() string {
 	var random [4]byte
 	_, _ = rand.Read(random[:]) // It never fails.

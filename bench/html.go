@@ -22,7 +22,7 @@ var pageStyle string
 // page is the report as a document: one file that needs no network and no script.
 var page = htmltemplate.Must(htmltemplate.New("report").Parse(pageText))
 
-// WriteHTML writes the report as a page to look at.
+// WriteHTML writes the report as an HTML page.
 func (r *Report) WriteHTML(w io.Writer) error {
 	if err := page.Execute(w, r.htmlPage()); err != nil {
 		return fmt.Errorf("write page: %w", err)
@@ -30,13 +30,13 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// WriteHTMLFile writes the page to path, and makes its folder.
+// WriteHTMLFile writes the page to path and creates its folder if needed.
 func (r *Report) WriteHTMLFile(path string) error { return createFile(path, r.WriteHTML) }
 
-// HTMLPath is where the page of a report lies: beside its JSON.
+// HTMLPath returns the path of a report's page, next to its JSON file.
 func HTMLPath(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + ".html" }
 
-// htmlPage is what the page shows, in words.
+// htmlPage is the formatted content of the page.
 type htmlPage struct {
 	Style    htmltemplate.CSS
 	Version  string
@@ -58,8 +58,8 @@ type htmlTally struct {
 	Text, Class string
 }
 
-// htmlPromise is a promise. Of a row with several, the first has Rows, their
-// number, and the others do not repeat the words.
+// htmlPromise is a promise on the page. If a row has several, the first holds their number in Rows,
+// and the others omit the row's text.
 type htmlPromise struct {
 	Rows             int
 	Work, Must, Part string
@@ -97,7 +97,7 @@ var subjectColumns = []string{
 	"server CPU/op", "client CPU/op", "allocs/op", "anonymous", "resident",
 }
 
-// SubjectColumns is for the page.
+// SubjectColumns exposes subjectColumns to the template.
 func (htmlPage) SubjectColumns() []string { return subjectColumns }
 
 func (r *Report) htmlPage() htmlPage {
@@ -194,7 +194,7 @@ func (r *Run) html() htmlRun {
 	return h
 }
 
-// settingsLine says how the run was measured.
+// settingsLine describes how the run was measured.
 func (r *Run) settingsLine() string {
 	var parts []string
 	if r.Clients > 0 && len(r.Subjects) > 0 {
@@ -218,7 +218,7 @@ func (r *Run) settingsLine() string {
 	return strings.Join(parts, " · ")
 }
 
-// cells are those of subjectColumns.
+// cells returns the values for subjectColumns.
 func (s *SubjectReport) cells() []string {
 	return []string{
 		numberText(s.OpsPerSecond.Median), numberText(s.OpsPerSecond.Min) + "–" + numberText(s.OpsPerSecond.Max),

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// axis maps values to places on a plot.
+// axis maps values to positions on a plot.
 type axis struct {
 	label string
-	// lo and hi are the ends, log says that equal ratios have equal lengths.
+	// lo and hi are the ends of the axis. log selects a logarithmic scale.
 	lo, hi float64
 	log    bool
 	ticks  []tick
@@ -21,8 +21,8 @@ type tick struct {
 	text  string
 }
 
-// at is where v lies: 0 at the low end, 1 at the high one. What is beyond an end
-// lies at it.
+// at returns the position of v, from 0 at the low end to 1 at the high end. Values out of range are
+// clamped.
 func (a axis) at(v float64) float64 {
 	lo, hi := a.lo, a.hi
 	if a.log {
@@ -34,7 +34,8 @@ func (a axis) at(v float64) float64 {
 	return min(max((v-lo)/(hi-lo), 0), 1)
 }
 
-// linearAxis has round ticks, about as many as asked for, from lo to at least hi.
+// linearAxis returns an axis from lo to at least hi, with about the given number of ticks at round
+// values.
 func linearAxis(label string, lo, hi float64, ticks int, text func(float64) string) axis {
 	if hi <= lo {
 		hi = lo + 1
@@ -51,7 +52,7 @@ func linearAxis(label string, lo, hi float64, ticks int, text func(float64) stri
 	}
 }
 
-// roundStep is the next of 1, 2, 5, 10, 20, … that is not below v.
+// roundStep returns the smallest of 1, 2, 5, 10, 20, … that is not below v.
 func roundStep(v float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, factor := range []float64{1, 2, 5} {
@@ -62,8 +63,8 @@ func roundStep(v float64) float64 {
 	return 10 * power
 }
 
-// logAxis has ticks at 1, 2 and 5 of each power of ten, from the one below lo to
-// the one above hi. Over many powers only those of ten have a text.
+// logAxis returns an axis with ticks at 1, 2 and 5 times each power of ten, from just below lo to
+// just above hi. If it spans many powers, only the powers of ten are labeled.
 func logAxis(label string, lo, hi float64, text func(float64) string) axis {
 	if lo <= 0 {
 		lo = hi / 10
@@ -89,7 +90,7 @@ func logAxis(label string, lo, hi float64, text func(float64) string) axis {
 	return a
 }
 
-// stepBelow is the one of 1, 2, 5, 10, … before v, which is one.
+// stepBelow returns the predecessor of v in the series 1, 2, 5, 10, …; v must be in the series.
 func stepBelow(v float64) float64 { return roundStep(v / 2.6) }
 
 func isPowerOfTen(v float64) bool {
@@ -97,8 +98,8 @@ func isPowerOfTen(v float64) bool {
 	return math.Abs(l-math.Round(l)) < 1e-9
 }
 
-// percentileAxis is for -log10(1-q), which gives each further nine the same
-// length; most is the largest such value.
+// percentileAxis returns an axis for -log10(1-q), on which each additional nine has the same
+// length. most is the largest such value.
 func percentileAxis(most float64) axis {
 	a := axis{label: "percentile", hi: max(most, 2)}
 	for _, t := range []tick{{0, "0"}, {0.5, "50 %"}, {0.9, "90 %"}, {0.99, "99 %"}, {0.999, "99.9 %"}, {0.9999, "99.99 %"}, {0.99999, "99.999 %"}, {0.999999, "99.9999 %"}} {
@@ -109,10 +110,10 @@ func percentileAxis(most float64) axis {
 	return a
 }
 
-// nines is where a quantile lies on a percentileAxis.
+// nines returns the position of a quantile on a percentileAxis.
 func nines(q float64) float64 { return -math.Log10(1 - q) }
 
-// numberText is v with three digits or more, and commas.
+// numberText formats v with at least three digits and with thousands separators.
 func numberText(v float64) string {
 	size := math.Abs(v)
 	switch {
@@ -128,8 +129,7 @@ func numberText(v float64) string {
 	return strconv.FormatFloat(v, 'g', 3, 64)
 }
 
-// ratioText has two digits after the point, unless that is too few to tell it from
-// nothing.
+// ratioText formats v with two decimals, or more if it would otherwise look like zero.
 func ratioText(v float64) string {
 	if math.Abs(v) < 0.095 {
 		return strconv.FormatFloat(v, 'g', 2, 64)
@@ -149,7 +149,7 @@ func thousands(digits string) string {
 	return sign + digits
 }
 
-// roundText is numberText without digits that a round number does not need.
+// roundText is numberText without trailing zeros after the point.
 func roundText(v float64) string {
 	if math.Abs(v) >= 1000 {
 		return numberText(v)
@@ -157,7 +157,7 @@ func roundText(v float64) string {
 	return strconv.FormatFloat(v, 'g', 4, 64)
 }
 
-// valueText is a value with its unit, as people read it.
+// valueText formats a value with its unit.
 func valueText(v float64, unit string) string {
 	switch unit {
 	case "s":
@@ -191,7 +191,7 @@ func yesNo(v float64) string {
 	return "yes"
 }
 
-// timeText is microText, but for 0, which is a time here.
+// timeText is like microText, but treats 0 as a real time.
 func timeText(us float64) string {
 	if us == 0 {
 		return "0"
@@ -206,7 +206,7 @@ func spreadText(s *Spread, unit string) string {
 	}
 	low, high := valueText(s.Min, unit), valueText(s.Max, unit)
 	for _, suffix := range []string{" " + unit, "/s"} {
-		// Where both are in one unit it need not be said twice.
+		// If both have the same unit, write it only once.
 		if strings.HasSuffix(low, suffix) && strings.HasSuffix(high, suffix) {
 			low, high = strings.TrimSuffix(low, suffix), strings.TrimSuffix(high, suffix)
 		}

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// Sizes of plots in pixels: of a whole one, and of what stands around the area.
+// Sizes in pixels of a whole plot and of the margins around its area.
 const (
 	plotWidth  = 560
 	plotHeight = 260
@@ -20,7 +20,7 @@ const (
 type curve struct {
 	name, class string
 	points      [][2]float64
-	// marks are points that are worth a dot, with what it says.
+	// marks are the points that get a dot, with their tooltips.
 	marks []mark
 }
 
@@ -90,7 +90,7 @@ func latencyPlot(subjects []SubjectReport, classes []string) *plot {
 			continue
 		}
 		c := curve{name: s.Name, class: classes[i]}
-		// Beyond this quantile there is one operation left: the slowest.
+		// Only one operation, the slowest, lies beyond this quantile.
 		end := math.Log10(float64(max(s.Histogram.Count(), 10)))
 		const steps = 120
 		for step := range steps + 1 {
@@ -123,7 +123,7 @@ func latencyPlot(subjects []SubjectReport, classes []string) *plot {
 	return p
 }
 
-// shortTime is a round number of microseconds for an axis.
+// shortTime formats a round number of microseconds for an axis.
 func shortTime(us float64) string {
 	switch {
 	case us < 1e3:
@@ -134,7 +134,7 @@ func shortTime(us float64) string {
 	return fmt.Sprintf("%g s", us/1e6)
 }
 
-// seriesPlots draws what happened when, series of one unit in one plot.
+// seriesPlots draws time series, with one plot per unit.
 func seriesPlots(title string, series []Series, classes []string) []plot {
 	var units []string
 	byUnit := make(map[string][]curve)
@@ -215,8 +215,8 @@ func ratesPlot(subjects []SubjectReport, classes []string) *plot {
 	return &plot{Title: "Throughput", SVG: d.html(), Note: "Higher is better. Bar: median of the turns. Dots: each turn, from lowest to highest."}
 }
 
-// gauge draws a promise: the target in the middle, better to the right, each half
-// a factor of four.
+// gauge draws a promise. The target is in the middle, better values are to the right, and each half
+// spans a factor of four.
 func (p *Promise) gauge() *drawing {
 	const width, height, reach = 150.0, 22.0, 4.0
 	target := p.target()
@@ -228,7 +228,7 @@ func (p *Promise) gauge() *drawing {
 		switch {
 		case p.AtLeast != nil:
 			return v / *target
-		case v <= 0: // As when an overhead is less than what the turns differ by.
+		case v <= 0: // This happens if an overhead is smaller than the variation between turns.
 			return reach
 		}
 		return *target / v

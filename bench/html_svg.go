@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// drawing collects the elements of one inline SVG. Colours are classes, which the
-// style sheet of the page gives for light and for dark.
+// drawing collects the elements of one inline SVG. Colors are CSS classes, which the page's style
+// sheet defines for light and dark mode.
 type drawing struct {
 	width, height float64
-	// about tells those who cannot see it what is drawn.
+	// about describes the drawing for screen readers.
 	about string
 	body  strings.Builder
 }
@@ -35,7 +35,7 @@ func (d *drawing) rect(class string, x, y, width, height float64) {
 		class, coordinate(x), coordinate(y), coordinate(max(width, 0)), coordinate(height))
 }
 
-// dot has a title that shows under the pointer.
+// dot draws a dot with a tooltip.
 func (d *drawing) dot(class string, x, y, radius float64, title string) {
 	fmt.Fprintf(&d.body, `<circle class="%s" cx="%s" cy="%s" r="%s"><title>%s</title></circle>`,
 		class, coordinate(x), coordinate(y), coordinate(radius), html.EscapeString(title))
@@ -62,29 +62,29 @@ func (d *drawing) html() htmltemplate.HTML {
 		coordinate(d.width), coordinate(d.height), coordinate(d.width), html.EscapeString(d.about), d.body.String()))
 }
 
-// legend is a name beside its colour.
+// legend is a name next to its color.
 type legend struct {
 	Name string
-	// Class is that of the lines.
+	// Class is the CSS class of the lines.
 	Class string
 }
 
-// plot is a drawing with what stands around it.
+// plot is a drawing with its title, legend and note.
 type plot struct {
 	Title  string
 	Legend []legend
 	SVG    htmltemplate.HTML
-	// Note stands below.
+	// Note is shown below the plot.
 	Note string
-	// Tall ones have others beside them.
+	// Tall plots have other plots next to them.
 	Tall bool
 }
 
-// colours is how many there are in the style sheet: c0 to c7.
+// colours is the number of colors in the style sheet: c0 to c7.
 const colours = 8
 
-// coloursOf gives each name a class. What is measured beside our own servers has
-// the same in every plot of a report.
+// coloursOf assigns a class to each name. Reference subjects get the same color in every plot of a
+// report.
 func coloursOf(names []string) []string {
 	fixed := []struct {
 		part   string

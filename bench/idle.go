@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// IdleOptions says how long nodes do nothing.
+// IdleOptions sets how long the nodes stay idle.
 type IdleOptions struct {
 	Nodes int
-	// Settle is for how long nothing must have been written before Quiet, in which they
-	// are measured.
+	// Settle is how long there must be no writes before the measurement starts. Quiet is how long
+	// the measurement lasts.
 	Settle, Quiet time.Duration
 }
 
-// DefaultIdleOptions takes half a minute.
+// DefaultIdleOptions returns options for a run of half a minute.
 func DefaultIdleOptions() IdleOptions {
 	return IdleOptions{Nodes: 3, Settle: 5 * time.Second, Quiet: 20 * time.Second}
 }
 
-// SmokeIdleOptions takes seconds.
+// SmokeIdleOptions returns options for a run of a few seconds.
 func SmokeIdleOptions() IdleOptions {
 	o := DefaultIdleOptions()
 	o.Settle, o.Quiet = time.Second, time.Second
@@ -33,15 +33,13 @@ func (o IdleOptions) Validate() error {
 	return errors.Join(within("number of nodes", o.Nodes, 1, 9), longEnough("settle", o.Settle), longEnough("quiet", o.Quiet))
 }
 
-// What was promised of a node that has nothing to do: CPU in percent of a core,
-// and all resident memory in MiB.
+// The promised limits for an idle node: CPU in percent of a core, and total resident memory in MiB.
 const (
 	idleCPUPromise    = 1
 	idleMemoryPromise = 64
 )
 
-// Run measures what nodes use that have nothing to do. It fails when the log grows
-// meanwhile.
+// Run measures the resource usage of idle nodes. It fails if the log grows meanwhile.
 func (o IdleOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name: "idle, " + countText(o.Nodes, "node"), TurnSeconds: o.Quiet.Seconds(),
@@ -102,12 +100,12 @@ func (o IdleOptions) run(ctx context.Context, x *experiment) (err error) {
 	return nil
 }
 
-// restLimit is how long nodes may write after their start. Those that go on are measured as they
-// are, and fail for it.
+// restLimit is how long nodes may keep writing after they start. If they continue, they are
+// measured anyway and the run fails.
 const restLimit = time.Minute
 
-// rest waits until nothing has been written for a while: on a busy machine it takes nodes longer
-// to write what a start wants written.
+// rest waits until nothing has been written for a while. On a busy machine, nodes take longer to
+// finish their startup writes.
 func (o IdleOptions) rest(ctx context.Context, x *experiment, addr string) error {
 	began, since, last := time.Now(), time.Now(), uint64(0)
 	for time.Since(since) < o.Settle && time.Since(began) < restLimit {
@@ -125,7 +123,7 @@ func (o IdleOptions) rest(ctx context.Context, x *experiment, addr string) error
 	return nil
 }
 
-// report makes a figure of the busiest and of the largest node, and one for each.
+// report adds figures for the busiest node, for the largest node, and for each node.
 func (o IdleOptions) report(x *experiment, local *Local, leader string, usages []ProcessUsage, took float64) {
 	var cpu, resident, anonymous []float64
 	for _, u := range usages {

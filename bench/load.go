@@ -10,14 +10,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Load says how hard and how long one turn works.
+// Load sets the intensity and duration of one turn.
 type Load struct {
 	Clients  int
 	Warmup   time.Duration
 	Duration time.Duration
-	// Rate is how many operations all clients together begin in a second (an open
-	// loop); 0: a client begins its next when it has the answer to the last (a
-	// closed loop).
+	// Rate is how many operations all clients together start per second (an open loop). If it is 0,
+	// each client starts its next operation when the previous one completes (a closed loop).
 	Rate float64
 }
 
@@ -43,19 +42,19 @@ const (
 	maxClients = 10_000
 	// maxSamples bounds the errors that a turn quotes.
 	maxSamples = 3
-	// errorPause keeps a client from spinning on a server that refuses.
+	// errorPause keeps a client from spinning on a server that rejects its requests.
 	errorPause = 10 * time.Millisecond
 )
 
-// turnResult is what one turn gave.
+// turnResult is the result of one turn.
 type turnResult struct {
 	latency Histogram
-	// operations were answered rightly; missed were due and not begun. Both are
-	// in latency.
+	// operations counts correct responses, and missed counts operations that were due but never
+	// started. latency includes both.
 	operations, missed uint64
-	// series counts the answers of each seriesStep.
+	// series counts the responses in each seriesStep.
 	series []uint32
-	// elapsed is the time from the end of the warm-up to the last answer.
+	// elapsed is the time from the end of the warm-up to the last response.
 	elapsed time.Duration
 	tally   tally
 }
@@ -98,11 +97,10 @@ func (t *tally) merge(other *tally) {
 // seriesStep is the resolution of the throughput over time.
 const seriesStep = 100 * time.Millisecond
 
-// runTurn puts l on s. atStart and atEnd are called at the ends of the measured
-// time. An operation belongs to it when it began in it, and is waited for
-// however long it takes: what is slow at the end counts like any other. A client
-// that had no turn in all that time, on a machine that is busy otherwise, has one
-// more, so that each contributes.
+// runTurn applies load l to s. atStart and atEnd are called at the start and end of the measured
+// period. An operation counts if it started in that period, and runTurn waits for it however long
+// it takes, so slow operations at the end count too. If a client was never scheduled in that
+// period, as on a busy machine, it runs one more operation, so that every client contributes.
 func runTurn(ctx context.Context, s *Subject, l Load, atStart, atEnd func()) (*turnResult, error) {
 	start := time.Now()
 	begin := start.Add(l.Warmup)
@@ -113,7 +111,7 @@ func runTurn(ctx context.Context, s *Subject, l Load, atStart, atEnd func()) (*t
 	var group sync.WaitGroup
 	if l.Rate > 0 {
 		due := newSchedule(start, l)
-		// As long again as the turn, for those that are behind.
+		// Give clients that are behind as much time again as the turn lasts.
 		cutoff := begin.Add(2 * l.Duration)
 		for _, w := range workers {
 			group.Go(func() { w.runOpen(ctx, due, cutoff) })
@@ -162,8 +160,8 @@ func mergeWorkers(workers []*worker, begin time.Time) *turnResult {
 type worker struct {
 	session    Session
 	begin, end time.Time
-	// tried is set once an operation began after the warm-up; last is when the
-	// last counted answer came.
+	// tried is set once an operation has started after the warm-up. last is when the last counted
+	// response arrived.
 	tried   bool
 	last    time.Time
 	latency Histogram
@@ -172,7 +170,7 @@ type worker struct {
 	tally   tally
 }
 
-// done counts an operation that has been answered, and was to begin at intended.
+// done counts a completed operation that was scheduled to start at intended.
 func (w *worker) done(intended time.Time) {
 	w.last = time.Now()
 	w.latency.Record(w.last.Sub(intended))
@@ -208,7 +206,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// pause waits for d, or fails with what ended ctx.
+// pause waits for d. If ctx is done first, it returns the cause.
 func pause(ctx context.Context, d time.Duration) error {
 	if !wait.For(ctx, d) {
 		return context.Cause(ctx)

@@ -14,29 +14,29 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// LocalConfig describes a cluster on this host.
+// LocalConfig describes a control plane on this host.
 type LocalConfig struct {
-	// Executable is the program, whose verb server is a node.
+	// Executable is the program whose server command runs a node.
 	Executable string
 	// Env is the whole environment of the nodes.
 	Env   []string
 	Nodes int
-	// Dir takes the data and the logs of the nodes.
+	// Dir receives the data and the logs of the nodes.
 	Dir string
-	// Args are added to every node's.
+	// Args are added to the arguments of every node.
 	Args []string
-	// CPUProfileDir, when not empty, takes a CPU profile of every node, which
-	// ProfileVerb makes (see Host).
+	// CPUProfileDir, if not empty, receives a CPU profile of every node, recorded with ProfileVerb
+	// (see Host).
 	CPUProfileDir string
 	ProfileVerb   []string
 }
 
-// Local is a cluster of nodes on loopback, each a process, all of this harness.
+// Local is a control plane on loopback. Each node is a child process of the harness.
 type Local struct {
 	nodes []*child
 }
 
-// readyTimeout is for one request that asks whether a node is ready.
+// readyTimeout is the timeout of one readiness check.
 const readyTimeout = 5 * time.Second
 
 // StartLocal starts the nodes and waits until each is ready. The first is the
@@ -124,7 +124,7 @@ func (l *Local) Addrs() []string {
 	return addrs
 }
 
-// Processes are those of the nodes.
+// Processes returns the nodes' processes.
 func (l *Local) Processes() []Process {
 	processes := make([]Process, len(l.nodes))
 	for i, node := range l.nodes {
@@ -145,12 +145,12 @@ func (l *Local) Close() error {
 	return errors.Join(errs...)
 }
 
-// Vias are the values of Route.
+// Vias are the valid values for the via argument of Route.
 var Vias = []string{"all", "leader", "follower"}
 
-// Route returns those of addrs that a load goes to: all, the leader's, or the
-// followers'. Which is which the cluster is asked. Members that are reached by
-// other addresses than they advertise cannot be told apart.
+// Route returns the addresses in addrs that a load should use: all, the leader's, or the
+// followers'. It asks the control plane for the roles. It cannot identify members that are reached
+// at addresses other than the advertised ones.
 func Route(ctx context.Context, addrs []string, via string, timeout time.Duration) ([]string, error) {
 	if via == "" || via == Vias[0] {
 		return addrs, nil

@@ -19,7 +19,7 @@ type Machine struct {
 	Go          string `json:"go"`
 }
 
-// thisMachine describes the host as far as /proc tells.
+// thisMachine describes the host from the information in /proc.
 func thisMachine() Machine {
 	m := Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version()}
 	m.CPUModel = procValue("/proc/cpuinfo", "model name")
@@ -47,9 +47,9 @@ func procValue(path, name string) string {
 	return ""
 }
 
-// filesystemOf names the type of file system that holds dir (an absolute path),
-// or "" where /proc does not tell. Durable writes cost nothing on tmpfs, and a
-// reader of the figures must know.
+// filesystemOf returns the type of the file system that holds dir (an absolute path), or "" if
+// /proc does not show it. Readers of the figures need it, because durable writes cost nothing on
+// tmpfs.
 func filesystemOf(dir string) string {
 	data, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
@@ -73,7 +73,7 @@ func filesystemIn(mounts, dir string) string {
 	return kind
 }
 
-// selfCPU is the processor time of this process, to 10 ms; 0 elsewhere than on
+// selfCPU returns the CPU time of this process, with a resolution of 10 ms. It returns 0 except on
 // Linux.
 func selfCPU() time.Duration {
 	cpu, err := readCPU(os.Getpid())

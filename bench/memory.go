@@ -7,19 +7,18 @@ import (
 	"time"
 )
 
-// MemoryOptions says what a node holds whose memory is measured.
+// MemoryOptions sets what the nodes hold while their memory is measured.
 type MemoryOptions struct {
 	Nodes int
-	// Packages of Bytes each are stored.
+	// Packages is the number of packages to store, and Bytes the size of each.
 	Packages, Bytes int
-	// Reads are the load of reads afterwards.
+	// Reads is the read load that follows.
 	Reads Load
 	// Rest is how long the nodes are left alone at the end.
 	Rest time.Duration
 }
 
-// DefaultMemoryOptions is what the promise is about. It takes three quarters of a
-// minute.
+// DefaultMemoryOptions returns the options that the promise refers to. The run takes 45 seconds.
 func DefaultMemoryOptions() MemoryOptions {
 	return MemoryOptions{
 		Nodes: 1, Packages: 100_000, Bytes: 2 << 10, Rest: 5 * time.Second,
@@ -27,7 +26,7 @@ func DefaultMemoryOptions() MemoryOptions {
 	}
 }
 
-// SmokeMemoryOptions takes seconds.
+// SmokeMemoryOptions returns options for a run of a few seconds.
 func SmokeMemoryOptions() MemoryOptions {
 	o := DefaultMemoryOptions()
 	o.Packages, o.Rest, o.Reads.Clients, o.Reads.Duration = 500, 200*time.Millisecond, 8, 200*time.Millisecond
@@ -42,8 +41,8 @@ func (o MemoryOptions) Validate() error {
 		longEnough("rest", o.Rest), o.Reads.Validate(), err)
 }
 
-// memoryPromise is of the largest node's resident memory without mapped files, in
-// MiB.
+// memoryPromise is the promised limit on the largest node's resident memory without mapped files,
+// in MiB.
 const memoryPromise = 256
 
 // Run measures the memory of nodes that hold many packages: after they were
@@ -112,7 +111,7 @@ func (o MemoryOptions) run(ctx context.Context, x *experiment) (err error) {
 	return docs.verify(ctx, &x.host, local.Addrs(), o.Packages, max(1, o.Packages/5000))
 }
 
-// memoryNow is that of the largest process, in MiB.
+// memoryNow returns the current memory of the largest process, in MiB.
 func memoryNow(processes []Process) (anonymous, resident float64, err error) {
 	usage := sampleUsage(processes)
 	for _, p := range usage.processes {
@@ -125,12 +124,11 @@ func memoryNow(processes []Process) (anonymous, resident float64, err error) {
 	return anonymous, resident, nil
 }
 
-// memoryMeter looks at the memory of processes every so often, in a goroutine of
-// its own that stop ends.
+// memoryMeter samples the memory of processes in its own goroutine until stop is called.
 type memoryMeter struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	// points and peak are for others once it has stopped.
+	// Other goroutines may read points and peak only after it has stopped.
 	points [][2]float64
 	peak   float64
 }
@@ -154,8 +152,7 @@ func startMemoryMeter(ctx context.Context, processes []Process) *memoryMeter {
 	return m
 }
 
-// stop ends the measuring and returns the most that there was. It may be called
-// more than once.
+// stop ends the sampling and returns the peak. It may be called more than once.
 func (m *memoryMeter) stop() float64 {
 	m.cancel()
 	<-m.done

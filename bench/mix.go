@@ -12,16 +12,16 @@ type mix struct {
 	latency *mixLatency
 	changes *watchChanges
 	follow  follower
-	// ready waits until every server has all that was written.
+	// ready waits until every server has applied all writes.
 	ready func(ctx context.Context) error
-	// Of each turn, in milliseconds: the 99th percentiles of reads and writes, and of the
-	// time from when a change was sent until a watcher had it.
+	// The 99th percentiles of each turn, in milliseconds: of reads, of writes, and of the delay
+	// from sending a change until a watcher received it.
 	reads, writes, delays []float64
-	// lost are the watchers that could not be shown every change.
+	// lost counts the watchers that missed changes.
 	lost int
 }
 
-// mixedSessions opens clients that choose between what two sessions do.
+// mixedSessions opens clients that choose between the operations of two sessions.
 func (o MixedOptions) mixedSessions(latency *mixLatency, open func(i int) (read, write Session)) func(i int) Session {
 	return func(i int) Session {
 		s := &mixedSession{random: newRand(i), writePercent: o.WritePercent, from: time.Now().Add(o.Mix.Warmup), all: latency}
@@ -30,7 +30,7 @@ func (o MixedOptions) mixedSessions(latency *mixLatency, open func(i int) (read,
 	}
 }
 
-// mixOprc is the mix of a control plane.
+// mixOprc returns the mix for a control plane.
 func (o MixedOptions) mixOprc(x *experiment, name string, local *Local, changes *watchChanges) *mix {
 	addrs, latency := local.Addrs(), new(mixLatency)
 	gets := changes.docs.gets(o.Documents)
@@ -48,7 +48,7 @@ func (o MixedOptions) mixOprc(x *experiment, name string, local *Local, changes 
 	}
 }
 
-// mixEtcd is the mix of an etcd.
+// mixEtcd returns the mix for an etcd.
 func (o MixedOptions) mixEtcd(etcd *LocalEtcd, docs *etcdBulk) *mix {
 	latency, changes := new(mixLatency), newWatchChanges(docs.bulk, "watch", o.changes())
 	pool, watches := newEtcdPool(docs.addrs), newEtcdPool(docs.addrs)

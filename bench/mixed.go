@@ -10,30 +10,28 @@ import (
 	"time"
 )
 
-// MixedOptions says what is done at the same time.
+// MixedOptions describes the loads that run at the same time.
 type MixedOptions struct {
-	// Nodes of the control plane, and members of the etcd beside it.
+	// Nodes is the size of the control plane, and of the etcd that it is compared with.
 	Nodes int
-	// Documents of Bytes each are read and written.
+	// Documents is the number of documents to read and write, and Bytes the size of each.
 	Documents, Bytes int
 	// Mix is the closed loop; WritePercent of its operations are puts, the others gets.
 	Mix          Load
 	WritePercent int
-	// Watchers see every change; Limit is how long after the last one they may have to
-	// wait for it.
+	// Watchers receive every change. Limit is how long they may take to receive the last one.
 	Watchers int
 	Limit    time.Duration
 	Turns    int
-	// Rollouts are the deployments of further turns, of the control plane alone, in which
-	// RolloutRate of them are changed in a second.
+	// Rollouts describes the deployments for additional turns that measure only the control plane.
+	// In those turns, RolloutRate deployments change per second.
 	Rollouts    DeployOptions
 	RolloutRate float64
 }
 
-// DefaultMixedOptions is a platform at work. Tools and runtimes read nine times for each
-// time that somebody deploys, a hundred of them keep a copy of the state up to date by
-// watching, and the documents are six times what the last cache of a processor holds. It
-// takes less than two minutes.
+// DefaultMixedOptions models a busy platform. Tools and runtimes read nine times for every deploy,
+// a hundred of them watch to keep a copy of the state up to date, and the documents are six times
+// the size of a processor's last-level cache. The run takes less than two minutes.
 func DefaultMixedOptions() MixedOptions {
 	o := MixedOptions{
 		Nodes: 3, Documents: 100_000, Bytes: 2 << 10, WritePercent: 10, Watchers: 100, Limit: 30 * time.Second, Turns: 3,
@@ -44,18 +42,18 @@ func DefaultMixedOptions() MixedOptions {
 	return o
 }
 
-// SmokeMixedOptions takes seconds.
+// SmokeMixedOptions returns options for a run of a few seconds.
 func SmokeMixedOptions() MixedOptions {
 	o := DefaultMixedOptions()
 	o.Documents, o.Watchers, o.Turns = 300, 6, 1
-	// So that on a slow machine, too, there are reads and writes in each turn.
+	// Make sure that each turn has reads and writes, even on a slow machine.
 	o.Mix, o.WritePercent = Load{Clients: 8, Warmup: 20 * time.Millisecond, Duration: time.Second}, 50
 	o.Rollouts.Clusters, o.Rollouts.Deployments = 3, 5
 	return o
 }
 
-// mostChangeRate is more changes per second than any server makes: there is place for as
-// many, and what is not used takes no memory.
+// mostChangeRate is more changes per second than any server achieves. Space is reserved for that
+// many, but unused space takes no memory.
 const mostChangeRate = 50_000
 
 // Validate implements Experiment.
@@ -74,19 +72,18 @@ func (o MixedOptions) Validate() error {
 		longEnough("limit", o.Limit), o.Mix.Validate(), o.Rollouts.Validate(), err)
 }
 
-// What is promised of the mix: its operations per second over those of etcd, the 99th
-// percentile of its reads likewise, and what is left of the operations while deployments
-// are rolled out.
+// The promises for the mix: its throughput relative to etcd, the 99th percentile of its reads
+// relative to etcd, and the fraction of its throughput that remains during rollouts.
 const (
 	mixedPromise        = 2
 	mixedReadsPromise   = 1
 	mixedRolloutPromise = 0.8
 )
 
-// Run measures reads, writes and watchers together, beside an etcd that does the same, and
-// then while deployments are rolled out. It fails when a read misses what was acknowledged
-// before it began, when a watcher does not get each change once and in order, and when the
-// clusters do not hold what was deployed.
+// Run measures reads, writes and watchers together, compares them with an etcd under the same load,
+// and then measures them during rollouts. It fails if a read misses a write that was acknowledged
+// before it began, if a watcher does not get each change once and in order, or if the clusters do
+// not hold what was deployed.
 func (o MixedOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name:    "mixed load, " + countText(o.Nodes, "node") + ", " + countText(o.Mix.Clients, "client") + ", " + countText(o.Watchers, "watcher"),
@@ -100,8 +97,8 @@ func (o MixedOptions) Run(ctx context.Context, h Host) (Run, error) {
 	return h.perform(ctx, run, o.run)
 }
 
-// changes is how many there may be: each turn of the control plane is measured twice, once
-// with rollouts.
+// changes returns the maximum number of changes. Each turn of the control plane is measured twice,
+// once with rollouts.
 func (o MixedOptions) changes() int {
 	return int(mostChangeRate * (o.Mix.Warmup + o.Mix.Duration).Seconds() * float64(2*o.Turns))
 }
@@ -169,7 +166,7 @@ func (o MixedOptions) run(ctx context.Context, x *experiment) (err error) {
 	return docs.verify(ctx, &x.host, local.Addrs(), o.Documents, max(1, o.Documents/5000))
 }
 
-// figures tells what the turns gave.
+// figures reports the results of the turns.
 func (o MixedOptions) figures(x *experiment, ours, theirs, rolling *mix, rates []float64) {
 	throughput := func(t Turn) float64 { return t.OpsPerSecond }
 	ratios := func(a, b []float64) (ratios []float64) {

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// mixLatency is how long reads and writes of one turn took, told apart.
+// mixLatency holds the read and write latencies of one turn separately.
 type mixLatency struct {
 	mu            sync.Mutex // guards what follows
 	reads, writes Histogram
 }
 
-// take returns what was measured, and begins anew.
+// take returns the measurements and resets them.
 func (l *mixLatency) take() (reads, writes Histogram) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -29,7 +29,7 @@ type mixedSession struct {
 	writePercent int
 	// from is when the warm-up ends.
 	from time.Time
-	// reads and writes are this client's, all those of the turn.
+	// reads and writes hold this client's latencies; all holds those of the whole turn.
 	reads, writes Histogram
 	all           *mixLatency
 }

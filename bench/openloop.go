@@ -5,29 +5,28 @@ import (
 	"time"
 )
 
-// An open loop begins operations at a fixed rate, whatever the answers do: as
-// users do who know nothing of each other. What counts is the time from when an
-// operation was to begin, so that the wait behind one that stalls is counted with
-// all that it held up, and not left out.
+// An open loop starts operations at a fixed rate, regardless of the responses, as independent users
+// do. Latency is measured from the scheduled start, so a stall counts against every operation that
+// it delays.
 
-// maxRate is of operations per second: more a pacer cannot tell apart.
+// maxRate is the highest rate, in operations per second, that the pacer can resolve.
 const maxRate = 1_000_000
 
-// dueBuffer is how many operations may be due before the pacer waits for clients.
-// They stay due all the same: when is known from their number.
+// dueBuffer is how many operations may be due before the pacer waits for clients. Later operations
+// keep their scheduled time, which follows from their number.
 const dueBuffer = 1 << 12
 
-// schedule says when operations are to begin.
+// schedule determines when operations start.
 type schedule struct {
 	start time.Time
 	rate  float64
-	// count is how many there are.
+	// count is the number of operations.
 	count int64
-	// due are the numbers of those whose time has come.
+	// due carries the numbers of the operations that are due.
 	due chan int64
 }
 
-// newSchedule is of the operations of a turn that starts now, warm-up included.
+// newSchedule returns the schedule for a turn that starts now, including the warm-up.
 func newSchedule(start time.Time, l Load) *schedule {
 	return &schedule{
 		start: start, rate: l.Rate,
@@ -36,12 +35,12 @@ func newSchedule(start time.Time, l Load) *schedule {
 	}
 }
 
-// at is when operation number i is to begin.
+// at returns the scheduled start of operation number i.
 func (s *schedule) at(i int64) time.Time {
 	return s.start.Add(time.Duration(float64(i) / s.rate * float64(time.Second)))
 }
 
-// run tells the clients of each operation when it is due.
+// run hands each operation to the clients when it is due.
 func (s *schedule) run(ctx context.Context) {
 	defer close(s.due)
 	for i := range s.count {
@@ -56,9 +55,8 @@ func (s *schedule) run(ctx context.Context) {
 	}
 }
 
-// runOpen does what is due, until there is no more. What could not begin long
-// after the end of the turn is not begun: of its latency is known that it is at
-// least the time until then.
+// runOpen runs due operations until there are no more. It skips operations that have not started
+// long after the end of the turn, and records their wait so far as a lower bound on their latency.
 func (w *worker) runOpen(ctx context.Context, s *schedule, cutoff time.Time) {
 	defer w.session.Close()
 	for i := range s.due {

@@ -9,10 +9,9 @@ import (
 // pauseStep bounds how long a pause outlives its context.
 const pauseStep = 20 * time.Millisecond
 
-// pauseUntil waits until t, and tells whether ctx lasts until then. A timer of the
-// runtime may be a millisecond late when there is nothing else to do, which would
-// be charged to the server; a thread that sleeps in the kernel is late by some
-// dozens of microseconds.
+// pauseUntil waits until t and reports whether ctx is still active. A runtime timer in an idle
+// process may fire a millisecond late, which would be charged to the server. A thread that sleeps
+// in the kernel is only tens of microseconds late.
 func pauseUntil(ctx context.Context, t time.Time) bool {
 	for {
 		left := time.Until(t)
@@ -20,6 +19,6 @@ func pauseUntil(ctx context.Context, t time.Time) bool {
 			return ctx.Err() == nil
 		}
 		step := syscall.NsecToTimespec(int64(min(left, pauseStep)))
-		_ = syscall.Nanosleep(&step, nil) // When a signal ends it early, the loop goes on.
+		_ = syscall.Nanosleep(&step, nil) // If a signal interrupts it, the loop continues.
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// pauseUntil waits until t, and tells whether ctx lasts until then.
+// pauseUntil waits until t and reports whether ctx is still active.
 func pauseUntil(ctx context.Context, t time.Time) bool {
 	return pause(ctx, time.Until(t)) == nil
 }

@@ -10,24 +10,24 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// OrchestrateOptions is how much is orchestrated.
+// OrchestrateOptions sets the size of the orchestration experiment.
 type OrchestrateOptions struct {
-	// Nodes of the control plane, simulated Clusters, and Deployments, each with
-	// UnitsEach units in clusters that the control plane chooses.
+	// The number of control plane Nodes, simulated Clusters and Deployments. Each deployment has
+	// UnitsEach units, in clusters that the control plane chooses.
 	Nodes, Clusters, Deployments, UnitsEach int
-	// TimeToRunning is from a cluster's acceptance of a unit until it runs.
+	// TimeToRunning is the time from when a cluster accepts a unit until the unit is running.
 	TimeToRunning time.Duration
-	// Limit is how long clusters may take to be healthy, and deployments to run.
+	// Limit is how long clusters may take to become healthy, and deployments to start running.
 	Limit time.Duration
-	// Settle is for how long nothing may have been written before what follows
-	// counts as quiet; Quiet is for how long it is measured.
+	// Settle is how long there must be no writes before the quiet period starts. Quiet is how long
+	// that period is measured.
 	Settle, Quiet time.Duration
 	// Plan is the load of dry runs, PlanTurns how often it is measured.
 	Plan      Load
 	PlanTurns int
 }
 
-// DefaultOrchestrateOptions takes some minutes.
+// DefaultOrchestrateOptions returns options for a run of a few minutes.
 func DefaultOrchestrateOptions() OrchestrateOptions {
 	return OrchestrateOptions{
 		Nodes: 1, Clusters: 1000, Deployments: 10_000, UnitsEach: 2,
@@ -37,7 +37,8 @@ func DefaultOrchestrateOptions() OrchestrateOptions {
 	}
 }
 
-// SmokeOrchestrateOptions takes seconds: enough to see that everything works.
+// SmokeOrchestrateOptions returns options for a run of a few seconds, enough to see that everything
+// works.
 func SmokeOrchestrateOptions() OrchestrateOptions {
 	o := DefaultOrchestrateOptions()
 	o.Clusters, o.Deployments = 20, 100
@@ -65,20 +66,20 @@ func (o OrchestrateOptions) Validate() error {
 	return o.Plan.Validate()
 }
 
-// units is how many there are when all deployments run.
+// units returns the number of units when all deployments are running.
 func (o OrchestrateOptions) units() int { return o.Deployments * o.UnitsEach }
 
-// Most that was promised: of a plan's 99th percentile in a thousand clusters, in
-// microseconds as a client sees it, and of writes per second while nothing changes.
+// The promised maximums: the 99th percentile of a plan for a thousand clusters, in microseconds as
+// a client sees it, and the writes per second while nothing changes.
 const (
 	planPromise   = 10_000
 	writesPromise = 0
 )
 
-// Orchestrate measures how a control plane brings many deployments to many
-// clusters, what it costs to keep them there, and how long a plan takes. It fails
-// when the clusters do not hold exactly what is recorded, never because something
-// is slow. The report holds what was measured up to an error.
+// Orchestrate measures how fast a control plane brings many deployments to many clusters, what it
+// costs to keep them there, and how long a plan takes. It fails if the clusters do not hold exactly
+// what is recorded, but never because something is slow. After an error, the report holds what was
+// measured so far.
 func Orchestrate(ctx context.Context, h Host, o OrchestrateOptions) (report *Report, err error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -140,8 +141,8 @@ func (b *orchestration) figure(name string, value float64, unit string, most *fl
 	b.host.progress("%s", b.run.Figures[len(b.run.Figures)-1])
 }
 
-// until asks a node every so often whether something has come about, within the
-// limit. ask tells how far it is.
+// until polls a node until a condition holds or the limit expires. ask checks the condition and
+// describes the progress.
 func (b *orchestration) until(ctx context.Context, what string, every time.Duration, ask func(c *connection) (done bool, progress string, err error)) error {
 	limit, cancel := context.WithTimeout(ctx, b.options.Limit)
 	defer cancel()
@@ -161,7 +162,7 @@ func (b *orchestration) until(ctx context.Context, what string, every time.Durat
 	}
 }
 
-// registerClusters makes the clusters known and waits until all are healthy.
+// registerClusters registers the clusters and waits until all are healthy.
 func (b *orchestration) registerClusters(ctx context.Context) error {
 	began := time.Now()
 	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
@@ -243,8 +244,8 @@ func (b *orchestration) converge(ctx context.Context) error {
 
 func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
-// allRunning asks cheaply: the last of as many as there should be exists when all
-// do.
+// allRunning checks cheaply whether all deployments are running: it fetches only the last expected
+// entry of the list, which exists only if all others do.
 func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (bool, string, error) {
 	path := fmt.Sprintf("%s?condition=RUNNING&limit=1&offset=%d", deploymentsPath, b.options.Deployments-1)
 	return func(c *connection) (bool, string, error) {
@@ -259,8 +260,8 @@ func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (boo
 	}
 }
 
-// addTurn reports the deployments as a subject of one turn. There is no latency:
-// what is measured is the whole.
+// addTurn reports the deployments as a subject with one turn. It has no latency, because only the
+// total time is measured.
 func (b *orchestration) addTurn(t Turn) {
 	subject := SubjectReport{Name: "deployments until RUNNING", Turns: []Turn{t}, Histogram: new(Histogram)}
 	subject.summarize()

@@ -18,7 +18,7 @@ func (b *orchestration) compare(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list units of the clusters: %w", err)
 	}
-	of := make(map[string]map[string]string, b.options.Clusters) // by cluster: unit, its deployment
+	of := make(map[string]map[string]string, b.options.Clusters) // cluster → unit → deployment
 	for _, u := range held {
 		if of[u.Cluster] == nil {
 			of[u.Cluster] = map[string]string{}
@@ -62,7 +62,7 @@ func compareCluster(ctx context.Context, c *connection, name string, held map[st
 	return nil
 }
 
-// keep measures what it costs that everything stays as it is.
+// keep measures the cost of the steady state.
 func (b *orchestration) keep(ctx context.Context) error {
 	leader, err := b.leader(ctx)
 	if err != nil {
@@ -108,8 +108,8 @@ func (b *orchestration) leader(ctx context.Context) (*child, error) {
 	return nil, errors.New("find the leader: it is none of the nodes")
 }
 
-// settle waits until nothing has been written for a while. Not to come to rest
-// is not an error: the figure says it.
+// settle waits until nothing has been written for a while. It is not an error if the writes
+// continue, because the figure shows that.
 func (b *orchestration) settle(ctx context.Context) error {
 	last, since := uint64(0), time.Now()
 	err := b.until(ctx, "rest", 100*time.Millisecond, func(c *connection) (bool, string, error) {
@@ -126,7 +126,7 @@ func (b *orchestration) settle(ctx context.Context) error {
 	return err
 }
 
-// appliedIndex is that of the member that has applied most.
+// appliedIndex returns the highest applied index of any member.
 func appliedIndex(ctx context.Context, c *connection) (uint64, error) {
 	var members []struct {
 		AppliedIndex uint64 `json:"applied_index"`
@@ -141,7 +141,7 @@ func appliedIndex(ctx context.Context, c *connection) (uint64, error) {
 	return index, nil
 }
 
-// quietSample is what had happened at one moment.
+// quietSample holds the counters at one moment.
 type quietSample struct {
 	at    time.Time
 	index uint64
@@ -166,8 +166,8 @@ func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSampl
 	return s, nil
 }
 
-// plan measures dry runs of one more deployment, as a client sees them: what
-// every cluster would be for it comes with the answer.
+// plan measures dry runs of one more deployment, as a client sees them. The response includes the
+// evaluation of every cluster.
 func (b *orchestration) plan(ctx context.Context) error {
 	leader, err := b.leader(ctx)
 	if err != nil {
@@ -192,7 +192,7 @@ func (b *orchestration) plan(ctx context.Context) error {
 	return err
 }
 
-// dryRunOperation asks what would become of a deployment.
+// dryRunOperation requests a dry run of a deployment.
 type dryRunOperation struct {
 	body  []byte
 	units int
@@ -207,8 +207,8 @@ func (o *dryRunOperation) next(req *fasthttp.Request) {
 	req.SetBodyRaw(o.body)
 }
 
-// check wants a unit for each cluster that was asked for. It counts them without
-// decoding all that is said of a thousand clusters.
+// check expects one unit for each requested cluster. It counts them without decoding the details of
+// a thousand clusters.
 func (o *dryRunOperation) check(resp *fasthttp.Response) error {
 	if resp.StatusCode() != fasthttp.StatusOK {
 		return refusal("POST "+dryRunURI, resp)

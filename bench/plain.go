@@ -13,13 +13,13 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// PlainName is the subject that answers from memory.
+// PlainName is the name of the subject that responds from memory.
 const PlainName = "plain"
 
-// ServePlain answers GET requests with the answers of a file (as StartPlain writes
-// it) until ctx ends: the limit of HTTP on this host. It does what a fasthttp server
-// must, and one look-up in a map. Documents that are put are held in memory, too.
-// When it listens on addr it writes the ready file. Both files may be absent ("").
+// ServePlain serves GET requests from a file of responses (as StartPlain writes it) until ctx is
+// done. It shows the limit of HTTP on this host, because it does only the work of a fasthttp server
+// plus one map lookup. It also keeps the documents of PUT requests in memory. It writes the ready
+// file once it listens on addr. Both file names may be "".
 func ServePlain(ctx context.Context, addr, answersFile, readyFile string) error {
 	var answers []answer
 	if answersFile != "" {
@@ -52,7 +52,7 @@ func ServePlain(ctx context.Context, addr, answersFile, readyFile string) error 
 	}
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	// Clients that keep their connections open are cut off: they are the load.
+	// Cut off clients that keep their connections open: they are only the load.
 	if err := server.ShutdownWithContext(limit); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("shut down: %w", err)
 	}
@@ -85,9 +85,9 @@ func readAnswers(path string) ([]answer, error) {
 // Plain is a plain server in a process of its own.
 type Plain struct{ child *child }
 
-// StartPlain starts a server for the answers of the workloads, if any; it also
-// holds what is put. dir is for its files. args are what comes before its flags: the
-// verb of the executable.
+// StartPlain starts a server for the responses of the workloads, if any. The server also stores PUT
+// documents. dir is for its files. args select the executable's subcommand and come before the
+// flags.
 func StartPlain(ctx context.Context, executable string, args []string, env []string, dir string, workloads ...*Workload) (*Plain, error) {
 	var answers []answer
 	for _, w := range workloads {
@@ -113,7 +113,7 @@ func StartPlain(ctx context.Context, executable string, args []string, env []str
 // Addrs is where the server listens.
 func (p *Plain) Addrs() []string { return []string{p.child.ready.HTTPAddr} }
 
-// Processes is the server's.
+// Processes returns the server's process.
 func (p *Plain) Processes() []Process { return []Process{p.child.process()} }
 
 // Close stops the server. It may be called more than once.

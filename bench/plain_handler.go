@@ -10,9 +10,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// plainServer holds answers in memory.
+// plainServer holds responses in memory.
 type plainServer struct {
-	// fixed never changes; written, by path, is what was put.
+	// fixed never changes. written holds the PUT documents by path.
 	fixed   map[string]*plainAnswer
 	written sync.Map
 	version atomic.Uint64
@@ -23,7 +23,7 @@ type plainAnswer struct {
 	body    []byte
 }
 
-// plainHandler answers what is in answers, and what was put; 404 to all else.
+// plainHandler serves answers and the PUT documents. Everything else gets a 404.
 func plainHandler(answers []answer) fasthttp.RequestHandler {
 	s := &plainServer{fixed: make(map[string]*plainAnswer, len(answers))}
 	for _, a := range answers {
@@ -70,7 +70,7 @@ func (s *plainServer) get(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// put keeps a document as the API would answer it, checking nothing.
+// put stores a document in the form that the API would return, without validation.
 func (s *plainServer) put(ctx *fasthttp.RequestCtx) {
 	body, path := ctx.PostBody(), string(ctx.Path())
 	if len(body) < 2 || body[0] != '{' || len(path) < len(packagesPath)+2 {

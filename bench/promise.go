@@ -7,10 +7,10 @@ import (
 	"text/tabwriter"
 )
 
-// Promise is one number that the project promises, beside what was measured.
+// Promise is one number that the project promises, together with the measured value.
 type Promise struct {
-	// Work and Must are the row of the table of promises, in words. A row that
-	// promises several numbers has a Promise for each, and Part tells them apart.
+	// Work and Must are the text of a row in the table of promises. If a row promises several
+	// numbers, it has a Promise for each, and Part distinguishes them.
 	Work string `json:"work"`
 	Must string `json:"must"`
 	Part string `json:"part,omitempty"`
@@ -18,16 +18,16 @@ type Promise struct {
 	AtLeast *float64 `json:"at_least,omitempty"`
 	AtMost  *float64 `json:"at_most,omitempty"`
 	Unit    string   `json:"unit,omitempty"`
-	// Value is what was measured, the median of the turns where there were
-	// several; nil: it was not measured.
+	// Value is the measured value (the median if there were several turns), or nil if it was not
+	// measured.
 	Value  *float64 `json:"value"`
 	Spread *Spread  `json:"spread,omitempty"`
 	Met    bool     `json:"met"`
-	// Note says what bounds the value, or why there is none.
+	// Note explains what limits the value, or why there is none.
 	Note string `json:"note,omitempty"`
 }
 
-// measured fills the promise in and judges it.
+// measured records the measurement and checks whether the promise is met.
 func (p *Promise) measured(m measurement) {
 	p.Value, p.Spread, p.Note = &m.value, m.spread, m.note
 	p.Met = (p.AtLeast == nil || m.value >= *p.AtLeast) && (p.AtMost == nil || m.value <= *p.AtMost)
@@ -54,7 +54,7 @@ func (p *Promise) wantedText() string {
 	return ""
 }
 
-// targetText is a number that somebody chose, with its unit.
+// targetText formats a target, which is a round number, with its unit.
 func targetText(v float64, unit string) string { return strings.TrimSpace(roundText(v) + " " + unit) }
 
 func (p *Promise) valueText() string {
@@ -75,7 +75,7 @@ func (p *Promise) verdict() string {
 	return "missed"
 }
 
-// class is the verdict as the style sheet names it.
+// class returns the CSS class of the verdict.
 func (p *Promise) class() string {
 	if p.Value == nil {
 		return "absent"
@@ -105,8 +105,7 @@ func tallyPromises(promises []Promise) (met, missed, absent int) {
 	return met, missed, absent
 }
 
-// writePromises writes the table of promises for people, and what bounds those
-// that were missed.
+// writePromises writes the table of promises, with a note on what limited each missed one.
 func (r *Report) writePromises(out io.Writer) {
 	met, missed, absent := tallyPromises(r.Promises)
 	fmt.Fprintf(out, "Promises: %d met, %d missed, %d not measured\n", met, missed, absent)
@@ -122,7 +121,7 @@ func (r *Report) writePromises(out io.Writer) {
 		fmt.Fprintf(columns, "%s\t%s\t%s\t%s\t%s\t%s\n", work, p.Part, p.wantedText(), p.valueText(),
 			strings.Trim(spreadText(p.Spread, p.Unit), "()"), strings.ToUpper(p.verdict()))
 	}
-	_ = columns.Flush() // It writes to out, whose Flush tells of errors.
+	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 	for _, p := range r.Promises {
 		if !p.Met && p.Note != "" {
 			fmt.Fprintf(out, "  %s: %s\n", p.name(), p.Note)

@@ -15,7 +15,8 @@ type measurement struct {
 	note   string
 }
 
-// units are those of one kind, and what one of each is in the first of them.
+// units groups the units of measurement by kind, with the factor that converts each to the first of
+// its kind.
 var units = map[string]struct {
 	kind string
 	size float64
@@ -24,8 +25,7 @@ var units = map[string]struct {
 	"bytes": {"memory", 1}, "KiB": {"memory", 1 << 10}, "MiB": {"memory", 1 << 20}, "GiB": {"memory", 1 << 30}, "MB": {"memory", 1e6},
 }
 
-// in converts the measurement into the unit of the promise, where both are of one
-// kind.
+// in converts the measurement to the given unit if both are of the same kind.
 func (m measurement) in(unit string) measurement {
 	from, to := units[m.unit], units[unit]
 	if m.unit == unit || from.kind == "" || from.kind != to.kind {
@@ -42,13 +42,13 @@ func (m measurement) in(unit string) measurement {
 // promiseSource finds the measurement of a promise in a report.
 type promiseSource func(r *Report) (measurement, bool)
 
-// ofRatio is the operations per second of a subject over those of another in the
-// same run, turn by turn.
+// ofRatio measures the throughput of a subject relative to a baseline in the same run, turn by
+// turn.
 func ofRatio(run, subject, baseline string) promiseSource {
 	return ofTurns(run, subject, baseline, func(t Turn) float64 { return t.OpsPerSecond })
 }
 
-// ofMedianLatency is the same of the median latency.
+// ofMedianLatency is ofRatio for the median latency.
 func ofMedianLatency(run, subject, baseline string) promiseSource {
 	return ofTurns(run, subject, baseline, func(t Turn) float64 { return t.Latency.P50 })
 }
@@ -74,8 +74,8 @@ func ofTurns(run, subject, baseline string, figure func(Turn) float64) promiseSo
 	}
 }
 
-// ofFigure is a figure of an experiment, whose name may be followed by a comma
-// and what it was done with.
+// ofFigure measures a figure of an experiment. The experiment's name may be followed by a comma and
+// its parameters.
 func ofFigure(experiment, figure string) promiseSource {
 	return func(r *Report) (measurement, bool) {
 		for _, run := range r.Runs {
@@ -92,7 +92,7 @@ func ofFigure(experiment, figure string) promiseSource {
 	}
 }
 
-// joinNotes makes sentences of what there is to note.
+// joinNotes joins notes as sentences.
 func joinNotes(notes ...string) string {
 	var parts []string
 	for _, note := range notes {
@@ -113,7 +113,7 @@ func (r *Run) subject(name string) *SubjectReport {
 	return nil
 }
 
-// turnRatios are those of a figure, subject over baseline, turn by turn.
+// turnRatios returns a figure of subject divided by that of baseline, turn by turn.
 func turnRatios(subject, baseline []Turn, figure func(Turn) float64) []float64 {
 	var ratios []float64
 	for i := range min(len(subject), len(baseline)) {
@@ -124,8 +124,8 @@ func turnRatios(subject, baseline []Turn, figure func(Turn) float64) []float64 {
 	return ratios
 }
 
-// boundNote says what an operation cost, and how busy that kept the machine:
-// servers and load generator share its processors.
+// boundNote describes the cost of an operation and how busy the machine was. Servers and load
+// generator share its processors.
 func boundNote(m Machine, s, base *SubjectReport) string {
 	note := fmt.Sprintf("%s/s at %s median, %s %s/s at %s", numberText(s.OpsPerSecond.Median), microText(s.Latency.P50),
 		base.Name, numberText(base.OpsPerSecond.Median), microText(base.Latency.P50))

@@ -1,18 +1,18 @@
 package bench
 
-// promiseRow is a row of the table of promises, in words, and the numbers in it.
+// promiseRow is a row of the table of promises: its text and the numbers in it.
 type promiseRow struct {
 	work, must string
 	parts      []promisePart
 }
 
-// promisePart is one number that a row promises, and where its measurement is.
+// promisePart is one number that a row promises, and the source of its measurement.
 type promisePart struct {
 	name            string
 	atLeast, atMost *float64
 	unit            string
 	source          promiseSource
-	// bound says what a number that is missed waits for, beyond what the measurement tells.
+	// bound explains what limits the number if it is missed, beyond what the measurement shows.
 	bound string
 }
 
@@ -38,8 +38,7 @@ const (
 	boundIdle  = `bound by heartbeats, each of which wakes threads: docs/performance.md, "How cost grows"`
 )
 
-// promiseTable is everything that the project promises about speed, in the order
-// in which it is told.
+// promiseTable returns all performance promises of the project, in display order.
 func promiseTable() []promiseRow {
 	leader, follower := viaName(viaLeader), viaName(viaFollower)
 	put := func(nodes, clients int) string { return suiteRun("put", nodes, clients) }

@@ -11,62 +11,62 @@ import (
 	"github.com/oprc/oprc-pm/internal/namedfile"
 )
 
-// reportSchema is the version of the JSON below. A reader refuses a newer one.
+// reportSchema is the version of the JSON format below. A reader rejects a newer one.
 const reportSchema = 1
 
-// Report is what a call of the harness gave, as it is written to a file.
+// Report is the result of one call of the harness, as it is written to a file.
 type Report struct {
 	Schema  int       `json:"schema"`
 	Version string    `json:"version"`
 	Started time.Time `json:"started"`
-	// Seconds is how long all of it took, Command what was called.
+	// Seconds is the total duration, and Command is the command line.
 	Seconds float64 `json:"seconds,omitempty"`
 	Command string  `json:"command,omitempty"`
-	// Smoke says that it was only to be seen whether everything works.
+	// Smoke means that the run only checked that everything works.
 	Smoke bool `json:"smoke,omitempty"`
-	// OthersShare is which share of all processors went meanwhile to what was not
-	// measured; nil: it is not known.
+	// OthersShare is the fraction of all processors that other work used during the run, or nil if
+	// unknown.
 	OthersShare *float64 `json:"others_share,omitempty"`
 	Machine     Machine  `json:"machine"`
 	Runs        []Run    `json:"runs"`
-	// Promises are what the project promises, beside what was measured.
+	// Promises are the project's promises with the measured values.
 	Promises []Promise `json:"promises,omitempty"`
-	// Failures are the steps that did not work, and why.
+	// Failures lists the steps that failed, and why.
 	Failures []Failure `json:"failures,omitempty"`
 }
 
-// Failure is a step that did not work.
+// Failure is a step that failed.
 type Failure struct {
 	Step  string `json:"step"`
 	Error string `json:"error"`
 }
 
-// What a run can be. An empty Kind is KindLoad.
+// The kinds of runs. An empty Kind is KindLoad.
 const (
 	// KindLoad: subjects are loaded in turns, and compared.
 	KindLoad = "load"
-	// KindExperiment: something is done, and its figures are taken.
+	// KindExperiment: a scenario is run and its figures are recorded.
 	KindExperiment = "experiment"
 )
 
-// Series is something over time, for plots.
+// Series is a time series, for plots.
 type Series struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"`
-	// Points are seconds since the beginning, and values.
+	// Points are pairs of seconds since the start and a value.
 	Points [][2]float64 `json:"points"`
 }
 
-// NewReport begins a report of the program version given.
+// NewReport starts a report for the given program version.
 func NewReport(version string, now time.Time) *Report {
 	return &Report{Schema: reportSchema, Version: version, Started: now.UTC().Truncate(time.Second), Machine: thisMachine()}
 }
 
-// Run is one plan or one experiment, measured.
+// Run is the result of one plan or one experiment.
 type Run struct {
 	Name string `json:"name"`
 	Kind string `json:"kind,omitempty"`
-	// OthersShare is that of the step which the run is part of; see Report.
+	// OthersShare applies to the step that the run is part of; see Report.
 	OthersShare   *float64          `json:"others_share,omitempty"`
 	Settings      map[string]string `json:"settings,omitempty"`
 	Clients       int               `json:"clients"`
@@ -74,11 +74,11 @@ type Run struct {
 	WarmupSeconds float64           `json:"warmup_seconds"`
 	TurnSeconds   float64           `json:"turn_seconds"`
 	Subjects      []SubjectReport   `json:"subjects"`
-	// Ratios are of operations per second, each subject over the baseline.
+	// Ratios compare the throughput of each subject with that of the baseline.
 	Ratios []Ratio `json:"ratios,omitempty"`
-	// Figures are what is no operation per second.
+	// Figures are the measurements other than operations per second.
 	Figures []Figure `json:"figures,omitempty"`
-	// Series are what happened when.
+	// Series are the time series.
 	Series []Series `json:"series,omitempty"`
 }
 
@@ -87,17 +87,16 @@ type Figure struct {
 	Name  string  `json:"name"`
 	Value float64 `json:"value"`
 	Unit  string  `json:"unit"`
-	// Most is what it shall not exceed, Least what it shall reach; nil: there is
-	// no such promise.
+	// Most and Least are the promised maximum and minimum, or nil if there is no such promise.
 	Most  *float64 `json:"most,omitempty"`
 	Least *float64 `json:"least,omitempty"`
-	// Spread is over the turns; nil: there was one.
+	// Spread is the spread over the turns, or nil if there was only one.
 	Spread *Spread `json:"spread,omitempty"`
-	// Note says what bounds the figure, or what else a reader must know.
+	// Note explains what limits the figure, or anything else that a reader must know.
 	Note string `json:"note,omitempty"`
 }
 
-// unitYesNo is of a figure that is 1 for yes and 0 for no.
+// unitYesNo is the unit of a figure that is 1 for yes and 0 for no.
 const unitYesNo = "yes or no"
 
 // SubjectReport is one subject of a run.
@@ -105,24 +104,24 @@ type SubjectReport struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels,omitempty"`
 	Turns  []Turn            `json:"turns"`
-	// OpsPerSecond is over the turns, the latency over all their operations.
+	// OpsPerSecond is the spread over the turns. The latency covers the operations of all turns.
 	OpsPerSecond Spread     `json:"ops_per_second"`
 	Latency      Latency    `json:"latency"`
 	Histogram    *Histogram `json:"histogram"`
-	// ServerCPUMicros is what all measured processes together spent on one
-	// operation, ClientCPUMicros what the load generator did.
+	// ServerCPUMicros is the CPU time that all measured processes together spent per operation.
+	// ClientCPUMicros is the same for the load generator.
 	ServerCPUMicros float64 `json:"server_cpu_us_per_op"`
 	ClientCPUMicros float64 `json:"client_cpu_us_per_op"`
 	// ServerAllocsPerOp is how many objects all measured processes together
 	// allocated for one operation; 0 when unknown.
 	ServerAllocsPerOp float64 `json:"server_allocs_per_op,omitempty"`
-	// ResidentBytes is the memory of the largest process in any turn, with the
-	// mapped pages of files, AnonymousBytes without.
+	// ResidentBytes is the memory of the largest process in any turn, including mapped files.
+	// AnonymousBytes excludes mapped files.
 	ResidentBytes  uint64 `json:"resident_bytes,omitempty"`
 	AnonymousBytes uint64 `json:"anonymous_bytes,omitempty"`
-	// RatePerSecond is how many operations were to begin, at a fixed rate: the
-	// latency is then from when an operation should have begun. 0: each client
-	// began its next when it had the answer to the last.
+	// RatePerSecond is the fixed rate at which operations were scheduled; latency is then measured
+	// from the scheduled start. If it is 0, each client started its next operation when the
+	// previous one completed.
 	RatePerSecond float64 `json:"rate_per_second,omitempty"`
 	// Series is the throughput of the last turn, in steps of 100 ms.
 	Series []Series `json:"series,omitempty"`
@@ -130,13 +129,13 @@ type SubjectReport struct {
 
 // Turn is one subject, measured once.
 type Turn struct {
-	// Operations are those that began in the measured time and were answered
-	// rightly; Seconds is the time to the last of them.
+	// Operations counts those that started in the measured period and got a correct response.
+	// Seconds is the time until the last of them completed.
 	Operations   uint64  `json:"operations"`
 	Seconds      float64 `json:"seconds"`
 	OpsPerSecond float64 `json:"ops_per_second"`
-	// Missed were due, at a fixed rate, and could not begin: no client was free until
-	// long after the turn.
+	// Missed counts operations that were due at a fixed rate but never started, because no client
+	// was free until long after the turn.
 	Missed uint64 `json:"missed,omitempty"`
 	// Errors and WrongAnswers count the warm-up too.
 	Errors           uint64         `json:"errors"`
@@ -200,10 +199,10 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	return nil
 }
 
-// WriteFile writes the report to path, and makes its folder.
+// WriteFile writes the report to path and creates its folder if needed.
 func (r *Report) WriteFile(path string) error { return createFile(path, r.WriteJSON) }
 
-// createFile makes the folder of path, and the file, with what write writes.
+// createFile creates path and its folder, and calls write to fill the file.
 func createFile(path string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("write report: %w", err)

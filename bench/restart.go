@@ -13,25 +13,26 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// RestartOptions is what a node holds that is restarted and joined.
+// RestartOptions sets the contents of the node that is restarted and that a new node then joins.
 type RestartOptions struct {
-	// Packages of Bytes each are stored.
+	// Packages is the number of packages to store, and Bytes the size of each.
 	Packages, Bytes int
 	// Turns is how often the node is restarted in each way.
 	Turns int
-	// NoJoin leaves the new node out.
+	// NoJoin skips the join of a new node.
 	NoJoin bool
-	// JoinLimit is after how long a new node has failed to become a voter.
+	// JoinLimit is how long a new node may take to become a voter.
 	JoinLimit time.Duration
 }
 
-// DefaultRestartOptions is what the promises are about. It takes a minute and a half.
+// DefaultRestartOptions returns the options that the promises refer to. The run takes a minute and
+// a half.
 func DefaultRestartOptions() RestartOptions {
 	return RestartOptions{Packages: 100_000, Bytes: 2048, Turns: 3, JoinLimit: 2 * time.Minute}
 }
 
-// SmokeRestartOptions takes half a minute, most of it for the new node: enough to
-// see that everything works.
+// SmokeRestartOptions returns options for a run of half a minute, mostly for the new node. That is
+// enough to see that everything works.
 func SmokeRestartOptions() RestartOptions {
 	o := DefaultRestartOptions()
 	o.Packages, o.Turns = 500, 1
@@ -46,18 +47,17 @@ func (o RestartOptions) Validate() error {
 		longEnough("the limit of joining", o.JoinLimit), err)
 }
 
-// Most that was promised of a node with 100,000 packages of 2 KiB, in seconds: until
-// it is ready after it was stopped in good order and after the power was lost, until
-// it serves after it was stopped or killed, and until a new node votes.
+// The promised maximum times, in seconds, for a node with 100,000 packages of 2 KiB: until it is
+// ready after a graceful stop or a power loss, until it serves after a stop or a kill, and until a
+// new node is a voter.
 const (
 	readyPromise = 3
 	joinPromise  = 30
 )
 
-// Run measures how long a node with many packages takes to be ready again after it
-// was stopped, after it was killed, and after the power was lost, and how long a new
-// node takes to become a voter beside it. It fails when an acknowledged package is
-// missing or the nodes differ, never because something is slow.
+// Run measures how long a node with many packages takes to be ready again after a stop, a kill and
+// a power loss, and how long a new node takes to join it as a voter. It fails if an acknowledged
+// package is missing or the nodes differ, but never because something is slow.
 func (o RestartOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name: "restart, " + countText(o.Packages, "package"), Clients: fillers, Turns: o.Turns,
@@ -137,15 +137,15 @@ func (b *restarting) awaitReady(ctx context.Context, c *child) error {
 	return c.poll(ctx, "become ready", func() (bool, error) { return isReady(ctx, c.ready.HTTPAddr), nil })
 }
 
-// restartWay is a way in which a node ends, and what was measured of the starts
-// after it, in seconds.
+// restartWay is one way of stopping a node, with the measurements of the following starts, in
+// seconds.
 type restartWay struct {
 	name string
 	end  func() error
-	// most was promised of the median until the node is ready, mostServes of the
-	// slowest until it serves; 0: nothing.
+	// most is the promised median time until the node is ready, and mostServes the promised longest
+	// time until it serves. 0 means no promise.
 	most, mostServes float64
-	// rebuilds: the start after it builds the state anew.
+	// rebuilds: the next start rebuilds the state.
 	rebuilds bool
 
 	stops, listens, ready, serves []float64
@@ -182,8 +182,8 @@ func (b *restarting) restarts(ctx context.Context) error {
 	return nil
 }
 
-// restart ends the node and starts it again. It listens, is ready, and then answers
-// a linearizable read; times are from the start of the process.
+// restart stops the node and starts it again. It measures when the node listens, when it is ready,
+// and when it answers a linearizable read, all from the start of the process.
 func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 	began := time.Now()
 	if err := way.end(); err != nil {
@@ -217,18 +217,17 @@ func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 	return checkRebuilt(b.node.cfg.logFile, len(log), way.rebuilds)
 }
 
-// bootMark is the file in a data directory that says under which boot of the kernel
-// the state file was open (docs/architecture.md, the power-loss rule). anotherBoot
-// is what is there after the power was lost.
+// bootMark is the file in a data directory that records under which kernel boot the state file was
+// open (docs/architecture.md, the power-loss rule). anotherBoot is its content after a power loss.
 var bootMark = filepath.Join("fsm", "boot")
 
 const anotherBoot = "00000000-0000-0000-0000-000000000000\n"
 
-// rebuilding is what a node logs that builds its state anew.
+// rebuilding is what a node logs when it rebuilds its state.
 const rebuilding = "rebuilding it from snapshot and log"
 
-// losePower kills the node and leaves what a loss of power leaves of the mark: that
-// the state file was open under another boot, and so may have lost writes.
+// losePower kills the node and rewrites the boot mark to simulate a power loss: the state file was
+// open under another boot, and so may have lost writes.
 func (b *restarting) losePower() error {
 	if err := b.node.kill(); err != nil {
 		return err
@@ -243,8 +242,8 @@ func (b *restarting) losePower() error {
 	return nil
 }
 
-// checkRebuilt fails unless what a node has logged after so many bytes says that it
-// built its state anew, or does not say so. Else another thing was measured.
+// checkRebuilt checks whether the node's log, from the offset after on, reports a rebuild of the
+// state. It fails if that differs from want, because then the wrong thing was measured.
 func checkRebuilt(logFile string, after int, want bool) error {
 	log, err := os.ReadFile(logFile)
 	if err != nil {
@@ -289,7 +288,7 @@ func (b *restarting) join(ctx context.Context) (err error) {
 	return nil
 }
 
-// verify reads packages of every node, and fails when one is missing.
+// verify reads packages from every node, and fails if one is missing.
 func (b *restarting) verify(ctx context.Context) error {
 	addrs := []string{b.node.ready.HTTPAddr}
 	if b.joiner != nil {
@@ -322,10 +321,10 @@ func (b *restarting) compare(ctx context.Context) error {
 	}
 }
 
-// kill ends the child at once and waits until it is gone.
+// kill kills the child and waits until it has exited.
 func (c *child) kill() error {
 	c.stopOnce.Do(func() {
-		_ = c.cmd.Process.Kill() // It may have ended already.
+		_ = c.cmd.Process.Kill() // It may have exited already.
 		<-c.done
 	})
 	return nil

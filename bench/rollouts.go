@@ -9,16 +9,16 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// rollouts changes deployments one after the other while something else is measured:
-// new units come up in simulated clusters, and replace the old ones.
+// rollouts changes deployments one after the other while something else is measured. New units
+// start in simulated clusters and replace the old ones.
 type rollouts struct {
 	*orchestration
-	// rate is how many deployments change in a second, made how many have.
+	// rate is how many deployments change per second, and made is how many have changed.
 	rate float64
 	made int
 }
 
-// startRollouts brings the deployments to run that are to be changed.
+// startRollouts creates the deployments that will be changed and waits until they are running.
 func (x *experiment) startRollouts(ctx context.Context, o DeployOptions, local *Local, rate float64) (*rollouts, error) {
 	farm, err := StartFarm(ctx, x.host.Executable, x.host.SimVerb, x.host.Env, x.dir, o.Clusters, o.TimeToRunning)
 	if err != nil {
@@ -31,8 +31,8 @@ func (x *experiment) startRollouts(ctx context.Context, o DeployOptions, local *
 	return r, nil
 }
 
-// during changes deployments while fn runs, waits until the clusters run what was asked
-// for last, and returns how many deployments changed in a second.
+// during changes deployments while fn runs, waits until the clusters run the latest desired state,
+// and returns the number of changes per second.
 func (r *rollouts) during(ctx context.Context, fn func() error) (float64, error) {
 	rolling, stop := context.WithCancel(ctx)
 	defer stop()
@@ -58,7 +58,7 @@ func (r *rollouts) roll(ctx context.Context) error {
 		if !pauseUntil(ctx, due) {
 			return nil
 		}
-		// A change that has begun ends: what it asked for must be known.
+		// Always finish a change that has started, so that the desired state is known.
 		if _, err := c.call(context.WithoutCancel(ctx), fasthttp.MethodPost, deploymentsPath, r.changed(r.made)); err != nil {
 			return fmt.Errorf("change a deployment: %w", err)
 		}
@@ -66,13 +66,13 @@ func (r *rollouts) roll(ctx context.Context) error {
 	}
 }
 
-// changed is a deployment with an environment that it has not had.
+// changed returns a deployment with an environment that it has not had before.
 func (r *rollouts) changed(n int) []byte {
 	body := r.deployment(nil, deploymentName(n%r.options.Deployments))
 	return fmt.Appendf(body[:len(body)-1], `,"env_templates":{"ROUND":"%d"}}`, n)
 }
 
-// rolledOut asks whether nothing is left to be done, and the clusters hold what they should.
+// rolledOut checks that no work remains and that the clusters hold what they should.
 func (r *rollouts) rolledOut(ctx context.Context) func(c *connection) (bool, string, error) {
 	return func(c *connection) (bool, string, error) {
 		var deployments []struct {
@@ -91,7 +91,7 @@ func (r *rollouts) rolledOut(ctx context.Context) func(c *connection) (bool, str
 		}
 		var wrong *WrongAnswerError
 		if err := r.compare(ctx); errors.As(err, &wrong) {
-			return false, err.Error(), nil // Old units are on their way out.
+			return false, err.Error(), nil // Old units are still being removed.
 		} else if err != nil {
 			return false, "", err
 		}

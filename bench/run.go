@@ -9,7 +9,7 @@ import (
 
 // Plan is a run: subjects, measured in turns.
 type Plan struct {
-	// Name tells the run apart in a report, and is how compare finds its like.
+	// Name identifies the run in a report. compare matches runs by name.
 	Name string
 	Load Load
 	// Turns is how often each subject is measured: A B A B … for two.
@@ -17,20 +17,20 @@ type Plan struct {
 	Subjects []*Subject
 	// Baseline is the subject that the others are compared with; empty: none.
 	Baseline string
-	// Targets are the least that a subject's ratio shall be. They are shown, not
-	// enforced: how fast a machine is says nothing about a change.
+	// Targets are the minimum ratios for subjects. They are shown but not enforced, because a
+	// machine's speed says nothing about a change.
 	Targets map[string]float64
 	// Settings are shown in the report.
 	Settings map[string]string
 	// AllowedErrors is how many operations of a turn may fail. Wrong answers
 	// are never allowed.
 	AllowedErrors uint64
-	// Progress, when not nil, is told of every turn.
+	// Progress, if not nil, is called after every turn.
 	Progress func(subject string, turn int, t Turn)
 }
 
-// Run measures. When a turn did nothing, failed, or got wrong answers, it
-// returns what it has together with the error.
+// Run runs the plan. If a turn did nothing, failed, or got wrong answers, it returns the results so
+// far together with the error.
 func (p Plan) Run(ctx context.Context) (Run, error) {
 	run := Run{
 		Name: p.Name, Settings: p.Settings, Clients: p.Load.Clients, Turns: p.Turns,
@@ -105,7 +105,7 @@ type recorder struct {
 	subject *Subject
 	turns   []Turn
 	all     Histogram
-	// rate and series are those of the last turn.
+	// rate and series belong to the last turn.
 	rate   float64
 	series []Series
 }
@@ -148,8 +148,8 @@ func (r *recorder) report() SubjectReport {
 	return report
 }
 
-// throughputSeries makes a series of the answers of each step. Steps that are cut off by
-// the end of the turn are left out.
+// throughputSeries turns the response counts per step into a series. It omits steps that the end of
+// the turn cuts off.
 func throughputSeries(answers []uint32, duration time.Duration) []Series {
 	steps := int(duration / seriesStep)
 	if steps == 0 {
@@ -165,7 +165,7 @@ func throughputSeries(answers []uint32, duration time.Duration) []Series {
 	return []Series{s}
 }
 
-// check is the guard: a load that did not work must not pass for a fast one.
+// check makes sure that a failed load does not pass for a fast one.
 func (t Turn) check(allowedErrors uint64) error {
 	switch {
 	case t.WrongAnswers > 0:

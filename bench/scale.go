@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// ScaleOptions says how many packages there are in what is compared.
+// ScaleOptions sets the numbers of packages that are compared.
 type ScaleOptions struct {
-	// Small is how many packages one node holds, Large how many another does while
-	// pages are read, and Huge while packages are rewritten. 0: not measured.
+	// Small is the number of packages on one node. The other node holds Large packages while pages
+	// are read, and Huge while packages are rewritten. 0 skips that measurement.
 	Small, Large, Huge int
 	Bytes              int
 	// Page is how many packages a page has.
@@ -23,8 +23,8 @@ type ScaleOptions struct {
 	Turns       int
 }
 
-// DefaultScaleOptions is what the promises are about. It takes some minutes, most
-// of it to store a million packages.
+// DefaultScaleOptions returns the options that the promises refer to. The run takes a few minutes,
+// mostly to store a million packages.
 func DefaultScaleOptions() ScaleOptions {
 	return ScaleOptions{
 		Small: 1000, Large: 100_000, Huge: 1_000_000, Bytes: 2 << 10, Page: 100, Turns: 3,
@@ -33,7 +33,7 @@ func DefaultScaleOptions() ScaleOptions {
 	}
 }
 
-// SmokeScaleOptions takes seconds.
+// SmokeScaleOptions returns options for a run of a few seconds.
 func SmokeScaleOptions() ScaleOptions {
 	o := DefaultScaleOptions()
 	o.Small, o.Large, o.Huge, o.Page, o.Turns = 50, 200, 300, 10, 2
@@ -56,15 +56,15 @@ func (o ScaleOptions) Validate() error {
 		within("number of turns", o.Turns, 1, 1000), o.Lists.Validate(), o.Puts.Validate(), err)
 }
 
-// What was promised: the time of a page out of many packages over that out of few,
-// and the puts per second likewise.
+// The promised ratios between a node with many packages and one with few: for the time to read a
+// page, and for puts per second.
 const (
 	scaleListPromise = 1.3
 	scalePutPromise  = 0.8
 )
 
-// Run measures what many packages cost, beside few, in turns: two nodes, each a
-// cluster of its own, run at the same time, and one of them is loaded.
+// Run compares a node with many packages and a node with few, in turns. Both run at the same time
+// as separate control planes, and one at a time is under load.
 func (o ScaleOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name: "scale, " + countText(max(o.Large, o.Huge), "package"), Clients: o.Puts.Clients, Turns: o.Turns,
@@ -131,7 +131,7 @@ func (o ScaleOptions) run(ctx context.Context, x *experiment) (err error) {
 	return nil
 }
 
-// grow stores packages until there are as many.
+// grow stores packages until there are count.
 func (s *scaled) grow(ctx context.Context, x *experiment, count int) error {
 	if count <= s.stored {
 		return nil
@@ -146,7 +146,7 @@ func (s *scaled) grow(ctx context.Context, x *experiment, count int) error {
 	return nil
 }
 
-// subject makes a workload over the packages that are stored a subject.
+// subject turns a workload over the stored packages into a subject.
 func (s *scaled) subject(x *experiment, w *Workload, name string) *Subject {
 	return w.Subject(name+", "+countText(s.stored, "package"), s.local.Addrs(), x.host.opTimeout(), s.local.Processes())
 }
@@ -194,8 +194,8 @@ func (o ScaleOptions) puts(ctx context.Context, x *experiment, few, many *scaled
 	return nil
 }
 
-// beside measures two subjects in turns and returns the operations per second of
-// the second over those of the first, turn by turn.
+// beside measures two subjects in turns and returns the throughput of the second divided by that of
+// the first, turn by turn.
 func (x *experiment) beside(ctx context.Context, load Load, turns int, base, other *Subject) ([]float64, error) {
 	recorders := []*recorder{{subject: base}, {subject: other}}
 	defer func() {

@@ -11,9 +11,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// pages reads one page at a time, at random, of the first count packages, or of
-// those of them that have a tag. Nobody writes, so that every page must be what it
-// was when the whole list was read page by page.
+// pages returns a read-only workload that reads a random page of the first count packages,
+// optionally filtered by tag. Every page must match the one from an initial read of the whole list.
 func (b *bulk) pages(ctx context.Context, h *Host, addr string, count, limit int, tag string) (*Workload, error) {
 	query, step := url.Values{"limit": {fmt.Sprint(limit)}}, 1
 	if tag != "" {
@@ -34,7 +33,7 @@ func (b *bulk) pages(ctx context.Context, h *Host, addr string, count, limit int
 			return nil, err
 		}
 		next += found * step
-		// The last page may hold less.
+		// The last page may be shorter.
 		if found == limit {
 			pages = append(pages, listPage{uri: uri, sum: crc32.Checksum(body, pageSums), size: len(body)})
 		}
@@ -59,8 +58,8 @@ type listPage struct {
 
 var pageSums = crc32.MakeTable(crc32.Castagnoli)
 
-// checkPage checks that a page holds packages in order, from number next on, each
-// step after the one before, and returns how many.
+// checkPage checks that a page holds the packages numbered next, next+step and so on, and returns
+// how many it holds.
 func (b *bulk) checkPage(uri string, body []byte, next, step int) (found int, err error) {
 	name := []byte(`"name":"` + b.prefix + "-")
 	for rest := body; ; found++ {

@@ -14,8 +14,8 @@ import (
 type Options struct {
 	// Target is one of Targets; empty is OprcName.
 	Target string
-	// Servers are URLs of the target; or Local is the number of nodes of one to
-	// start. A disk has neither.
+	// Servers are the URLs of a running target. Alternatively, Local is the number of nodes to
+	// start. A disk uses neither.
 	Servers []string
 	Local   int
 	// Workload is one of Workloads. Get, list and mixed are measured once for
@@ -27,22 +27,22 @@ type Options struct {
 	Load Load
 	// Turns is how often each subject is measured.
 	Turns int
-	// Documents of DocumentBytes are stored; a list reads pages of Page; mixed
-	// writes in WritePercent of its operations.
+	// Documents is the number of documents to store, each of size DocumentBytes. Page is the page
+	// size of a list. WritePercent is the share of writes in a mixed workload.
 	Documents     int
 	DocumentBytes int
 	Page          int
-	// Tag, when not empty, is that of the packages that are listed: "bench" is of
-	// all, "tenth" of one in ten.
+	// Tag, if not empty, filters the listed packages. All packages have the tag "bench", and one in
+	// ten has "tenth".
 	Tag          string
 	WritePercent int
-	// Vs are what is measured beside it, in the same turns: some of Others. The first
-	// is the baseline.
+	// Vs lists the subjects from Others to compare with, in the same turns. The first is the
+	// baseline.
 	Vs []string
 	// FsyncGroup is how many records a disk syncs together; 0: half of the clients.
 	FsyncGroup    int
 	AllowedErrors uint64
-	// Keep leaves the documents where they are.
+	// Keep leaves the documents in place after the run.
 	Keep bool
 }
 
@@ -64,8 +64,8 @@ func DefaultOptions() Options {
 	}
 }
 
-// Measure does what o says. The report is not nil when something was measured,
-// also together with an error.
+// Measure performs the run that o describes. If anything was measured, the report is not nil, even
+// with an error.
 func Measure(ctx context.Context, h Host, o Options) (report *Report, err error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func Measure(ctx context.Context, h Host, o Options) (report *Report, err error)
 	return report, err
 }
 
-// Validate returns what is wrong with o, as far as that can be told beforehand.
+// Validate returns the problems with o that can be detected before the run.
 func (o Options) Validate() error {
 	if !slices.Contains(Targets, o.target()) {
 		return fmt.Errorf("target %q is not one of %s", o.Target, strings.Join(Targets, ", "))
@@ -114,7 +114,7 @@ func (o Options) Validate() error {
 	return o.Load.Validate()
 }
 
-// target is what is loaded.
+// target returns the name of the target to load.
 func (o Options) target() string {
 	if o.Target == "" {
 		return OprcName
@@ -137,7 +137,7 @@ func (h *Host) opTimeout() time.Duration {
 	return DefaultOpTimeout
 }
 
-// measure runs the workload of o on its target and on those beside it.
+// measure runs the workload of o on its target and on the comparison targets.
 func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err error) {
 	plan := Plan{Name: o.name(), Load: o.Load, Turns: o.Turns, Settings: o.settings(), AllowedErrors: o.AllowedErrors}
 	if o.Local > 0 || o.target() == FsyncName {
@@ -172,7 +172,7 @@ func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err
 	return plan.Run(ctx)
 }
 
-// add adds a workload of t to the plan. An empty name is the workload's own.
+// add adds a workload of t to the plan. If name is empty, the workload's own name is used.
 func (p *Plan) add(ctx context.Context, t target, consistency, name string) error {
 	w, err := t.workload(ctx, consistency)
 	if err != nil {
@@ -189,7 +189,7 @@ func (p *Plan) add(ctx context.Context, t target, consistency, name string) erro
 	return nil
 }
 
-// madeOf are the workloads over HTTP that were made of t.
+// madeOf returns the HTTP workloads that were created for t.
 func madeOf(t target) []*Workload {
 	if t, ok := t.(*httpTarget); ok {
 		return t.made
@@ -197,7 +197,7 @@ func madeOf(t target) []*Workload {
 	return nil
 }
 
-// subjectName tells the workloads of one run apart.
+// subjectName returns a name that is unique among the workloads of one run.
 func (w *Workload) subjectName() string { return subjectName(w.Name, w.Consistency) }
 
 func subjectName(workload, consistency string) string {
@@ -207,7 +207,7 @@ func subjectName(workload, consistency string) string {
 	return workload + " " + consistency
 }
 
-// workload is that of o over HTTP.
+// workload returns the HTTP workload that o selects.
 func (o Options) workload(ctx context.Context, docs *Documents, consistency string) (*Workload, error) {
 	switch o.Workload {
 	case "put":
@@ -222,7 +222,7 @@ func (o Options) workload(ctx context.Context, docs *Documents, consistency stri
 	return nil, fmt.Errorf("workload %q is not one of %s", o.Workload, strings.Join(Workloads, ", "))
 }
 
-// name is the same for runs that may be compared.
+// name returns the run's name, which is the same for comparable runs.
 func (o Options) name() string {
 	name := o.Workload
 	if o.target() != OprcName {

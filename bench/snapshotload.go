@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// SnapshotOptions says what is backed up, and under which load.
+// SnapshotOptions sets what is backed up, and under which load.
 type SnapshotOptions struct {
-	// Nodes of the cluster; the leader is backed up.
+	// Nodes is the size of the control plane. The leader is backed up.
 	Nodes int
-	// Packages of Bytes each are stored and written.
+	// Packages is the number of packages to store and write, and Bytes the size of each.
 	Packages, Bytes int
 	// Puts is the load.
 	Puts Load
@@ -28,7 +28,7 @@ type SnapshotOptions struct {
 	Turns int
 }
 
-// DefaultSnapshotOptions takes half a minute.
+// DefaultSnapshotOptions returns options for a run of half a minute.
 func DefaultSnapshotOptions() SnapshotOptions {
 	return SnapshotOptions{
 		Nodes: 3, Packages: 20_000, Bytes: 2 << 10, Turns: 3,
@@ -36,7 +36,7 @@ func DefaultSnapshotOptions() SnapshotOptions {
 	}
 }
 
-// SmokeSnapshotOptions takes seconds.
+// SmokeSnapshotOptions returns options for a run of a few seconds.
 func SmokeSnapshotOptions() SnapshotOptions {
 	o := DefaultSnapshotOptions()
 	o.Packages, o.Turns = 100, 1
@@ -52,9 +52,9 @@ func (o SnapshotOptions) Validate() error {
 		within("number of turns", o.Turns, 1, 1000), o.Puts.Validate(), err)
 }
 
-// Run measures puts while the leader is backed up without a pause, beside puts
-// alone. Every backup must be whole, hold every package, and be at least as new as
-// what was acknowledged before it was asked for.
+// Run compares puts during continuous backups of the leader with puts alone. Every backup must be
+// intact, hold every package, and include all writes that were acknowledged before it was
+// requested.
 func (o SnapshotOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name:    "snapshot under load, " + countText(o.Nodes, "node") + ", " + countText(o.Packages, "package"),
@@ -150,8 +150,8 @@ func (b *backupTaker) during(ctx context.Context, fn func() (Turn, error)) (Turn
 	return t, err
 }
 
-// take takes a backup. It is checked by the program itself, in a process of its own
-// that the load does not wait for.
+// take takes a backup. The program itself verifies it, in a separate process that does not block
+// the load.
 func (b *backupTaker) take(ctx context.Context) error {
 	oldest, err := indexOf(ctx, &b.host, b.addr)
 	if err != nil {
@@ -196,7 +196,7 @@ func (b *backupTaker) download(ctx context.Context) (size int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = response.Body.Close() }() // Nothing is lost with it.
+	defer func() { _ = response.Body.Close() }() // A failed close loses nothing.
 	if response.StatusCode != http.StatusOK {
 		return 0, &statusError{operation: "GET " + backupPath, status: response.StatusCode}
 	}

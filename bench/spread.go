@@ -2,15 +2,15 @@ package bench
 
 import "slices"
 
-// Spread is what the turns of a run have in common: the middle value, and the
-// two ends that say how far it can be trusted.
+// Spread summarizes the turns of a run: the median, and the minimum and maximum, which show how
+// reliable it is.
 type Spread struct {
 	Min    float64 `json:"min"`
 	Median float64 `json:"median"`
 	Max    float64 `json:"max"`
 }
 
-// spreadOf returns the spread of values; of none, zero.
+// spreadOf returns the spread of values, or the zero value if there are none.
 func spreadOf(values []float64) Spread {
 	if len(values) == 0 {
 		return Spread{}
@@ -24,19 +24,19 @@ func spreadOf(values []float64) Spread {
 	return Spread{Min: sorted[0], Median: median, Max: sorted[len(sorted)-1]}
 }
 
-// apart says that no value of one lies among those of the other.
+// apart reports whether the two ranges do not overlap.
 func (s Spread) apart(other Spread) bool { return s.Max < other.Min || other.Max < s.Min }
 
-// Ratio is one subject over another, turn by turn: what disturbed the machine
-// for longer than two turns disturbed both.
+// Ratio compares one subject with another, turn by turn, so that a disturbance that lasts longer
+// than two turns affects both.
 type Ratio struct {
 	Subject  string `json:"subject"`
 	Baseline string `json:"baseline"`
 	Spread
-	// Target is the least that the median shall be; 0: there is none.
+	// Target is the minimum for the median, or 0 if there is none.
 	Target float64 `json:"target,omitempty"`
-	// ServerCPU is what the servers spend on one operation, subject over
-	// baseline; 0 when unknown. Other work on the machine hardly changes it.
+	// ServerCPU is the subject's server CPU time per operation divided by the baseline's, or 0 if
+	// unknown. Other work on the machine hardly affects it.
 	ServerCPU float64 `json:"server_cpu_per_op,omitempty"`
 }
 

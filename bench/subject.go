@@ -8,31 +8,30 @@ import (
 
 // Subject is one of the things that a run measures in turns.
 type Subject struct {
-	// Name tells it apart in the report.
+	// Name identifies it in the report.
 	Name string
-	// Labels describe it there: workload, consistency.
+	// Labels describe it in the report: workload, consistency.
 	Labels map[string]string
 	// Open gives client number i (from 0) its session. It does no I/O.
 	Open func(i int) Session
-	// Verify, when not nil, checks after the last turn that what was
-	// acknowledged is there.
+	// Verify, if not nil, checks after the last turn that all acknowledged writes are present.
 	Verify func(ctx context.Context) error
-	// Processes are those that do the work, as far as they run on this host.
+	// Processes are the subject's processes that run on this host.
 	Processes []Process
 }
 
-// Session is one client of a subject. It is for one goroutine. What is measured
-// need not speak HTTP: a load knows nothing else of it.
+// Session is one client of a subject. It is not safe for concurrent use. A load uses only this
+// interface, so the subject need not speak HTTP.
 type Session interface {
-	// Do performs one operation and checks the answer. began is the present
-	// time. A *WrongAnswerError says that the answer was wrong; any other error,
-	// that there was none or that it was a refusal.
+	// Do performs one operation and checks the response. began is the current time. A
+	// *WrongAnswerError means that the response was wrong; any other error means that there was no
+	// response or the request was refused.
 	Do(ctx context.Context, began time.Time) error
 	// Close ends the session.
 	Close()
 }
 
-// WrongAnswerError is an answer that a correct server does not give.
+// WrongAnswerError is a response that a correct server would not send.
 type WrongAnswerError struct {
 	Operation string
 	Problem   string

@@ -12,20 +12,20 @@ import (
 // SuiteOptions scales the suite; what it measures is fixed, so that reports can
 // be compared.
 type SuiteOptions struct {
-	// Only are the steps to measure; empty: all.
+	// Only lists the steps to measure; empty means all.
 	Only []string
-	// Warmup, Turn and Turns are of the loads.
+	// Warmup, Turn and Turns apply to the loads.
 	Warmup time.Duration
 	Turn   time.Duration
 	Turns  int
-	// Documents of DocumentBytes are read and written.
+	// Documents is the number of documents to read and write, and DocumentBytes the size of each.
 	Documents     int
 	DocumentBytes int
 	// Smoke makes the experiments small, too.
 	Smoke bool
 }
 
-// DefaultSuiteOptions takes less than twelve minutes on two processors.
+// DefaultSuiteOptions returns options for a run of less than twelve minutes on two processors.
 func DefaultSuiteOptions() SuiteOptions {
 	return SuiteOptions{
 		Warmup: 400 * time.Millisecond, Turn: 1500 * time.Millisecond, Turns: 3,
@@ -33,8 +33,8 @@ func DefaultSuiteOptions() SuiteOptions {
 	}
 }
 
-// SmokeSuiteOptions takes less than two minutes: enough to see that everything
-// works, too little for the figures to mean anything.
+// SmokeSuiteOptions returns options for a run of less than two minutes. That is enough to see that
+// everything works, but too short for meaningful figures.
 func SmokeSuiteOptions() SuiteOptions {
 	return SuiteOptions{
 		Warmup: 20 * time.Millisecond, Turn: 100 * time.Millisecond, Turns: 2,
@@ -59,11 +59,11 @@ func (o SuiteOptions) Validate() error {
 	return Load{Clients: 1, Warmup: o.Warmup, Duration: o.Turn}.Validate()
 }
 
-// suiteStep is what can be measured by itself.
+// suiteStep is a part of the suite that can be measured by itself.
 type suiteStep struct {
 	name string
-	// seconds is about how long it takes in full, on two processors, and
-	// smokeSeconds in short. Only the progress depends on them.
+	// seconds is the approximate duration of the full step on two processors, and smokeSeconds that
+	// of the smoke run. They are used only for progress output.
 	seconds, smokeSeconds float64
 	run                   func(ctx context.Context, s *suite) error
 }
@@ -77,9 +77,9 @@ func SuiteSteps() []string {
 	return names
 }
 
-// Suite measures what the project promises, step by step. A step that does not
-// work does not keep the others from being measured, but fails the suite at its
-// end; being slow does not. The report holds what was measured in any case.
+// Suite measures the project's promises, step by step. If a step fails, the other steps still run
+// and the suite fails at the end. Slowness is not a failure. The report always holds what was
+// measured.
 func Suite(ctx context.Context, h Host, o SuiteOptions) (*Report, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -95,8 +95,8 @@ func Suite(ctx context.Context, h Host, o SuiteOptions) (*Report, error) {
 	return s.report, err
 }
 
-// unmeasured fails when a promise has no figure although everything was measured:
-// then a step and the table of promises do not mean the same.
+// unmeasured fails if a promise has no figure although all steps ran. That means that a step and
+// the table of promises disagree.
 func unmeasured(promises []Promise) error {
 	var names []string
 	for _, p := range promises {
@@ -145,8 +145,8 @@ func (s *suite) all(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// left says how long step i and those after it may take, judged by how the others
-// kept to their time.
+// left estimates the time for step i and the following steps, based on how long the earlier steps
+// took.
 func (s *suite) left(steps []suiteStep, i int, elapsed time.Duration) string {
 	var before, after float64
 	for n, step := range steps {
@@ -166,7 +166,7 @@ func (s *suite) left(steps []suiteStep, i int, elapsed time.Duration) string {
 	return "about " + (time.Duration(after) * time.Second).String() + " left"
 }
 
-// experiment makes a step of an experiment.
+// experimentStep turns an experiment into a step.
 func experimentStep(name string, seconds, smokeSeconds float64, full, smoke Experiment) suiteStep {
 	return suiteStep{name: name, seconds: seconds, smokeSeconds: smokeSeconds, run: func(ctx context.Context, s *suite) error {
 		e := full

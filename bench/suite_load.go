@@ -8,14 +8,14 @@ import (
 	"strconv"
 )
 
-// Numbers of clients that the suite loads with.
+// The numbers of clients that the suite uses.
 const (
 	aloneClients    = 1
 	manyClients     = 64
 	maxSuiteClients = 256
 )
 
-// Ways into a cluster, and consistencies of reads.
+// Routes into a control plane, and read consistencies.
 var (
 	viaAll, viaLeader, viaFollower = Vias[0], Vias[1], Vias[2]
 	linearizable, stale            = Consistencies[0], Consistencies[2]
@@ -100,15 +100,15 @@ func (p *pair) run(ctx context.Context, workload string, clients int, baseline s
 	return err
 }
 
-// suiteRun is the name of a run.
+// suiteRun returns the name of a run.
 func suiteRun(workload string, nodes, clients int) string {
 	return workload + ", " + countText(nodes, "node") + ", " + countText(clients, "client")
 }
 
-// viaName is that of the subject which goes one way into the cluster.
+// viaName returns the name of the subject that uses a route into the control plane.
 func viaName(via string) string { return "via " + via }
 
-// vias makes a subject of w for each way into the cluster.
+// vias returns a subject of w for each route into the control plane.
 func (p *pair) vias(ctx context.Context, w *Workload, vias ...string) ([]*Subject, error) {
 	var subjects []*Subject
 	for _, via := range vias {
@@ -121,7 +121,7 @@ func (p *pair) vias(ctx context.Context, w *Workload, vias ...string) ([]*Subjec
 	return subjects, nil
 }
 
-// ofEtcd makes the subject that others are compared with.
+// ofEtcd returns the baseline subject.
 func (p *pair) ofEtcd(ctx context.Context, w *EtcdWorkload, via string) (*Subject, error) {
 	addrs, err := EtcdRoute(ctx, p.etcd.Addrs(), via, p.suite.host.opTimeout())
 	if err != nil {
@@ -130,8 +130,8 @@ func (p *pair) ofEtcd(ctx context.Context, w *EtcdWorkload, via string) (*Subjec
 	return w.Subject(EtcdName, addrs, p.suite.host.opTimeout(), p.etcd.Processes()), nil
 }
 
-// suitePuts measures writes beside etcd: alone, and with as many clients as make
-// the most of grouping.
+// suitePuts compares writes with etcd: with one client, and with enough clients to make the most of
+// batching.
 func suitePuts(ctx context.Context, s *suite) error {
 	for _, nodes := range []int{3, 1} {
 		err := s.withPair(ctx, nodes, func(ctx context.Context, p *pair) error {
@@ -172,7 +172,7 @@ func (p *pair) puts(ctx context.Context, clients int) (err error) {
 	}
 	subjects = append(subjects, etcd)
 	if p.nodes == 1 && clients <= manyClients {
-		// What the disk can do for as many writers: the limit of any log.
+		// The disk's throughput for the same number of writers is the limit for any log.
 		disk, err := NewFsync(p.dir, p.suite.options.DocumentBytes, clients)
 		if err != nil {
 			return err
@@ -187,8 +187,7 @@ func (p *pair) puts(ctx context.Context, clients int) (err error) {
 	return p.run(ctx, "put", clients, EtcdName, subjects...)
 }
 
-// suiteGets measures reads beside etcd, and those of a single node beside the
-// plain server, too.
+// suiteGets compares reads with etcd, and the reads of a single node also with the plain server.
 func suiteGets(ctx context.Context, s *suite) error {
 	for _, nodes := range []int{3, 1} {
 		err := s.withPair(ctx, nodes, func(ctx context.Context, p *pair) error {

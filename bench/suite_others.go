@@ -9,17 +9,15 @@ import (
 	"time"
 )
 
-// machineSample is what the processors had done at one moment, in ticks of a clock
-// that all share.
+// machineSample holds the processor counters at one moment, in clock ticks.
 type machineSample struct {
-	// busy and all are of all processors together, own is what of busy were this
-	// process and its children that have ended.
+	// busy and all are totals over all processors. own is the part of busy used by this process and
+	// its exited children.
 	busy, all, own uint64
 	known          bool
 }
 
-// sampleMachine reads what the processors did. It is not known elsewhere than on
-// Linux.
+// sampleMachine reads the processor counters. They are available only on Linux.
 func sampleMachine() machineSample {
 	host, hostErr := os.ReadFile("/proc/stat")
 	self, selfErr := os.ReadFile(procFile(os.Getpid(), "stat"))
@@ -37,9 +35,9 @@ func sampleMachine() machineSample {
 	return s
 }
 
-// parseHostStat reads the first line of /proc/stat: what all processors spent in
-// user code (of which niced is a part of its own), in the system, idle, waiting for
-// disks, in interrupts, and stolen by other guests of the host.
+// parseHostStat parses the first line of /proc/stat: the total processor time spent in user code
+// (with niced code counted separately), in the system, idle, waiting for disks, in interrupts, and
+// stolen by other guests of the host.
 func parseHostStat(data []byte) (busy, all uint64, err error) {
 	line, _, _ := bytes.Cut(data, []byte("\n"))
 	fields := bytes.Fields(line)
@@ -60,16 +58,16 @@ func parseHostStat(data []byte) (busy, all uint64, err error) {
 	return busy, all, nil
 }
 
-// parseOwnTicks sums up what /proc/PID/stat tells of a process and of its children
-// that it has waited for.
+// parseOwnTicks sums the ticks in /proc/PID/stat for a process and the children that it has waited
+// for.
 func parseOwnTicks(data []byte) (uint64, error) {
 	const utime, cstime = 11, 14
 	return sumTicks(data, utime, cstime)
 }
 
-// othersSince is which share of all processors went to others since before: to what
-// is neither this process nor its children, which must have ended. It is nil when
-// that is not known.
+// othersSince returns the fraction of all processors that other work has used since before, or nil
+// if unknown. Other work is everything except this process and its children, which must have
+// exited.
 func (s machineSample) othersSince(before machineSample) *float64 {
 	if !s.known || !before.known || s.all <= before.all {
 		return nil
@@ -79,10 +77,10 @@ func (s machineSample) othersSince(before machineSample) *float64 {
 	return &share
 }
 
-// quietShare is up to which share of other work a machine counts as quiet.
+// quietShare is the largest share of other work at which a machine still counts as quiet.
 const quietShare = 0.05
 
-// othersText says what others did meanwhile, or nothing of a quiet machine.
+// othersText describes the share of other work, or returns "" for a quiet machine.
 func othersText(share *float64) string {
 	if share == nil || *share <= quietShare {
 		return ""
@@ -90,7 +88,7 @@ func othersText(share *float64) string {
 	return fmt.Sprintf("other work took %.0f %% of the processors meanwhile", *share*100)
 }
 
-// during calls fn and returns the share of others while it ran.
+// during calls fn and returns the share of other work while it ran.
 func during(fn func() error) (others *float64, took time.Duration, err error) {
 	before, began := sampleMachine(), time.Now()
 	err = fn()

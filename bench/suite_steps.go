@@ -2,8 +2,8 @@ package bench
 
 import "time"
 
-// suiteSteps are the steps in the order of measuring: what depends most on a quiet
-// machine and an empty disk first.
+// suiteSteps returns the steps in the order of measuring. Steps that depend most on a quiet machine
+// and an empty disk come first.
 func suiteSteps() []suiteStep {
 	lists, puts := splitScale(suiteScale())
 	smokeLists, smokePuts := splitScale(SmokeScaleOptions())
@@ -28,8 +28,8 @@ func suiteSteps() []suiteStep {
 	}
 }
 
-// What follows are the experiments as the suite has the time for them: as large as
-// what was promised, with fewer turns and shorter rests than by themselves.
+// The following are the experiments shortened for the suite. They keep the promised sizes, but have
+// fewer turns and shorter rests than when run alone.
 
 func suiteScale() ScaleOptions {
 	o := DefaultScaleOptions()
@@ -37,7 +37,7 @@ func suiteScale() ScaleOptions {
 	return o
 }
 
-// splitScale makes two steps of the experiment.
+// splitScale splits the experiment into two steps.
 func splitScale(o ScaleOptions) (lists, puts ScaleOptions) {
 	lists, puts = o, o
 	lists.Huge, puts.Large = 0, 0

@@ -29,7 +29,7 @@ func (r *Report) WriteTable(w io.Writer) error {
 	for _, f := range r.Failures {
 		fmt.Fprintf(out, "\nstep %s did not work: %s\n", f.Step, f.Error)
 	}
-	// Last, so that it is what is left on the screen.
+	// Print it last, so that it stays on the screen.
 	if len(r.Promises) > 0 {
 		fmt.Fprintln(out)
 		r.writePromises(out)
@@ -76,7 +76,7 @@ func (r *Run) writeTable(out io.Writer) {
 	}
 }
 
-// writeSubjects writes what was loaded, when anything was.
+// writeSubjects writes the table of subjects, if there are any.
 func (r *Run) writeSubjects(out io.Writer) {
 	if len(r.Subjects) == 0 {
 		return
@@ -91,7 +91,7 @@ func (r *Run) writeSubjects(out io.Writer) {
 			s.errorCount(), microText(s.ServerCPUMicros), microText(s.ClientCPUMicros),
 			allocsText(s.ServerAllocsPerOp), memoryText(s.AnonymousBytes), memoryText(s.ResidentBytes))
 	}
-	_ = columns.Flush() // It writes to out, whose Flush tells of errors.
+	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 }
 
 // String is the figure in a line, with what was promised.
@@ -161,7 +161,7 @@ func (s *SubjectReport) errorCount() uint64 {
 	return n
 }
 
-// microText is a time given in microseconds, with three digits.
+// microText formats a time given in microseconds, with three digits.
 func microText(us float64) string {
 	switch {
 	case us == 0:

@@ -9,18 +9,18 @@ import (
 	"strings"
 )
 
-// OprcName is the target that is a control plane.
+// OprcName is the name of the target that is a control plane.
 const OprcName = "oprc"
 
-// Targets are what can be loaded.
+// Targets lists the targets that can be loaded.
 var Targets = []string{OprcName, EtcdName, PlainName, FsyncName}
 
-// Others are what a control plane can be measured beside.
+// Others lists the targets that a control plane can be compared with.
 var Others = []string{PlainName, EtcdName, FsyncName}
 
 // target is something that holds the documents of a run.
 type target interface {
-	// workload makes the workload of the run at a consistency, ready to be loaded.
+	// workload returns the run's workload for a consistency, ready to run.
 	workload(ctx context.Context, consistency string) (loadable, error)
 	// close removes what was stored, unless the target ends with the run.
 	close(ctx context.Context) error
@@ -28,13 +28,13 @@ type target interface {
 
 // loadable is a workload of one target.
 type loadable struct {
-	// name tells it apart from those of the same target.
+	// name distinguishes it from other workloads of the same target.
 	name    string
 	subject func(name string) (*Subject, error)
 }
 
-// openTarget starts or finds a target, and stores the documents. workloads are
-// those of the target that it is measured beside.
+// openTarget starts or connects to a target and stores the documents. workloads belong to the
+// target that it is compared with.
 func (h *Host) openTarget(ctx context.Context, o Options, name, dir string, workloads []*Workload) (target, error) {
 	dir = filepath.Join(dir, name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -53,17 +53,17 @@ func (h *Host) openTarget(ctx context.Context, o Options, name, dir string, work
 	return nil, fmt.Errorf("target %q is not one of %s", name, strings.Join(Targets, ", "))
 }
 
-// httpTarget is a control plane, or a server that answers as one.
+// httpTarget is a control plane, or a server that responds like one.
 type httpTarget struct {
 	host      *Host
 	options   Options
 	addrs     []string
 	processes []Process
 	docs      *Documents
-	// stop ends what was started for the run; nil: nothing was.
+	// stop stops what was started for the run. It is nil if nothing was started.
 	stop func() error
-	// made are the workloads so far. fixed, if any, are what it answers: those of
-	// another target.
+	// made holds the workloads created so far. fixed, if set, holds the workloads of another target
+	// whose responses this one serves.
 	made, fixed []*Workload
 }
 
@@ -81,8 +81,8 @@ func (h *Host) openOprc(ctx context.Context, o Options, dir string) (target, err
 	return t.fill(ctx)
 }
 
-// openPlain starts a plain server, which has the answers of the workloads when they
-// can be known.
+// openPlain starts a plain server with the responses of the workloads, if they can be known in
+// advance.
 func (h *Host) openPlain(ctx context.Context, o Options, dir string, workloads []*Workload) (target, error) {
 	t := &httpTarget{host: h, options: o}
 	t.options.Via = Vias[0]
@@ -106,7 +106,7 @@ func (h *Host) openPlain(ctx context.Context, o Options, dir string, workloads [
 	return t.fill(ctx)
 }
 
-// reach says that servers run already. What they use is known from their metrics.
+// reach uses servers that are already running. Their resource usage comes from their metrics.
 func (t *httpTarget) reach(servers []string) (err error) {
 	if t.addrs, err = ParseServers(servers); err == nil {
 		t.addrs = withToken(t.host.Token, t.addrs)
@@ -168,8 +168,8 @@ func (t *httpTarget) workload(ctx context.Context, consistency string) (loadable
 // fsyncTarget is a disk.
 type fsyncTarget struct{ log *Fsync }
 
-// openFsync makes a file for groups of records. By default half of the clients are
-// a group: one group gathers while another is written.
+// openFsync creates a file for groups of records. By default a group is half of the clients, so
+// that one group fills while another is written.
 func openFsync(o Options, dir string) (target, error) {
 	switch {
 	case o.Workload != "put":

@@ -15,17 +15,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// TokensOptions says what is read with a token and without.
+// TokensOptions sets what is read with and without a token.
 type TokensOptions struct {
 	// Nodes of each of the two control planes.
 	Nodes int
-	// Documents of Bytes each are read.
+	// Documents is the number of documents to read, and Bytes the size of each.
 	Documents, Bytes int
 	Reads            Load
 	Turns            int
 }
 
-// DefaultTokensOptions takes half a minute.
+// DefaultTokensOptions returns options for a run of half a minute.
 func DefaultTokensOptions() TokensOptions {
 	return TokensOptions{
 		Nodes: 3, Documents: 1000, Bytes: 2 << 10, Turns: 5,
@@ -33,7 +33,7 @@ func DefaultTokensOptions() TokensOptions {
 	}
 }
 
-// SmokeTokensOptions takes seconds.
+// SmokeTokensOptions returns options for a run of a few seconds.
 func SmokeTokensOptions() TokensOptions {
 	o := DefaultTokensOptions()
 	o.Nodes, o.Documents, o.Turns = 1, 20, 1
@@ -49,11 +49,12 @@ func (o TokensOptions) Validate() error {
 		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), err)
 }
 
-// tokensPromise is of gets with a token, over gets of a control plane that asks for none.
+// tokensPromise is the promised throughput of gets with a token, relative to a control plane that
+// requires none.
 const tokensPromise = 0.95
 
-// Run measures linearizable reads of a control plane that is open, and of one that wants a
-// token, in turns.
+// Run compares linearizable reads of an open control plane and of one that requires a token, in
+// turns.
 func (o TokensOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name:    "tokens, " + countText(o.Nodes, "node") + ", " + countText(o.Reads.Clients, "client"),
@@ -98,7 +99,7 @@ func (o TokensOptions) run(ctx context.Context, x *experiment) (err error) {
 	for turn := range o.Turns {
 		var speeds [2]float64
 		for i := range sides {
-			side := (i + turn) % len(sides) // neither is always the first
+			side := (i + turn) % len(sides) // alternate which side goes first
 			t, err := x.turn(ctx, sides[side], o.Reads, turn+1, o.Turns)
 			if err != nil {
 				return err
@@ -111,13 +112,14 @@ func (o TokensOptions) run(ctx context.Context, x *experiment) (err error) {
 		x.run.Subjects = append(x.run.Subjects, side.report())
 	}
 	x.median(Figure{Name: "gets with a token, over those without", Unit: "×", Least: promised(tokensPromise)}, ratios)
-	// What others do on the machine changes speeds more than tokens do, and this hardly.
+	// Other work on the machine affects throughput more than tokens do, but hardly affects CPU per
+	// operation.
 	open, guarded := x.run.Subjects[0], x.run.Subjects[1]
 	x.figure(Figure{Name: "server CPU of a get without a token, over one with", Value: over(open.ServerCPUMicros, guarded.ServerCPUMicros), Unit: "×"})
 	return nil
 }
 
-// guarded makes a token and returns a host whose nodes take nothing else.
+// guarded creates a token and returns a host whose nodes require it.
 func (h Host) guarded(ctx context.Context, dir string) (Host, string, error) {
 	grants := filepath.Join(dir, "grants.yaml")
 	cmd := exec.CommandContext(ctx, h.Executable, "token", "create", "bench", "--role", "developer", "--grants-file", grants)
@@ -126,7 +128,7 @@ func (h Host) guarded(ctx context.Context, dir string) (Host, string, error) {
 	if err != nil {
 		return h, "", fmt.Errorf("make a token: %w", err)
 	}
-	if h.CPUProfileDir != "" { // not over those of the nodes that take no token
+	if h.CPUProfileDir != "" { // don't overwrite the profiles of the nodes without a token
 		h.CPUProfileDir = filepath.Join(h.CPUProfileDir, "guarded")
 		if err := os.MkdirAll(h.CPUProfileDir, 0o755); err != nil {
 			return h, "", fmt.Errorf("make profile folder: %w", err)

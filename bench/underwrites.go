@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// ReadsOptions says what is read, and under which writes.
+// ReadsOptions sets what is read, and under which write load.
 type ReadsOptions struct {
 	Nodes int
-	// Documents of Bytes each are read and written.
+	// Documents is the number of documents to read and write, and Bytes the size of each.
 	Documents, Bytes int
 	// Reads is the closed loop of reads; Writers are the clients of the puts.
 	Reads   Load
 	Writers int
-	// Share is the rate of the puts, of their maximum.
+	// Share is the rate of the puts as a fraction of their maximum.
 	Share float64
 	Turns int
 }
 
-// DefaultReadsOptions takes half a minute.
+// DefaultReadsOptions returns options for a run of half a minute.
 func DefaultReadsOptions() ReadsOptions {
 	return ReadsOptions{
 		Nodes: 3, Documents: 1000, Bytes: 2 << 10, Writers: 64, Share: 0.5, Turns: 3,
@@ -29,7 +29,7 @@ func DefaultReadsOptions() ReadsOptions {
 	}
 }
 
-// SmokeReadsOptions takes seconds.
+// SmokeReadsOptions returns options for a run of a few seconds.
 func SmokeReadsOptions() ReadsOptions {
 	o := DefaultReadsOptions()
 	o.Documents, o.Writers, o.Turns = 50, 8, 1
@@ -49,12 +49,11 @@ func (o ReadsOptions) Validate() error {
 		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), err)
 }
 
-// readsPromise is of the p99 of a get under puts, over that of a get alone.
+// readsPromise is the promised p99 of a get under puts, relative to a get alone.
 const readsPromise = 3
 
-// Run measures the latency of reads, alone and while packages are written at a
-// share of the most that can be written. No read may miss what was acknowledged
-// before it began.
+// Run measures the latency of reads, alone and while packages are written at a fraction of the
+// maximum rate. No read may miss a write that was acknowledged before it began.
 func (o ReadsOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name:    "reads under writes, " + countText(o.Nodes, "node") + ", " + countText(o.Reads.Clients, "client"),
@@ -134,8 +133,8 @@ func (x *experiment) turn(ctx context.Context, r *recorder, l Load, turn, turns 
 	return t, nil
 }
 
-// together measures two subjects at the same time, the second at a fixed rate. What their processes use cannot
-// be told apart.
+// together measures two subjects at the same time, the second at a fixed rate. Their resource usage
+// cannot be separated.
 func (x *experiment) together(ctx context.Context, a *recorder, la Load, b *recorder, lb Load, turn, turns int) (ta, tb Turn, err error) {
 	var errB error
 	done := make(chan struct{})

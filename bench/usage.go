@@ -9,28 +9,28 @@ import (
 	"time"
 )
 
-// Process is a process whose use of its machine is measured.
+// Process is a process whose resource usage is measured.
 type Process struct {
 	Name string
-	// PID is of a process on this host; 0: it runs elsewhere, and only what its
-	// metrics tell is known.
+	// PID is the process ID on this host. 0 means that it runs elsewhere, so only its metrics are
+	// available.
 	PID int
-	// MetricsAddr (HOST:PORT) is where it serves /metrics; empty: nowhere.
+	// MetricsAddr (HOST:PORT) is where it serves /metrics, or empty if it does not.
 	MetricsAddr string
 }
 
 // ProcessUsage is what a process used in one turn.
 type ProcessUsage struct {
 	Name string `json:"name"`
-	// CPUSeconds is user and system time, to 10 ms.
+	// CPUSeconds is user and system time, with a resolution of 10 ms.
 	CPUSeconds float64 `json:"cpu_seconds"`
-	// Memory at the end of the turn, in bytes: all that is resident, and what
-	// of it is the process' own (without mapped files).
+	// Memory at the end of the turn, in bytes: all resident memory, and the process's own part of
+	// it (without mapped files).
 	ResidentBytes  uint64 `json:"resident_bytes"`
 	AnonymousBytes uint64 `json:"anonymous_bytes"`
 }
 
-// usageSample is what had been used at one moment.
+// usageSample holds the usage counters at one moment.
 type usageSample struct {
 	processes []processSample
 	// self is the processor time of this process.
@@ -44,14 +44,13 @@ type processSample struct {
 	rss   uint64
 	anon  uint64
 	known bool
-	// mallocs is how many objects the process had allocated at asked; 0 when
-	// that is unknown.
+	// mallocs is how many objects the process had allocated at the time asked, or 0 if unknown.
 	mallocs uint64
 	asked   time.Time
 }
 
-// sampleUsage reads the usage of the processes and of this one. A process whose
-// usage cannot be read (elsewhere than on Linux, or gone) is left out.
+// sampleUsage reads the usage of the given processes and of this one. It omits a process whose
+// usage cannot be read, because it has exited or the system is not Linux.
 func sampleUsage(processes []Process) usageSample {
 	sample := usageSample{self: selfCPU()}
 	for _, p := range processes {
@@ -102,8 +101,8 @@ func parseStat(data []byte) (time.Duration, error) {
 	return time.Duration(ticks) * clockTick, err
 }
 
-// sumTicks sums up fields of /proc/PID/stat, both ends included, counted from 0 behind
-// the name of the program: that stands in parentheses and may hold anything.
+// sumTicks sums the fields first to last of /proc/PID/stat, inclusive. Fields are counted from 0
+// after the program name, which is in parentheses and may contain anything.
 func sumTicks(data []byte, first, last int) (sum uint64, err error) {
 	fields := bytes.Fields(data[bytes.LastIndexByte(data, ')')+1:])
 	if len(fields) <= last {
@@ -119,8 +118,7 @@ func sumTicks(data []byte, first, last int) (sum uint64, err error) {
 	return sum, nil
 }
 
-// readMemory returns what of a process is resident, and what of that is
-// anonymous, in bytes.
+// readMemory returns a process's resident memory and its anonymous part, in bytes.
 func readMemory(pid int) (resident, anonymous uint64, err error) {
 	data, err := os.ReadFile(procFile(pid, "status"))
 	if err != nil {

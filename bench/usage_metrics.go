@@ -10,11 +10,11 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// metricsTimeout is for one request for metrics.
+// metricsTimeout is the timeout of one metrics request.
 const metricsTimeout = 5 * time.Second
 
-// What servers tell about themselves. The names are those of all Prometheus
-// clients; only ours tell what of the memory is anonymous.
+// The metrics that servers report about themselves. The names are standard for Prometheus clients,
+// but only our servers report anonymous memory.
 const (
 	metricMallocs   = "go_memstats_mallocs_total"
 	metricCPU       = "process_cpu_seconds_total"
@@ -22,8 +22,8 @@ const (
 	metricAnonymous = "process_resident_memory_anon_bytes"
 )
 
-// sampleServers is sampleUsage with what the metrics of the processes tell. What
-// they do not tell is left out: it is not what a run is about.
+// sampleServers is sampleUsage plus the metrics of the processes. Missing metrics are skipped,
+// because they are not the point of a run.
 func sampleServers(ctx context.Context, processes []Process) usageSample {
 	sample := sampleUsage(processes)
 	var group sync.WaitGroup
@@ -36,7 +36,7 @@ func sampleServers(ctx context.Context, processes []Process) usageSample {
 	return sample
 }
 
-// ask adds what the metrics of a process tell.
+// ask adds the metrics of a process to the sample.
 func (s *processSample) ask(ctx context.Context, p Process) {
 	c := newConnection(p.MetricsAddr, metricsTimeout)
 	defer c.close()
@@ -73,10 +73,9 @@ func metricValue(text []byte, name string) (float64, bool) {
 	return 0, false
 }
 
-// allocsSince is how many objects all processes together allocated in the elapsed
-// time of a turn; 0 when one of them does not tell. Metrics are asked for a little
-// after the moments that the turn is about, and an answer takes its time under
-// load, so what was allocated between them is scaled.
+// allocsSince returns how many objects all processes together allocated during the elapsed time of
+// a turn, or 0 if one of them does not report it. The metrics are fetched slightly after the turn's
+// start and end, and slowly under load, so the difference is scaled to elapsed.
 func (s usageSample) allocsSince(before usageSample, elapsed time.Duration) uint64 {
 	var allocs float64
 	for i, now := range s.processes {

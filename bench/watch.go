@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// WatchOptions says how many watch how much.
+// WatchOptions sets the number of watchers and the rate of changes.
 type WatchOptions struct {
-	// Nodes of the cluster; the Watchers are spread over all.
+	// Nodes is the size of the control plane. The Watchers are spread over all nodes.
 	Nodes, Watchers int
-	// Puts is the load; its Rate is of changes per second.
+	// Puts is the load; its Rate is in changes per second.
 	Puts Load
 	// Turns is how often puts are measured without watchers and with them.
 	Turns int
-	// Documents of Bytes each are changed.
+	// Documents is the number of documents to change, and Bytes the size of each.
 	Documents, Bytes int
-	// Limit is how long after the last change a watcher may have to wait for it.
+	// Limit is how long a watcher may take to receive the last change.
 	Limit time.Duration
 }
 
-// DefaultWatchOptions takes three quarters of a minute.
+// DefaultWatchOptions returns options for a run of 45 seconds.
 func DefaultWatchOptions() WatchOptions {
 	return WatchOptions{
 		Nodes: 3, Watchers: 1000, Turns: 3, Documents: 1000, Bytes: 2 << 10, Limit: 30 * time.Second,
@@ -30,7 +30,7 @@ func DefaultWatchOptions() WatchOptions {
 	}
 }
 
-// SmokeWatchOptions takes seconds.
+// SmokeWatchOptions returns options for a run of a few seconds.
 func SmokeWatchOptions() WatchOptions {
 	o := DefaultWatchOptions()
 	o.Watchers, o.Turns, o.Documents = 30, 1, 100
@@ -50,16 +50,16 @@ func (o WatchOptions) Validate() error {
 		longEnough("limit", o.Limit), o.Puts.Validate(), err)
 }
 
-// What was promised of a thousand watchers and a thousand changes a second: the
-// delay in milliseconds, and what puts may lose, in percent.
+// The promises for a thousand watchers and a thousand changes per second: the delay in
+// milliseconds, and the loss of put throughput in percent.
 const (
 	watchDelayPromise = 100
 	watchLossPromise  = 20
 )
 
-// Run measures how late changes reach many watchers, and what those cost the puts.
-// It fails when a watcher gets a change twice, in another order than others, not at
-// all within the limit, or one that never was.
+// Run measures how long changes take to reach many watchers, and how much the watchers slow down
+// puts. It fails if a watcher gets a change twice, in a different order than the others, or not
+// within the limit, or if it gets a change that was never made.
 func (o WatchOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
 		Name:    fmt.Sprintf("watch, %s, %s, %g changes/s", countText(o.Nodes, "node"), countText(o.Watchers, "watcher"), o.Puts.Rate),
@@ -106,8 +106,8 @@ func (o WatchOptions) run(ctx context.Context, x *experiment) (err error) {
 	return nil
 }
 
-// changes is how many there are at most: each turn is measured twice, and one shows what
-// an event looks like.
+// changes returns the maximum number of changes. Each turn is measured twice, and one extra change
+// shows what an event looks like.
 func (o WatchOptions) changes() int {
 	return 2 + 2*o.Turns*(1+int(o.Puts.Rate*(o.Puts.Warmup+o.Puts.Duration).Seconds()))
 }
@@ -118,11 +118,12 @@ type watching struct {
 	options WatchOptions
 	addrs   []string
 	changes *watchChanges
-	// all are the delays of all turns; p99 those of each, in milliseconds.
+	// sent and acked hold the delays of all turns. p99 holds the 99th percentile of each turn, in
+	// milliseconds.
 	sent, acked Histogram
 	p99         []float64
-	// cut and lost count streams that were ended by the server, and those of them
-	// that could not go on where they were.
+	// cut counts the streams that the server closed, and lost those of them that could not be
+	// resumed.
 	cut, lost int
 	events    uint64
 }
@@ -149,7 +150,7 @@ func (w *watching) turn(ctx context.Context, r *recorder, turn int, watched bool
 
 // watch opens streams that get every change from now on.
 func (w *watching) watch(ctx context.Context, watchers int) (*watcherSet, error) {
-	// A node that is behind would show changes of the past.
+	// A node that is behind would deliver old changes.
 	if err := awaitApplied(ctx, w.addrs, w.changes.docs.path(0), w.host.opTimeout()); err != nil {
 		return nil, err
 	}
@@ -186,7 +187,7 @@ func (w *watching) collect(ctx context.Context, set *watcherSet) error {
 	return nil
 }
 
-// report makes figures of what the turns gave.
+// report computes figures from the turns.
 func (w *watching) report(alone, watched SubjectReport) {
 	w.run.Subjects = append(w.run.Subjects, alone, watched)
 	w.median(Figure{

@@ -10,34 +10,33 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// watchChanges are the changes that are watched. Each has a number (from 1), which
-// is the version of the package that it writes, so that every event tells which
-// change it is of.
+// watchChanges tracks the changes that are watched. Each has a number (from 1), which is also the
+// package version that it writes, so every event identifies its change.
 type watchChanges struct {
 	docs *bulk
-	// operation is what watching is called in errors.
+	// operation is the name of the watch in errors.
 	operation string
 	epoch     time.Time
 	// last is the number of the newest change.
 	last atomic.Int64
-	// Of each change, by number: which package, and when it was sent and
-	// acknowledged, since epoch.
+	// For each change, by number: its package, and when it was sent and acknowledged, relative to
+	// epoch.
 	doc         []int32
 	sent, acked []atomic.Int64
-	// order are the numbers in the order of the events. The first watcher that comes
-	// to a place sets it, all others must find the same.
+	// order holds the change numbers in the order of the events. The first watcher to reach a
+	// position sets it; all others must see the same number there.
 	order []atomic.Int32
-	// tail is how far from the end of an event's data the version stands; 0 until
-	// the first event was seen.
+	// tail is the offset of the version from the end of an event's data. It is 0 until the first
+	// event is seen.
 	tail atomic.Int64
-	// checked is up to where order has been checked; newest the newest number of
-	// each package by then.
+	// checked is the position up to which order has been checked. newest holds the latest change
+	// number of each package at that position.
 	checked int
 	newest  []int32
 }
 
-// newWatchChanges has place for most changes. Number 0 is none: the version that was
-// there at first is of no change.
+// newWatchChanges allocates room for most changes. Number 0 is unused, because the initial version
+// does not come from a change.
 func newWatchChanges(docs *bulk, operation string, most int) *watchChanges {
 	c := &watchChanges{
 		docs: docs, operation: operation, epoch: time.Now(),
@@ -50,7 +49,7 @@ func newWatchChanges(docs *bulk, operation string, most int) *watchChanges {
 // firstChange is the version of the first change: the one that fill stored is 1.
 const firstChange = 1
 
-// subject makes changes, with as many clients as said.
+// subject returns a subject that makes changes with the given number of clients.
 func (c *watchChanges) subject(name string, addrs []string, processes []Process, timeout time.Duration, clients int) *Subject {
 	return &Subject{
 		Name: name, Labels: map[string]string{"workload": "put"}, Processes: processes,
@@ -60,13 +59,13 @@ func (c *watchChanges) subject(name string, addrs []string, processes []Process,
 	}
 }
 
-// changer makes the changes of one client, to packages that no other changes.
+// changer makes the changes of one client, to packages that no other client changes.
 type changer struct {
 	changes         *watchChanges
 	random          *rand.Rand
 	client, clients int
 
-	// n is the number of the change that is being made, i that of its package.
+	// n is the number of the current change, and i the number of its package.
 	n    int64
 	i    int
 	body []byte
@@ -76,7 +75,7 @@ func (c *watchChanges) changer(client, clients int) changer {
 	return changer{changes: c, random: newRand(client), client: client, clients: clients}
 }
 
-// next chooses a package and makes its next version, which is sent now.
+// next picks a package and builds its next version, which is about to be sent.
 func (c *changer) next(now time.Time) error {
 	all := c.changes
 	c.n = all.last.Add(1)
@@ -92,7 +91,7 @@ func (c *changer) next(now time.Time) error {
 	return nil
 }
 
-// acknowledged takes note that the change was made.
+// acknowledged records that the change was acknowledged.
 func (c *changer) acknowledged() {
 	all := c.changes
 	all.docs.docs[c.i].acked.Store(uint32(c.n + firstChange))
@@ -134,8 +133,8 @@ func (s *changeSession) Do(ctx context.Context, began time.Time) error {
 // Close implements Session.
 func (s *changeSession) Close() { s.close() }
 
-// place takes note that change number n came at a place in the order of events
-// (from 1). It fails when another one came there before, or when there is none such.
+// place records that change number n arrived at position at in the event order (from 1). It fails
+// if another change already has that position, or if there is no such change.
 func (c *watchChanges) place(at, n int64) error {
 	if n < 1 || n > c.last.Load() {
 		return wrongf(c.operation, "event %d is of change %d, there are %d", at, n, c.last.Load())
@@ -155,7 +154,7 @@ func (c *watchChanges) checkOrder() error {
 	for at := c.checked + 1; at <= int(c.last.Load()); at++ {
 		n := c.order[at].Load()
 		if n == 0 {
-			// Nobody watched then.
+			// No watcher was running then.
 			continue
 		}
 		doc := c.doc[n]

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// followHTTP reads streams of control planes, spread over addrs.
+// followHTTP reads watch streams of a control plane, spread over addrs.
 func followHTTP(addrs []string) follower {
 	return func(ctx context.Context, w *watcher) error {
 		addr := addrs[w.number%len(addrs)]
@@ -49,7 +49,7 @@ func (w *watcher) stream(ctx context.Context, addr string) error {
 	return errors.Join(result, err)
 }
 
-// drain reads what there is to read. It is done when the stream has ended.
+// drain reads all available data. done reports that the stream has ended.
 func (w *watcher) drain(fd int) (done bool, err error) {
 	scratch := <-w.set.free
 	defer func() { w.set.free <- scratch }()
@@ -74,7 +74,7 @@ func (w *watcher) drain(fd int) (done bool, err error) {
 			w.begun.Store(true)
 		}
 		if n < len(scratch.buffer) {
-			// That was all; the poller tells of what comes next.
+			// No more data; the poller signals when more arrives.
 			return false, nil
 		}
 	}

@@ -10,21 +10,20 @@ import (
 	"time"
 )
 
-// watcherSet is streams that are open at the same time. Each has a goroutine, which
-// waits without memory of its own: a buffer is only held while there is something to
-// read.
+// watcherSet is a set of streams that are open at the same time. Each has a goroutine, which holds
+// a buffer only while there is data to read.
 type watcherSet struct {
 	changes *watchChanges
 	cancel  context.CancelCauseFunc
 	group   sync.WaitGroup
-	// base is the place before the first event that the streams show.
+	// base is the position just before the streams' first event.
 	base      int64
 	watchers  []*watcher
 	scratches []*watchScratch
-	// free are the scratches that no reader holds.
+	// free holds the scratch buffers that are not in use.
 	free chan *watchScratch
-	// cut and lost count streams that the server ended, and those of them that could
-	// not be resumed.
+	// cut counts the streams that the server closed, and lost those of them that could not be
+	// resumed.
 	cut, lost atomic.Int64
 }
 
@@ -34,12 +33,12 @@ type follower func(ctx context.Context, w *watcher) error
 // watcher is one stream.
 type watcher struct {
 	set *watcherSet
-	// number tells it apart, from 0.
+	// number identifies the watcher, from 0.
 	number int
 	follow follower
 	reader watchStreamReader
-	// begun is set when the server has answered, at is the place of the newest
-	// event; gone is set when there will be no more, and then err says why.
+	// begun is set once the server has responded. at is the position of the latest event. gone is
+	// set when no more events will come, and err then gives the reason.
 	begun atomic.Bool
 	at    atomic.Int64
 	gone  atomic.Bool
@@ -48,11 +47,11 @@ type watcher struct {
 
 const (
 	watchBuffer = 256 << 10
-	// strictEvery is how many watchers there are for one that compares every byte.
+	// strictEvery means that one in this many watchers compares every byte.
 	strictEvery = 100
 )
 
-// openWatchers opens streams and waits until the server has answered all.
+// openWatchers opens streams and waits until the server has responded to all of them.
 func openWatchers(ctx context.Context, changes *watchChanges, count int, limit time.Duration, follow follower) (*watcherSet, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	s := &watcherSet{changes: changes, cancel: cancel, base: changes.last.Load(), free: make(chan *watchScratch, runtime.GOMAXPROCS(0))}
@@ -74,11 +73,10 @@ func openWatchers(ctx context.Context, changes *watchChanges, count int, limit t
 	return s, nil
 }
 
-// errWatchersClosed ends streams that are no longer wanted.
+// errWatchersClosed stops streams that are no longer needed.
 var errWatchersClosed = errors.New("the watchers were closed")
 
-// close ends the streams, and returns what went wrong with them. It may be called
-// more than once.
+// close stops the streams and returns their errors. It may be called more than once.
 func (s *watcherSet) close() error {
 	s.cancel(errWatchersClosed)
 	s.group.Wait()
@@ -104,14 +102,13 @@ func (s *watcherSet) finish(ctx context.Context, limit time.Duration) (sent, ack
 	return sent, acked, s.changes.checkOrder()
 }
 
-// await waits until every watcher has every change, but those whose changes were
-// lost.
+// await waits until every watcher has every change, except watchers that lost changes.
 func (s *watcherSet) await(ctx context.Context, limit time.Duration) error {
 	last := s.changes.last.Load()
 	return s.until(ctx, limit, "have every change", func(w *watcher) bool { return w.at.Load() >= last })
 }
 
-// until waits until all watchers are in a state, or gone for a reason that is no error.
+// until waits until every watcher satisfies is, or has stopped without an error.
 func (s *watcherSet) until(ctx context.Context, limit time.Duration, what string, is func(*watcher) bool) error {
 	until, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -139,7 +136,7 @@ func (s *watcherSet) until(ctx context.Context, limit time.Duration, what string
 	}
 }
 
-// run watches until ctx ends, and resumes a stream that the server ends.
+// run watches until ctx is done, and resumes the stream if the server closes it.
 func (w *watcher) run(ctx context.Context) {
 	defer w.gone.Store(true)
 	for {

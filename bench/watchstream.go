@@ -10,8 +10,8 @@ import (
 
 const watchPath = "/api/v1/watch"
 
-// watchRequest asks for the changes of packages, from now on or, with an id, from
-// the change after it.
+// watchRequest returns a request for package changes from now on or, if since is set, after that
+// id.
 func watchRequest(addr, since string) string {
 	uri := watchPath + "?kind=package"
 	if since != "" {
@@ -21,30 +21,31 @@ func watchRequest(addr, since string) string {
 }
 
 var (
-	// errStreamCut is a stream that the server has ended, and that may be resumed.
+	// errStreamCut means that the server closed the stream and that it can be resumed.
 	errStreamCut = errors.New("the stream has ended")
-	// errChangesLost is one that cannot be: the server does not keep the changes.
+	// errChangesLost means that the stream cannot be resumed, because the server no longer has the
+	// changes.
 	errChangesLost = errors.New("changes were lost")
 )
 
-// watchStreamReader reads a stream of events as cheaply as can be: it looks for the ends
-// of lines, and at the few bytes that tell which change an event is of.
+// watchStreamReader reads an event stream as cheaply as possible. It scans only for line ends and
+// for the few bytes that identify an event's change.
 type watchStreamReader struct {
 	changes *watchChanges
 	// strict readers compare every byte of the documents.
 	strict bool
 
-	// header is set while the header of the answer is read, first until the server
-	// has said that the stream has begun.
+	// header is set while the response header is being read. begun is set once the server has
+	// announced the start of the stream.
 	header, begun bool
-	// place of the newest event, as watchChanges.order counts, and that of the
-	// newest id, from which the stream can be resumed.
+	// place is the position of the latest event in watchChanges.order. idPlace is the position of
+	// the latest id, from which the stream can be resumed.
 	place, idPlace int64
 	id             []byte
-	// newID is that of the event that is being read; kind its name.
+	// newID is the id of the event being read, and kind is its name.
 	newID []byte
 	kind  eventKind
-	// rest is the beginning of a line whose end has not come.
+	// rest is the start of an incomplete line.
 	rest []byte
 }
 
@@ -63,7 +64,7 @@ func (r *watchStreamReader) resume() {
 	r.place = r.idPlace
 }
 
-// read takes the next bytes of the stream. seen is called for every change.
+// read processes the next bytes of the stream. It calls seen for every change.
 func (r *watchStreamReader) read(data []byte, seen func(n int64)) error {
 	for {
 		end := bytes.IndexByte(data, '\n')
@@ -123,7 +124,7 @@ func (r *watchStreamReader) line(line []byte, seen func(n int64)) error {
 	return nil
 }
 
-// headerLine reads a line of the header: the first tells the status.
+// headerLine reads a line of the header. The first line has the status.
 func (r *watchStreamReader) headerLine(line []byte) error {
 	line = bytes.TrimSuffix(line, []byte("\r"))
 	if status, ok := bytes.CutPrefix(line, []byte("HTTP/1.1 ")); ok {
@@ -147,7 +148,7 @@ func (r *watchStreamReader) data(line []byte, seen func(n int64)) error {
 	case eventEnd:
 		return errStreamCut
 	case eventError:
-		// The client has fallen behind; what is kept by now it may still get.
+		// The client fell behind, but may still get the changes that the server has retained.
 		return fmt.Errorf("%w: %s", errStreamCut, excerpt(line))
 	case eventChange:
 	default:
@@ -179,15 +180,15 @@ func (r *watchStreamReader) data(line []byte, seen func(n int64)) error {
 	return nil
 }
 
-// next takes note that the next event of the stream shows a version, and returns the
-// number of its change.
+// next records that the stream's next event has the given version, and returns the number of its
+// change.
 func (r *watchStreamReader) next(version int64) (n int64, err error) {
 	r.place++
 	n = version - firstChange
 	return n, r.changes.place(r.place, n)
 }
 
-// digits reads the version that stands at a place.
+// digits parses the version at an offset.
 func digits(line []byte, at int) (n int64, ok bool) {
 	if at < 0 || at+sequenceWidth > len(line) {
 		return 0, false
@@ -201,8 +202,8 @@ func digits(line []byte, at int) (n int64, ok bool) {
 	return n, true
 }
 
-// compare looks at the whole document of an event. The line ends with it and the
-// brace of the event.
+// compare checks the whole document of an event. The line ends with the document and the event's
+// closing brace.
 func (r *watchStreamReader) compare(line []byte, n int64) error {
 	docs, i := r.changes.docs, int(r.changes.doc[n])
 	_, document, found := bytes.Cut(bytes.TrimSuffix(line, []byte("}")), []byte(`"document":`))
@@ -219,17 +220,17 @@ func (r *watchStreamReader) compare(line []byte, n int64) error {
 	return nil
 }
 
-// watchScratch is what a reader uses while it reads, and where it counts. There
-// are few, so that they stay in the caches of the processors.
+// watchScratch holds a reader's buffer and counters. There are only a few, so that they stay in the
+// processor caches.
 type watchScratch struct {
 	buffer      []byte
 	sent, acked Histogram
 }
 
-// seen counts a change that came at a time, since the epoch.
+// seen counts a change that arrived at now, relative to the epoch.
 func (s *watchScratch) seen(c *watchChanges, n int64, now time.Duration) {
 	s.sent.Record(now - time.Duration(c.sent[n].Load()))
-	// What has not been acknowledged yet cannot be late.
+	// A change that has not been acknowledged yet cannot be late.
 	late := time.Duration(0)
 	if acked := c.acked[n].Load(); acked > 0 {
 		late = now - time.Duration(acked)

@@ -14,8 +14,7 @@ import (
 // Consistencies are the values of ?consistency=, strongest first.
 var Consistencies = []string{"linearizable", "lease", "stale"}
 
-// consistencyQuery is what is appended to a path. The default is sent as clients
-// send it: not at all.
+// consistencyQuery returns the query to append to a path. Like real clients, it omits the default.
 func consistencyQuery(consistency string) (string, error) {
 	switch {
 	case consistency == "" || consistency == Consistencies[0]:
@@ -28,9 +27,9 @@ func consistencyQuery(consistency string) (string, error) {
 
 // operation is what one client of an HTTP workload repeats.
 type operation interface {
-	// next makes the request.
+	// next builds the request.
 	next(req *fasthttp.Request)
-	// check judges the answer.
+	// check verifies the response.
 	check(resp *fasthttp.Response) error
 }
 
@@ -42,12 +41,12 @@ type Workload struct {
 
 	open   func(client int) operation
 	verify func(ctx context.Context) error
-	// answers are all that can be asked and what is answered; nil when that
-	// changes, as it does with writes.
+	// answers returns all possible requests with their responses. It is nil if the responses
+	// change, as they do with writes.
 	answers func() []answer
 }
 
-// Subject makes the workload a subject: its clients are spread over addrs.
+// Subject turns the workload into a subject. Its clients are spread over addrs.
 func (w *Workload) Subject(name string, addrs []string, timeout time.Duration, processes []Process) *Subject {
 	labels := map[string]string{"workload": w.Name}
 	if w.Consistency != "" {
@@ -81,5 +80,5 @@ func (s *httpSession) Do(ctx context.Context, began time.Time) error {
 
 func (s *httpSession) Close() { s.close() }
 
-// newRand gives each client its own numbers, the same in every turn.
+// newRand gives each client its own random sequence, which is the same in every turn.
 func newRand(client int) *rand.Rand { return rand.New(rand.NewPCG(uint64(client), 0x6f707263)) }

@@ -16,22 +16,22 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// List says which pages are read.
+// List selects the pages to read.
 type List struct {
 	// Limit is how many packages a page holds.
 	Limit int
-	// Tag, when not empty, is that of the packages that are listed.
+	// Tag, if not empty, filters the listed packages.
 	Tag string
 	// Consistency is one of Consistencies.
 	Consistency string
 }
 
-// maxPages bounds the memory for pages: a run over more of them reads so many,
-// chosen at random over the whole list.
+// maxPages limits the memory for pages. If the list has more, a run reads a random sample of this
+// many.
 const maxPages = 128
 
-// NewList reads pages, each anywhere in the list. Nobody writes, so every answer
-// must be the same as when the workload was made, which reads the whole list once.
+// NewList returns a read-only workload that reads random pages of the list. It first reads the
+// whole list once, and every later response must match.
 func NewList(ctx context.Context, docs *Documents, l List) (*Workload, error) {
 	query, err := consistencyQuery(l.Consistency)
 	if err != nil {
@@ -63,11 +63,12 @@ func NewList(ctx context.Context, docs *Documents, l List) (*Workload, error) {
 	}, nil
 }
 
-// pages are those of a list.
+// pages holds the pages of a list.
 type pages struct {
 	list   List
 	random *rand.Rand
-	// kept are full pages; full counts them all, packages what is in all pages.
+	// kept is a sample of the full pages. full counts all full pages, and packages counts the
+	// packages in all pages.
 	kept     []answer
 	full     int
 	packages int
@@ -96,7 +97,7 @@ func (p *pages) read(ctx context.Context, c *connection, uri string) error {
 	return nil
 }
 
-// keep keeps a page, or not, so that all have the same chance to be kept.
+// keep samples a page, so that every page has the same chance of being kept.
 func (p *pages) keep(page answer) {
 	p.full++
 	if len(p.kept) < maxPages {
@@ -106,7 +107,7 @@ func (p *pages) keep(page answer) {
 	}
 }
 
-// nextPage is where an answer says that the list goes on, or "".
+// nextPage returns the link to the next page from a response, or "".
 func nextPage(uri string, resp *fasthttp.Response) (string, error) {
 	link := string(resp.Header.Peek(fasthttp.HeaderLink))
 	if link == "" {
@@ -140,8 +141,8 @@ func (o *listOperation) check(resp *fasthttp.Response) error {
 	return nil
 }
 
-// checkPage checks that body is a page of l, with packages in the order of their
-// names that all come after last. It returns how many there are and the last.
+// checkPage checks that body is a page of l, with packages that are sorted by name and come after
+// last. It returns their number and the last name.
 func checkPage(uri string, body []byte, l List, last string) (count int, _ string, err error) {
 	var page []json.RawMessage
 	if err := json.Unmarshal(body, &page); err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// NewGet reads one document at a time, chosen at random. Nobody writes, so every
-// answer must be the bytes that were there when the set was settled.
+// NewGet returns a read-only workload that reads one random document at a time. Every response must
+// match the bytes from when the set was settled.
 func NewGet(docs *Documents, consistency string) (*Workload, error) {
 	query, err := consistencyQuery(consistency)
 	if err != nil {
@@ -23,7 +23,7 @@ func NewGet(docs *Documents, consistency string) (*Workload, error) {
 	}, nil
 }
 
-// answers are the documents as GET answers them.
+// answers returns the GET responses of the documents.
 func (s *Documents) answers(query string) []answer {
 	answers := make([]answer, len(s.docs))
 	for i, d := range s.docs {

@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// NewPut replaces one document at a time with its next version. Every client has
-// documents of its own, so that the order of the versions is known.
+// NewPut returns a workload that replaces one document at a time with its next version. Each client
+// has its own documents, so that the order of the versions is known.
 func NewPut(docs *Documents, clients int) (*Workload, error) {
 	return newWriting(docs, clients, "put", "", 100)
 }
@@ -38,7 +38,7 @@ func checkWriters(docs []*document, clients int) error {
 	return nil
 }
 
-// ownDocuments are those that one of several clients writes, and no other.
+// ownDocuments returns the documents that only the given client writes.
 func ownDocuments(docs []*document, client, clients int) []*document {
 	var own []*document
 	for i := client; i < len(docs); i += clients {
@@ -146,7 +146,7 @@ type readOperation struct {
 	stale bool
 	doc   *document
 	uri   []byte
-	// acked is what was acknowledged when the read began.
+	// acked is the latest acknowledged version when the read began.
 	acked uint64
 }
 
