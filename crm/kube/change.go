@@ -6,16 +6,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// manager is the name under which fields are owned, and changes made.
+// manager is the field manager name under which changes are made.
 const manager = "oprc-pm"
 
-// Change makes a unit run these functions instead, in place: its data grid stays,
-// and each function's pods are replaced as soon as their successors are ready.
-// Number, order and keys of the functions stay, and the addresses of modules: what
-// the data grid is told about them would have to change.
+// Change replaces a unit's functions in place. The data grid keeps running, and each function's
+// pods are replaced as soon as their successors are ready. The number, order and keys of the
+// functions and the addresses of modules must stay the same, because they are part of the data
+// grid's configuration.
 //
-// A data grid that is on its way up or being replaced has to be waited for: an
-// ErrNotYet.
+// If the data grid is starting or being replaced, Change returns ErrNotYet.
 func (n *Namespace) Change(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -23,10 +22,10 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 	}
 	wanted := asWritten(functions)
 	if !sameGrid(u.runtime.Spec.Functions, wanted) {
-		return invalid("functions cannot be added, removed, renamed or put in another order in place, nor modules moved")
+		return invalid("an in-place change cannot add, remove, rename or reorder functions, or move modules")
 	}
-	// The CRM writes its Deployments again at each change of the resource, and the
-	// data grid's differently each time. So that comes first.
+	// The CRM rewrites its Deployments on every change of the resource, and the data grid's
+	// Deployment differs each time. So hold the data grid first.
 	if err := n.hold(ctx, u); err != nil {
 		return err
 	}

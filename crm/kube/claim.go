@@ -21,10 +21,10 @@ var claims = resource{Version: "v1", Resource: "persistentvolumeclaims"}
 
 const (
 	defaultSize model.Quantity = "10Gi"
-	// deploymentAnnotation on a claim has the key of its deployment, for people.
+	// deploymentAnnotation on a claim holds the key of its deployment, for information only.
 	deploymentAnnotation = "oprc-pm/deployment"
-	// onePod is the access mode with which Kubernetes starts a data grid only after the one before
-	// it has ended. A data grid that finds its files locked never tries again.
+	// onePod is the access mode with which Kubernetes starts a data grid only after the previous
+	// one has stopped. A data grid that finds its files locked never retries.
 	onePod = "ReadWriteOncePod"
 )
 
@@ -47,8 +47,8 @@ func (c *claim) bound() bool { return c.Spec.VolumeName != "" }
 
 func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 
-// CheckVolume finds out whether a unit can get its volume, and changes nothing. since is when
-// its claim was made, if that is bound already. Errors: ErrNoVolume, ErrForbidden.
+// CheckVolume checks whether a unit can get its volume, without changing anything. If the claim is
+// already bound, since is its creation time. Errors: ErrNoVolume, ErrForbidden.
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (since time.Time, err error) {
 	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
 	if err == nil && c.bound() && !c.Metadata.deleting() {
@@ -60,7 +60,7 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit)
 	if !errors.Is(err, ErrNotFound) {
 		return since, err
 	}
-	// A dry run shows the default storage class, without a right outside the namespace.
+	// A dry run reveals the default storage class and needs no permission outside the namespace.
 	c, err = n.createClaim(ctx, unit, metav1.DryRunAll)
 	switch {
 	case errors.Is(err, ErrInvalid):
@@ -71,12 +71,13 @@ func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit)
 	return since, err
 }
 
-// checkRelease refuses a cluster whose ClassRuntimes lack zenoh_mode. The field came with the
-// release that writes to disk, and Kubernetes drops it silently. Every account may read the schema.
+// checkRelease rejects a cluster whose ClassRuntimes lack zenoh_mode. The field was added in the
+// release that writes to disk; with an older CRD, Kubernetes drops it silently. Every account may
+// read the schema.
 func (n *Namespace) checkRelease(ctx context.Context) error {
 	body, err := n.raw.Get().AbsPath("/openapi/v3/apis", classRuntimes.Group, classRuntimes.Version).Timeout(callTimeout).Stream(ctx)
 	if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
-		return nil // a proxy hides it; VerifyGrid asks the data grid itself
+		return nil // a proxy hides the schema; VerifyGrid checks the data grid itself
 	}
 	if err != nil {
 		return n.failed("get", classRuntimes, err)
@@ -91,7 +92,7 @@ func (n *Namespace) checkRelease(ctx context.Context) error {
 
 const diskRelease = "the release of 27 March 2026"
 
-// EnsureClaim makes the claim of a unit, or lets it grow. It never deletes a bound claim.
+// EnsureClaim creates or expands the claim of a unit. It never deletes a bound claim.
 func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit) error {
 	name, want := unit.Volume.Claim, cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	c, err := get[claim](ctx, n, claims, name)
@@ -111,12 +112,12 @@ func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit)
 	case len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != onePod:
 		return invalid("claim %s must have the access mode %s", name, onePod)
 	case !c.bound() && (otherClass || growth != 0 || c.madeForAnother(want)):
-		// The version in the precondition spares a claim that was bound since.
+		// The version in the precondition protects a claim that has been bound in the meantime.
 		only := &metav1.Preconditions{ResourceVersion: &c.Metadata.ResourceVersion}
 		if err := n.of(claims).Delete(ctx, name, metav1.DeleteOptions{Preconditions: only}); err != nil {
 			return n.failed("delete", claims, err)
 		}
-		return notYet("claim %s was never bound and is made anew", name)
+		return notYet("claim %s was never bound and is being recreated", name)
 	case otherClass:
 		return invalid("claim %s has storage class %q, and Kubernetes cannot change that", name, c.class())
 	case growth > 0:
@@ -126,21 +127,21 @@ func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit)
 	return n.failed("patch", claims, err)
 }
 
-// requestAnnotation on a claim says which of its values are defaults.
+// requestAnnotation on a claim records which of its values are defaults.
 const requestAnnotation = "oprc-pm/request"
 
 func requestText(want *model.VolumeSpec) string {
 	return fmt.Sprintf("size %s, storage class %s", *cmp.Or(want.Size, new(defaultSize)), *cmp.Or(want.StorageClass, new("(default)")))
 }
 
-// madeForAnother tells that the claim was made here for another request. A claim that somebody
-// made by hand, from a snapshot for instance, has no annotation.
+// madeForAnother reports whether this package created the claim for a different request. A claim
+// that was created by hand, for example from a snapshot, has no annotation.
 func (c *claim) madeForAnother(want *model.VolumeSpec) bool {
 	made, ours := c.Metadata.Annotations[requestAnnotation]
 	return ours && made != requestText(want)
 }
 
-// compareSizes takes a size that cannot be read for equal.
+// compareSizes treats a size that cannot be parsed as equal.
 func compareSizes(a, b model.Quantity) int {
 	x, errA := model.ParseQuantity(a)
 	y, errB := model.ParseQuantity(b)
@@ -150,7 +151,8 @@ func compareSizes(a, b model.Quantity) int {
 	return cmp.Compare(x, y)
 }
 
-// createClaim makes a claim without an owner, so that Kubernetes keeps it when the unit is deleted.
+// createClaim creates a claim without an owner, so that Kubernetes keeps it when the unit is
+// deleted.
 func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit, dryRun ...string) (c claim, err error) {
 	want := cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	spec := map[string]any{
@@ -169,7 +171,7 @@ func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit,
 		},
 	}}, metav1.CreateOptions{FieldManager: manager, DryRun: dryRun})
 	if apierrors.IsAlreadyExists(err) {
-		return c, notYet("claim %s is just being made", unit.Volume.Claim)
+		return c, notYet("claim %s is being created", unit.Volume.Claim)
 	}
 	if err != nil {
 		return c, n.failed("create", claims, err)
@@ -178,20 +180,20 @@ func (n *Namespace) createClaim(ctx context.Context, unit *model.DeploymentUnit,
 	return c, err
 }
 
-// liveClaim reads a claim before a data grid on it is ended. Kubernetes keeps a deleted claim only
-// while a pod uses it, so the end of that pod would destroy the objects.
+// liveClaim reads a claim before its data grid is stopped. Kubernetes keeps a deleted claim only
+// while a pod uses it, so stopping that pod would destroy the objects.
 func (n *Namespace) liveClaim(ctx context.Context, name string) (claim, error) {
 	c, err := get[claim](ctx, n, claims, name)
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return c, invalid("claim %s was deleted: restore it, or delete and apply the deployment for an empty one", name)
+		return c, invalid("claim %s was deleted: restore it, or delete and reapply the deployment to get an empty claim", name)
 	case err == nil && c.Metadata.deleting():
-		return c, invalid("claim %s is being deleted, and goes when its data grid ends: save the objects with oprc-pm objects copy", name)
+		return c, invalid("claim %s is being deleted and will be lost when its data grid stops: save the objects with oprc-pm objects copy", name)
 	}
 	return c, err
 }
 
-// RequireClaim refuses a claim that was deleted.
+// RequireClaim returns an error if the claim was deleted.
 func (n *Namespace) RequireClaim(ctx context.Context, name string) error {
 	_, err := n.liveClaim(ctx, name)
 	return err

@@ -7,10 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// carries tells whether a Deployment says what a function says. The CRM is not the
-// only one that writes there: an autoscaler sets replicas, others add variables.
-// So a difference that may be theirs counts only until the CRM says that it has
-// carried out the resource as it is.
+// carries reports whether a Deployment matches a function's spec. The CRM is not the only writer:
+// an autoscaler sets replicas, and other tools add variables. So a difference that they may have
+// caused counts only until the CRM reports that it has applied the current resource.
 func (u *unit) carries(d *deployment, f model.FunctionDeploymentSpec) bool {
 	c := d.Spec.Template.Spec.function()
 	if !c.runs(f) || len(c.Ports) == 0 || c.Ports[0].ContainerPort != port(f) {
@@ -28,8 +27,8 @@ func (u *unit) carries(d *deployment, f model.FunctionDeploymentSpec) bool {
 		!c.hasOthers(f.Config) && (d.Spec.Template.Metadata.Annotations["oaas.io/http2"] == "true") == f.ProvisionConfig.NeedHTTP2
 }
 
-// runs tells whether a container, of a Deployment or a pod, has at least what a
-// function says.
+// runs reports whether a container, of a Deployment or a pod, has at least the settings of a
+// function.
 func (c *container) runs(f model.FunctionDeploymentSpec) bool {
 	if f.ProvisionConfig == nil || f.ProvisionConfig.ContainerImage == nil || c.Image != *f.ProvisionConfig.ContainerImage {
 		return false
@@ -43,8 +42,8 @@ func (c *container) runs(f model.FunctionDeploymentSpec) bool {
 	return covers(c.Resources.Requests, requests) && covers(c.Resources.Limits, limits)
 }
 
-// hasOthers tells whether a container has variables that are neither in a
-// function's configuration nor of those that the CRM adds.
+// hasOthers reports whether a container has variables that come neither from the function's
+// configuration nor from the CRM.
 func (c *container) hasOthers(config map[string]string) bool {
 	for _, v := range c.Env {
 		if _, own := config[v.Name]; own || strings.HasPrefix(v.Name, "ODGM_") || strings.HasPrefix(v.Name, "OPRC_") || strings.HasPrefix(v.Name, "OTEL_") {
@@ -69,7 +68,7 @@ func amounts(p *model.ProvisionConfig) (requests, limits map[string]model.Quanti
 	return pick(p.CPURequest, p.MemoryRequest), pick(p.CPULimit, p.MemoryLimit)
 }
 
-// covers compares amounts, not texts: Kubernetes writes 0.5 as 500m.
+// covers compares amounts, not strings, because Kubernetes writes 0.5 as 500m.
 func covers(is map[string]string, wanted map[string]model.Quantity) bool {
 	for name := range maps.Keys(wanted) {
 		a, errA := model.ParseQuantity(model.Quantity(is[name]))
@@ -81,8 +80,8 @@ func covers(is map[string]string, wanted map[string]model.Quantity) bool {
 	return true
 }
 
-// wanting returns the pods that have what a function says. What is wrong with the
-// others is no longer of interest.
+// wanting returns the pods that match a function's spec. Problems of the other pods no longer
+// matter.
 func wanting(pods []pod, f model.FunctionDeploymentSpec) []pod {
 	var some []pod
 	for i := range pods {

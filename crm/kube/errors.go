@@ -18,18 +18,16 @@ import (
 var (
 	// ErrNotFound: there is no such unit.
 	ErrNotFound = errors.New("not found")
-	// ErrForbidden: the credentials are refused, or lack a right.
+	// ErrForbidden: the credentials are rejected or lack a permission.
 	ErrForbidden = errors.New("forbidden")
-	// ErrNotYet: the unit is on its way to where this can be done. Try again in a
-	// second.
+	// ErrNotYet: the unit is not ready for this operation yet. Retry in a second.
 	ErrNotYet = errors.New("not yet")
-	// ErrConflict: somebody else changed the same at the same time, or holds a
-	// field. Try again.
+	// ErrConflict: another client changed the object concurrently or owns a field. Retry.
 	ErrConflict = errors.New("conflict")
-	// ErrTemporary: no answer, or one that says "later". What was asked for may
-	// have been done. Try again.
+	// ErrTemporary: there was no response, or one that asks to retry later. The request may have
+	// taken effect. Retry.
 	ErrTemporary = errors.New("temporary")
-	// ErrInvalid: what was asked for is refused and will be refused again.
+	// ErrInvalid: the request was rejected and will be rejected again.
 	ErrInvalid = errors.New("invalid")
 	// ErrNoVolume: the cluster cannot keep objects on a volume.
 	ErrNoVolume = errors.New("no volume")
@@ -39,7 +37,7 @@ var (
 type Error struct {
 	// Kind is one of the errors above.
 	Kind error
-	// Reason is for people, and the same for the same failure.
+	// Reason is for people, and is stable for the same failure.
 	Reason string
 	// Err is the cause, for the log; may be nil.
 	Err error
@@ -67,11 +65,11 @@ func noVolume(format string, args ...any) error {
 	return &Error{Kind: ErrNoVolume, Reason: fmt.Sprintf(format, args...)}
 }
 
-// LacksRight tells that Kubernetes accepts the credentials, and their Role lacks a right.
+// LacksRight reports whether Kubernetes accepted the credentials but their Role lacks a permission.
 func LacksRight(err error) bool { return errors.Is(err, ErrForbidden) && apierrors.IsForbidden(err) }
 
-// failed says what the error of a request means. verb and resource are those of
-// the request, as roles name them.
+// failed classifies the error of a request. verb and resource describe the request, as roles name
+// them.
 func (n *Namespace) failed(verb string, resource resource, err error) error {
 	if err == nil {
 		return nil
@@ -99,30 +97,30 @@ func (n *Namespace) failed(verb string, resource resource, err error) error {
 	return e
 }
 
-// unknownKind tells whether a "not found" is not about one object: the server does
-// not know its kind. What says so may not even be the API.
+// unknownKind reports whether a "not found" means that the server does not know the kind, rather
+// than one object. Such a response may not even come from the API server.
 func unknownKind(status metav1.Status) bool {
 	return status.Message == "the server could not find the requested resource" || status.Details != nil &&
 		slices.ContainsFunc(status.Details.Causes, func(c metav1.StatusCause) bool { return c.Type == metav1.CauseTypeUnexpectedServerResponse })
 }
 
-// silence words an error of the connection without addresses, ports and times.
+// silence describes a connection error without addresses, ports and times.
 func silence(err error) string {
 	var op *net.OpError
 	var timeout net.Error
 	var certificate *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, context.Canceled):
-		return "was not waited for"
+		return "call was canceled"
 	case errors.As(err, &op) && op.Op == "dial":
 		return "cannot be reached"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return "gives no answer in time"
+		return "did not respond in time"
 	case errors.As(err, &certificate):
 		return "shows a certificate that is not trusted"
 	}
-	return "cannot be spoken to"
+	return "connection failed"
 }
 
-// oneLine makes text of others fit for a message.
+// oneLine reduces external text to one line for a message.
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -17,13 +17,14 @@ var (
 	configMaps = resource{Version: "v1", Resource: "configmaps"}
 )
 
-// Files are the named texts of a Secret or, where they are Public, of a ConfigMap.
+// Files are the entries of a Secret or, if Public is set, of a ConfigMap.
 type Files struct {
 	Name   string
 	Public bool
 	Data   map[string]string
 
-	// saved is what Kubernetes had, and version when; "": nothing.
+	// saved is the content last seen in Kubernetes, and version is its resource version. version is
+	// "" if the object does not exist.
 	saved   map[string]string
 	version string
 }
@@ -35,7 +36,7 @@ func (f *Files) resource() (resource, string) {
 	return secrets, "Secret"
 }
 
-// LoadFiles reads them. Where there are none, Data is empty.
+// LoadFiles reads the files. If they do not exist, Data is empty.
 func (n *Namespace) LoadFiles(ctx context.Context, f *Files) error {
 	kind, _ := f.resource()
 	f.Data, f.saved, f.version = map[string]string{}, nil, ""
@@ -53,7 +54,7 @@ func (n *Namespace) LoadFiles(ctx context.Context, f *Files) error {
 		if !f.Public {
 			plain, err := base64.StdEncoding.DecodeString(text)
 			if err != nil {
-				return invalid("Secret %s has a %s that is no base64", f.Name, name)
+				return invalid("Secret %s has a %s that is not valid base64", f.Name, name)
 			}
 			text = string(plain)
 		}
@@ -63,8 +64,8 @@ func (n *Namespace) LoadFiles(ctx context.Context, f *Files) error {
 	return nil
 }
 
-// SaveFiles writes them if they changed, and tells whether they did. What somebody else
-// changed since they were read is ErrConflict.
+// SaveFiles writes the files if they changed, and reports whether they did. It returns ErrConflict
+// if another client changed them since they were read.
 func (n *Namespace) SaveFiles(ctx context.Context, f *Files) (changed bool, err error) {
 	if f.version != "" && maps.Equal(f.Data, f.saved) {
 		return false, nil
@@ -83,7 +84,7 @@ func (n *Namespace) SaveFiles(ctx context.Context, f *Files) (changed bool, err 
 	if f.version == "" {
 		_, err = n.of(resource).Create(ctx, object, metav1.CreateOptions{FieldManager: manager})
 		if apierrors.IsAlreadyExists(err) {
-			return false, &Error{Kind: ErrConflict, Reason: "somebody else just made " + kind + " " + f.Name, Err: err}
+			return false, &Error{Kind: ErrConflict, Reason: "another client just created " + kind + " " + f.Name, Err: err}
 		}
 		return true, n.failed("create", resource, err)
 	}

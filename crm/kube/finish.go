@@ -10,13 +10,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// Finish ends what lingers of a unit that was deleted, and tells whether nothing
-// is left. Call it until that is so.
+// Finish stops what remains of a deleted unit, and reports whether nothing is left. Call it until
+// it returns true.
 //
-// The pod of a data grid that was not prepared would go on answering for another 30 seconds,
-// while its functions are gone. It is ended as soon as its Deployment is gone, and before
-// Kubernetes does that itself: only the first who ends a pod says how long it may take. Ended
-// before that, it would be replaced by an empty one, which takes writes with it.
+// The pod of a data grid that was not prepared would keep serving for 30 seconds after its
+// functions are gone. Finish deletes the pod as soon as its Deployment is gone, before Kubernetes
+// does, because only the first deletion sets the grace period. If the pod were deleted any earlier,
+// an empty pod would replace it, and writes to that pod would be lost.
 func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error) {
 	u, err := n.remains(ctx, id)
 	if err == nil && u.runtime.Metadata.Name != "" && !u.runtime.Metadata.deleting() {
@@ -47,8 +47,8 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 	return err == nil && u.runtime.Metadata.Name == "" && len(u.deployments)+len(left) == 0, err
 }
 
-// remains reads what there still is of a unit that was deleted. What was prepared for it, and
-// the CRM never filled in, belongs to nobody and goes.
+// remains reads what is left of a deleted unit. If a Deployment was prepared for the unit and the
+// CRM never filled it in, it has no owner and is deleted.
 func (n *Namespace) remains(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {

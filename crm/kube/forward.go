@@ -24,8 +24,8 @@ import (
 // forwards is the resource of port-forwards, as roles name it.
 var forwards = resource{Version: "v1", Resource: "pods/portforward"}
 
-// dialPod connects to a port of a pod by way of the API server. Nothing listens here
-// meanwhile: the connection is the stream itself.
+// dialPod connects to a port of a pod through the API server. It opens no local listener: the
+// connection is the stream itself.
 func (n *Namespace) dialPod(ctx context.Context, pod string, port int64) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -49,8 +49,8 @@ func (n *Namespace) dialPod(ctx context.Context, pod string, port int64) (net.Co
 	return stream, nil
 }
 
-// upgradeToWebSocket is how API servers forward ports. The library's own dialer does the same
-// and heeds no context, so that a server that hangs would keep it for good.
+// upgradeToWebSocket opens a port-forward the way that current API servers do. The library's own
+// dialer does the same but ignores the context, so a hanging server would block it forever.
 func (n *Namespace) upgradeToWebSocket(ctx context.Context, url string) (streaming.Connection, error) {
 	transport, holder, err := websocket.RoundTripperFor(n.config)
 	if err != nil {
@@ -67,8 +67,8 @@ func (n *Namespace) upgradeToWebSocket(ctx context.Context, url string) (streami
 	return spdystream.NewClientConnectionWithPings(portforward.NewTunnelingConnection("client", conn), portforward.PingPeriod)
 }
 
-// upgradeToSPDY is for servers that know no other way, or have something in front of them that
-// doesn't.
+// upgradeToSPDY is the fallback for servers, or proxies in front of them, that do not support
+// WebSockets.
 func (n *Namespace) upgradeToSPDY(ctx context.Context, url string) (streaming.Connection, error) {
 	transport, upgrader, err := spdy.RoundTripperFor(n.config)
 	if err != nil {
@@ -82,7 +82,8 @@ func (n *Namespace) upgradeToSPDY(ctx context.Context, url string) (streaming.Co
 	return conn, err
 }
 
-// upgradeRefusal is what the API server said when it did not upgrade a connection, else err.
+// upgradeRefusal returns the API server's response if it refused to upgrade a connection, and
+// otherwise err.
 func upgradeRefusal(err error) error {
 	var failed *streaming.UpgradeFailureError
 	if errors.As(err, &failed) && failed.Cause != nil {
@@ -108,7 +109,7 @@ func openPort(conn streaming.Connection, port int64) (net.Conn, error) {
 		return nil, err
 	}
 	go func() {
-		// What is written there says that the port cannot be reached.
+		// Any text on this stream means that the port is unreachable.
 		if text, _ := io.ReadAll(io.LimitReader(failures, 1<<10)); len(text) > 0 {
 			_ = conn.Close()
 		}
@@ -116,14 +117,13 @@ func openPort(conn streaming.Connection, port int64) (net.Conn, error) {
 	return &podConn{Stream: data, all: conn}, nil
 }
 
-// podConn makes a net.Conn of a stream. Its deadlines are those of who calls: gRPC does
-// without.
+// podConn adapts a stream to net.Conn. It leaves deadlines to the caller; gRPC does not need them.
 type podConn struct {
 	streaming.Stream
 	all streaming.Connection
 }
 
-// Close ends the connection to the API server as well.
+// Close also closes the connection to the API server.
 func (c *podConn) Close() error { return c.all.Close() }
 
 type podAddr struct{}

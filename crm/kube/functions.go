@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// asWritten returns functions as the CRM writes them into a ClassRuntime when they
-// are deployed over gRPC: without requirements, and only those that can be run.
+// asWritten returns functions as the CRM writes them into a ClassRuntime when they are deployed
+// over gRPC: without requirements, and only the runnable ones.
 func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
 	written := make([]model.FunctionDeploymentSpec, 0, len(functions))
 	for _, f := range functions {
@@ -27,9 +27,8 @@ func sameFunctions(a, b []model.FunctionDeploymentSpec) bool {
 	return reflect.DeepEqual(asWritten(a), asWritten(b))
 }
 
-// sameGrid tells whether the data grid can stay as it is. Its routes have the
-// addresses of the functions, which follow from their number and order, and those
-// of modules.
+// sameGrid reports whether the data grid can stay unchanged. Its routes hold the addresses of
+// modules and of functions; a function's address depends on the number and order of the functions.
 func sameGrid(a, b []model.FunctionDeploymentSpec) bool {
 	if len(a) != len(b) {
 		return false
@@ -42,8 +41,8 @@ func sameGrid(a, b []model.FunctionDeploymentSpec) bool {
 	return true
 }
 
-// module returns the address of a function's WebAssembly module, or nothing. The
-// data grid runs such a function: it has no pods.
+// module returns the address of a function's WebAssembly module, or "". Such a function runs inside
+// the data grid and has no pods.
 func module(f model.FunctionDeploymentSpec) string {
 	if f.ProvisionConfig == nil || f.ProvisionConfig.WasmModuleURL == nil {
 		return ""

@@ -8,9 +8,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Where a cluster has Knative, the CRM may run functions as its services, under
-// the names that Deployments would have. Knative itself keeps old pods until new
-// ones are ready, and a function without calls may have none.
+// If a cluster has Knative, the CRM may run functions as Knative services, with the names that the
+// Deployments would have. Knative keeps old pods until new ones are ready, and an idle function may
+// have no pods.
 var knativeServices = resource{Group: "serving.knative.dev", Version: "v1", Resource: "services"}
 
 type knativeService struct {
@@ -28,7 +28,7 @@ type knativeService struct {
 	} `json:"status"`
 }
 
-// knative reads the unit's Knative services; none where there is no Knative.
+// knative reads the unit's Knative services. It returns none if Knative is not installed.
 func (n *Namespace) knative(ctx context.Context, base string) ([]knativeService, error) {
 	services, err := list[knativeService](ctx, n, knativeServices, ownerLabel, base)
 	if apierrors.IsNotFound(err) {
@@ -42,7 +42,7 @@ func (s *knativeService) current(f model.FunctionDeploymentSpec) bool {
 		s.Status.LatestReady == s.Status.LatestCreated && find(s.Status.Conditions, "Ready").Status == "True"
 }
 
-// trouble returns what Knative itself says about a service that does not get ready.
+// trouble returns Knative's explanation of why a service does not become ready.
 func (s *knativeService) trouble() string {
 	if ready := find(s.Status.Conditions, "Ready"); ready.Status == "False" {
 		return ready.Message

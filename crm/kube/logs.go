@@ -17,7 +17,7 @@ import (
 
 var podLogs = resource{Version: "v1", Resource: "pods/log"}
 
-// A line is cut after maxLineBytes, and of each pod the newest maxLogBytes are kept.
+// A line is truncated at maxLineBytes, and only the newest maxLogBytes of each pod are kept.
 const maxLineBytes, maxLogBytes = 8 << 10, 512 << 10
 
 // LogSource is a container with a log.
@@ -64,12 +64,12 @@ type LogRequest struct {
 	After    time.Time
 }
 
-// Log reads lines. cut tells that older ones were left out for their size.
+// Log reads lines. cut reports that older lines were dropped because of the size limit.
 func (n *Namespace) Log(ctx context.Context, r LogRequest) (lines []model.LogLine, cut bool, err error) {
 	request := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", r.Pod, "log").Param("container", r.Container).
 		Param("timestamps", "true").Param("previous", strconv.FormatBool(r.Previous)).Param("tailLines", strconv.Itoa(r.Tail))
 	if !r.After.IsZero() {
-		request.Param("sinceTime", r.After.UTC().Format(time.RFC3339)) // it takes whole seconds
+		request.Param("sinceTime", r.After.UTC().Format(time.RFC3339)) // the API accepts only whole seconds
 	}
 	body, err := request.Stream(ctx)
 	if err == nil {
@@ -79,7 +79,7 @@ func (n *Namespace) Log(ctx context.Context, r LogRequest) (lines []model.LogLin
 	return lines, cut, n.failed("get", podLogs, err)
 }
 
-// colours are what the platform's programs write even without a terminal.
+// colours matches the color codes that the platform's programs write even without a terminal.
 var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 func readLog(body io.Reader, r LogRequest) (lines []model.LogLine, cut bool, err error) {
@@ -102,7 +102,7 @@ func readLog(body io.Reader, r LogRequest) (lines []model.LogLine, cut bool, err
 		stamp, text, _ := strings.Cut(line, " ")
 		at, err := time.Parse(time.RFC3339Nano, stamp)
 		if err != nil || !at.After(r.After) {
-			continue // a line without a time is the kubelet's, for a container that it has removed
+			continue // a line without a time is the kubelet's note about a removed container
 		}
 		text = strings.ToValidUTF8(colours.ReplaceAllString(text, ""), "\uFFFD")
 		lines = append(lines, model.LogLine{Time: at.UTC(), Pod: r.Pod, Text: text})

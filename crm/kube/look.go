@@ -8,50 +8,48 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// State tells how a unit stands.
+// State is the observed state of a unit.
 type State struct {
-	// Found: its ClassRuntime is there.
+	// Found: its ClassRuntime exists.
 	Found bool
-	// Missing: that is there, but no longer all that the CRM has made of it. Restore
-	// asks for it again.
+	// Missing: the ClassRuntime exists, but some objects that the CRM created for it are gone.
+	// Restore has them recreated.
 	Missing bool
-	// Held: its data grid has not begun, see Begin.
+	// Held: its data grid has not started; see Begin.
 	Held bool
-	// Protected: what Protect sets is set.
+	// Protected: the settings of Protect are in place.
 	Protected bool
-	// Current: all pods of its functions have the content asked about, and are
-	// ready.
+	// Current: all pods of its functions have the given content and are ready.
 	Current bool
-	// Carried: they are to have it, or have it. Differs: not even the resource has it, though
-	// it could be changed in place.
+	// Carried: the pods have that content or are being updated to it. Differs: not even the
+	// resource has it, although it could be changed in place.
 	Carried, Differs bool
 	// Ready: some pod of each function and of the data grid is ready, whatever its
 	// content.
 	Ready bool
-	// Outdated: its data grid is on a volume and is to run another image, see Renew.
+	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
-	// ShardType is that of its ClassRuntime.
+	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
-	// Reason says in a line why something cannot start; empty when nothing is
-	// wrong.
+	// Reason explains in one line why something cannot start. It is empty if nothing is wrong.
 	Reason string
-	// Grid is the unit's data grid, Note what stands at it.
+	// Grid is the unit's data grid, and Note is the note attached to it.
 	Grid Grid
 	Note Note
 }
 
-// Grid is the pod of a unit's data grid. Another pod, or one more restart, means that it
-// began anew, without the objects that it had in memory.
+// Grid is the pod of a unit's data grid. A different pod, or a higher restart count, means that it
+// restarted and lost the objects in its memory.
 type Grid struct {
 	// Pod is its name; empty when there is none.
 	Pod string
-	// Started is when its container did; zero while it does not run.
+	// Started is when its container started, or zero if it is not running.
 	Started  time.Time
 	Restarts int
 	Ready    bool
 }
 
-// Look tells how a unit stands that is to run these functions.
+// Look returns the state of a unit that should run the given functions.
 func (n *Namespace) Look(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) (State, error) {
 	u, err := n.unit(ctx, id)
 	if errors.Is(err, ErrNotFound) {
@@ -73,7 +71,7 @@ func (n *Namespace) Look(ctx context.Context, id string, functions []model.Funct
 func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State {
 	s := State{Found: true, Ready: true, Protected: true, Current: true, Carried: true}
 	if !sameGrid(u.runtime.Spec.Functions, functions) {
-		// Not to be had in place. What is wrong with those that are there?
+		// This change is not possible in place. Report on the existing functions instead.
 		s.Current, s.Carried, functions = false, false, u.runtime.Spec.Functions
 	}
 	differs := s.Carried && !sameFunctions(u.runtime.Spec.Functions, functions)
@@ -130,11 +128,11 @@ func (u *unit) lookAtGrid(s *State, own []pod) {
 	s.say(explain(grid, own), "data grid", true)
 }
 
-// made tells whether the CRM has made the unit. Until then nothing is missing.
+// made reports whether the CRM has created the unit. Until then nothing counts as missing.
 func (u *unit) made() bool { return u.runtime.Status.Phase != "" }
 
-// mayWaitForEver tells whether a data grid is paused without a pod: if it has no
-// ReplicaSet, none will come.
+// mayWaitForEver reports whether a data grid is paused without a pod. If it has no ReplicaSet, it
+// will never get a pod.
 func (d *deployment) mayWaitForEver() bool {
 	return d.Spec.Paused && d.Spec.Replicas > 0 && d.Status.Replicas == 0
 }
@@ -158,8 +156,7 @@ func anyReady(pods []pod) bool {
 	return false
 }
 
-// gridOf picks the pod that serves: the oldest that is ready, else the oldest that
-// is not about to end.
+// gridOf picks the serving pod: the oldest ready one, or else the oldest that is not terminating.
 func gridOf(pods []pod) Grid {
 	var best *pod
 	for i := range pods {

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// The longest name of a label in DNS.
+// The maximum length of a DNS label.
 const maxName = 63
 
-// runtimeName is the name of the ClassRuntime that the CRM makes for a unit's id.
+// runtimeName returns the name of the ClassRuntime that the CRM creates for a unit's id.
 func runtimeName(id string) string {
 	return strings.Trim(strings.Map(func(r rune) rune {
 		switch {
@@ -21,8 +21,8 @@ func runtimeName(id string) string {
 	}, id), "-")
 }
 
-// baseName is what the names of all that the CRM makes for a ClassRuntime begin
-// with: the same, as long as it begins with a letter and is not too long.
+// baseName returns the name prefix of all objects that the CRM creates for a ClassRuntime. It
+// equals the ClassRuntime's name if that begins with a letter and is not too long.
 func baseName(runtime string) string {
 	if runtime == "" {
 		return "default"
@@ -33,8 +33,8 @@ func baseName(runtime string) string {
 	return strings.TrimRight(runtime[:min(len(runtime), maxName)], "-")
 }
 
-// functionName is the name of what runs a function: the position among all
-// functions counts, whatever the others are.
+// functionName returns the name of the object that runs a function. It depends on the function's
+// position among all functions, whatever their kind.
 func functionName(base string, i, total int) string {
 	if total <= 1 {
 		return base

@@ -13,26 +13,26 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Note is what stands at the data grid of a unit, so that a control plane without a record
-// of the unit knows it: one that was made anew from documents, for instance.
+// Note is attached to the data grid of a unit. It lets a control plane recognize the unit without a
+// record of it, for example after the control plane was rebuilt from documents.
 type Note struct {
-	// Unit is the unit's id, Deployment the key of what it belongs to.
+	// Unit is the unit's id, and Deployment is the key of its deployment.
 	Unit       string `json:"unit"`
 	Deployment string `json:"deployment"`
-	// Grid digests what the data grid was made with. Stateful: it holds objects; Copies:
-	// it copies them to those of the deployment's other units.
+	// Grid is a digest of the settings that the data grid was created with. Stateful: it holds
+	// objects. Copies: it replicates them to the data grids of the deployment's other units.
 	Grid     string `json:"grid"`
 	Stateful bool   `json:"stateful,omitempty"`
 	Copies   bool   `json:"copies,omitempty"`
-	// Nodes are the data grid's, ShardType is what the deployment's have where it names none:
-	// neither follows from the documents.
+	// Nodes are the data grid's node ids. ShardType is the shard type used if the deployment sets
+	// none. Neither can be derived from the documents.
 	Nodes     []uint64 `json:"nodes,omitempty"`
 	ShardType string   `json:"shard_type,omitempty"`
-	// Volume is where the data grid keeps its objects; nil: in memory.
+	// Volume is where the data grid keeps its objects; nil means in memory.
 	Volume *model.UnitVolume `json:"volume,omitempty"`
 }
 
-// Equal tells whether two notes say the same.
+// Equal reports whether two notes have the same content.
 func (n Note) Equal(other Note) bool {
 	same := slices.Equal(n.Nodes, other.Nodes)
 	n.Nodes, other.Nodes = nil, nil
@@ -40,14 +40,15 @@ func (n Note) Equal(other Note) bool {
 }
 
 const (
-	// noteManager owns the note apart from all else, since what a manager does not name
-	// again is taken away.
+	// noteManager is a separate field manager for the note, because an apply removes the fields
+	// that its manager omits.
 	noteManager = "oprc-pm-note"
 	// noteAnnotation is on the Deployment of a data grid.
 	noteAnnotation = "oprc-pm/unit"
 )
 
-// Write puts a note at the data grid of its unit. An ErrNotYet when there is none.
+// Write attaches a note to the data grid of its unit. It returns ErrNotYet if there is no data
+// grid.
 func (n *Namespace) Write(ctx context.Context, note Note) error {
 	u, err := n.changeable(ctx, note.Unit)
 	if err != nil {
@@ -69,12 +70,12 @@ func (n *Namespace) Write(ctx context.Context, note Note) error {
 	}}
 	_, err = n.of(deployments).Apply(ctx, grid.Metadata.Name, object, metav1.ApplyOptions{FieldManager: noteManager, Force: true})
 	if apierrors.IsConflict(err) {
-		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + grid.Metadata.Name + " is just changing", Err: err}
+		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + grid.Metadata.Name + " is being changed", Err: err}
 	}
 	return n.failed("patch", deployments, err)
 }
 
-// Notes returns those of the units of a class, PACKAGE.CLASS, or of all for "".
+// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is "".
 func (n *Namespace) Notes(ctx context.Context, class string) ([]Note, error) {
 	selector := classLabel
 	if class != "" {
@@ -86,7 +87,7 @@ func (n *Namespace) Notes(ctx context.Context, class string) ([]Note, error) {
 	}
 	var notes []Note
 	for i := range grids {
-		// A copy of somebody's says nothing of the unit that it was made for.
+		// If someone copied the Deployment, the copy's note says nothing about the original unit.
 		meta := grids[i].Metadata
 		if note := noteOf(meta); !meta.deleting() && note.Unit != "" && meta.Labels[ownerLabel] == runtimeName(note.Unit) {
 			notes = append(notes, note)
@@ -95,7 +96,7 @@ func (n *Namespace) Notes(ctx context.Context, class string) ([]Note, error) {
 	return notes, nil
 }
 
-// noteOf reads a note; none where there is none, or nobody can read it.
+// noteOf reads a note. It returns the zero value if the note is missing or unreadable.
 func noteOf(m metadata) Note {
 	var note Note
 	if text := m.Annotations[noteAnnotation]; text == "" || json.Unmarshal([]byte(text), &note) != nil {

@@ -21,30 +21,30 @@ type Shard struct {
 	Partition  uint32
 }
 
-// Objects are the versions of objects by their ids. A version counts the changes.
+// Objects maps object ids to versions. A version counts the object's changes.
 type Objects map[string]uint64
 
-// The calls that data grids answer about themselves, in the words of their protocol: of all
-// shards the collection (1), the partition (2), the id (3) and the number of objects (4), as a
-// list (1); and of one, by collection (1) and partition (2), the objects that begin with some
-// text (3), at most so many (4), from a cursor on (5): id (1), version (2), next cursor (4).
+// The calls that data grids answer about themselves, with their protobuf field numbers. One returns
+// a list (1) of all shards, each with collection (1), partition (2), id (3) and number of objects
+// (4). The other takes a collection (1), partition (2), id prefix (3), limit (4) and cursor (5),
+// and returns objects with id (1), version (2) and next cursor (4).
 const (
 	statsMethod = "/oprc.DataService/Stats"
 	listMethod  = "/oprc.DataService/ListObjects"
-	// listPage is how many objects are asked for at once.
+	// listPage is the page size for listing objects.
 	listPage = 1000
 )
 
-// DataGrid asks the data grid of a unit what it holds, over one connection.
+// DataGrid queries the contents of a unit's data grid over one connection.
 type DataGrid struct {
 	// conn is nil when there is no data grid.
 	conn *grpc.ClientConn
-	// refused is why there is no connection; gRPC would make text of it.
+	// refused is why the connection failed, which gRPC would reduce to text.
 	refused atomic.Pointer[Error]
 }
 
-// DataGrid finds the data grid of a unit. The caller must close the result. It holds nothing
-// when the unit has none that runs.
+// DataGrid finds the data grid of a unit. The caller must close the result. If the unit has no
+// running data grid, the result reports no objects.
 func (n *Namespace) DataGrid(ctx context.Context, id string) (*DataGrid, error) {
 	grids, err := n.gridPods(ctx, baseName(runtimeName(id)))
 	if err != nil {
@@ -76,12 +76,12 @@ func (n *Namespace) dialGrid(pod string, port int64, refused *atomic.Pointer[Err
 			return conn, err
 		}))
 	if err != nil {
-		return nil, fmt.Errorf("make a client for data grid %s: %w", pod, err)
+		return nil, fmt.Errorf("create a client for data grid %s: %w", pod, err)
 	}
 	return conn, nil
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (g *DataGrid) Close() {
 	if g.conn != nil {
 		_ = g.conn.Close()
@@ -102,7 +102,7 @@ func (g *DataGrid) Shards(ctx context.Context) (map[Shard]uint64, error) {
 	return readStats(answer)
 }
 
-// Objects returns those of a shard whose ids begin with some text.
+// Objects returns the objects of a shard whose ids begin with prefix.
 func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string) (Objects, error) {
 	objects := Objects{}
 	if g.conn == nil {
@@ -118,7 +118,8 @@ func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string) (Object
 	}
 }
 
-// page adds a page of objects and returns where the next one begins; nil: there is none.
+// page adds a page of objects to into and returns the cursor of the next page, or nil if there is
+// none.
 func (g *DataGrid) page(ctx context.Context, of Shard, prefix string, cursor []byte, into Objects) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -157,10 +158,11 @@ func (g *DataGrid) explain(err error) error {
 	if why := g.refused.Load(); why != nil {
 		return why
 	}
-	return &Error{Kind: ErrTemporary, Reason: "the data grid cannot be asked what it holds", Err: err}
+	return &Error{Kind: ErrTemporary, Reason: "cannot query the data grid for its contents", Err: err}
 }
 
-// gridPort is where a data grid answers questions about itself: the first port it has.
+// gridPort returns the port on which a data grid answers queries about itself, which is its first
+// port.
 func (s *podSpec) gridPort() int64 {
 	for i := range s.Containers {
 		if ports := s.Containers[i].Ports; len(ports) > 0 {

@@ -17,10 +17,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// Config says where a CRM makes its units.
+// Config describes where a CRM creates its units.
 type Config struct {
-	// Kubeconfig is a file. Empty: this program runs in the cluster and uses its
-	// pod's own service account.
+	// Kubeconfig is a file name. If it is empty, this program must run in the cluster and uses its
+	// pod's service account.
 	Kubeconfig string
 	// Context of the kubeconfig; empty for its current one.
 	Context string
@@ -28,11 +28,12 @@ type Config struct {
 	Namespace string
 }
 
-// Namespace is the namespace of one CRM. It may be used by several goroutines.
+// Namespace is the namespace of one CRM. It is safe for concurrent use.
 type Namespace struct {
 	name   string
 	client dynamic.Interface
-	// raw is for answers that are no objects. Only their contexts bound its requests.
+	// raw is for responses that are not objects. Its requests have no timeout except their
+	// contexts.
 	raw   rest.Interface
 	close func()
 	// config is for connections to pods, which are not requests.
@@ -40,24 +41,24 @@ type Namespace struct {
 }
 
 const (
-	// callTimeout bounds one request, so that a server that hangs holds nobody
-	// whose context has no end.
+	// callTimeout limits one request, so that a hanging server cannot block a caller whose context
+	// has no deadline.
 	callTimeout = 15 * time.Second
-	// A look at a unit is three requests, and one namespace may have hundreds.
+	// Checking a unit takes three requests, and one namespace may have hundreds of units.
 	requestsPerSecond, requestBurst = 50, 100
 
 	podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 )
 
-// ErrNoCredentials says that there is no kubeconfig, and this program does not run in Kubernetes.
+// ErrNoCredentials means that there is no kubeconfig and this program does not run in Kubernetes.
 var ErrNoCredentials = errors.New("this program does not run in Kubernetes: a kubeconfig is needed")
 
-// Open reads the credentials and makes no call. Tokens and certificates that are
-// in files of their own are read again when they are renewed.
+// Open loads the credentials and sends no request. Tokens and certificates in separate files are
+// reloaded when they are renewed.
 func Open(cfg Config) (*Namespace, error) { return open(cfg, callTimeout) }
 
-// Connect gives access to all kinds and namespaces, and the namespace of the credentials.
-// Nothing but their contexts bounds its requests, since watches last.
+// Connect returns a client for all kinds and namespaces, and the namespace of the credentials. Its
+// requests have no timeout except their contexts, because watches are long-lived.
 func Connect(cfg Config) (calls dynamic.Interface, namespace string, done func(), err error) {
 	n, err := open(cfg, 0)
 	if err != nil {
@@ -91,7 +92,7 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	return &Namespace{name: name, client: calls, raw: raw, config: config, close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) }}, nil
 }
 
-// Close drops idle connections. Calls in flight go on.
+// Close drops idle connections. Calls in flight continue.
 func (n *Namespace) Close() { n.close() }
 
 // access returns how to reach the API server, and the namespace.
@@ -106,11 +107,11 @@ func access(cfg Config) (*rest.Config, string, error) {
 	case errors.As(err, &unreadable):
 		return nil, "", fmt.Errorf("read the kubeconfig: %w", unreadable)
 	case err != nil:
-		// The library quotes the file, with the keys and tokens in it.
-		return nil, "", fmt.Errorf("%s is no valid kubeconfig: kubectl --kubeconfig %s config view says why", cfg.Kubeconfig, shell.Quote(cfg.Kubeconfig))
+		// The library's error would quote the file, including its keys and tokens.
+		return nil, "", fmt.Errorf("%s is not a valid kubeconfig: kubectl --kubeconfig %s config view shows why", cfg.Kubeconfig, shell.Quote(cfg.Kubeconfig))
 	}
-	// The deferred loader of the library would fall back to the pod's account, and
-	// so to another cluster, when the file says nothing.
+	// If the file is empty, the library's deferred loader would fall back to the pod's account, and
+	// so to a different cluster.
 	overrides := &clientcmd.ConfigOverrides{}
 	overrides.Context.Namespace = cfg.Namespace
 	loader := clientcmd.NewNonInteractiveClientConfig(*file, cfg.Context, overrides, rules)
@@ -146,8 +147,8 @@ func podAccess(cfg Config) (*rest.Config, string, error) {
 	return config, strings.TrimSpace(string(own)), nil
 }
 
-// PodNamespace returns the namespace of the pod that this program runs in; empty: it runs in none
-// that may speak to Kubernetes.
+// PodNamespace returns the namespace of the pod that this program runs in. It returns "" if the
+// program does not run in a pod with access to Kubernetes.
 func PodNamespace() string {
 	if _, err := rest.InClusterConfig(); err != nil {
 		return ""

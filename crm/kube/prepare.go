@@ -14,33 +14,33 @@ import (
 )
 
 const (
-	// classLabel has the unit's class on all that belongs to its data grid.
+	// classLabel holds the unit's class on all objects of its data grid.
 	classLabel = "oaas.io/class"
 	// gridContainer is the name that the CRM gives to the container of a data grid.
 	gridContainer = "odgm"
 	// placeholder is the image of a data grid that the CRM has not written yet.
 	placeholder = "oprc-pm/awaits-crm"
-	// waitsAnnotation is on the Deployment of a data grid that has never begun.
+	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
-	// patienceForFunctions is how long a data grid waits for functions that do not come up.
-	// Without it nobody can store objects.
+	// patienceForFunctions is how long a data grid waits for functions that do not start. The wait
+	// is limited because clients cannot store objects without the data grid.
 	patienceForFunctions = time.Minute
 )
 
-// Prepare is for a unit that is about to be deployed for the first time: it makes an empty,
-// paused Deployment for its data grid, which the CRM then fills in. So the data grid begins
-// when Begin says so, and not
+// Prepare is called before a unit is first deployed. It creates an empty, paused Deployment for the
+// data grid, which the CRM then fills in. So the data grid starts only when Begin is called.
+// Otherwise it would
 //
-//   - twice, since the CRM writes a new Deployment once more a moment later;
-//   - before its functions, as the nearest one that callers find, and without an answer;
-//   - with half a minute to end in, which it ignores, and answers callers all the while.
+//   - start twice, because the CRM rewrites a new Deployment a moment later;
+//   - start before its functions, attract callers as the nearest one, and fail their calls;
+//   - get a 30-second grace period, ignore the stop signal, and keep serving for that long.
 //
-// The Deployment itself has no labels: the CRM would take it for its own, and make nothing.
+// The Deployment itself has no labels, or the CRM would mistake it for its own and create nothing.
 // volume may be nil.
 func (n *Namespace) Prepare(ctx context.Context, id, class string, volume *model.UnitVolume) error {
 	_, err := n.unit(ctx, id)
 	if !errors.Is(err, ErrNotFound) {
-		return err // what is there stays as it is
+		return err // leave an existing Deployment unchanged
 	}
 	return n.prepare(ctx, runtimeName(id), class, volume)
 }
@@ -63,7 +63,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 	}); err != nil {
 		return err
 	}
-	// What manager owns of it ends with the next thing it does to the Deployment.
+	// manager would lose these fields with its next apply to the Deployment.
 	owner := softManager
 	pod = map[string]any{"terminationGracePeriodSeconds": int64(shortGrace)}
 	spec = map[string]any{"template": map[string]any{"spec": pod}}
@@ -75,7 +75,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 	return n.make(ctx, owner, gridName(base), map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }
 
-// make applies to a Deployment whether it is there or not.
+// make applies to a Deployment, and creates it if it does not exist.
 func (n *Namespace) make(ctx context.Context, manager, name string, object map[string]any) error {
 	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
 	_, err := n.of(deployments).Apply(ctx, name, &unstructured.Unstructured{Object: object}, metav1.ApplyOptions{FieldManager: manager, Force: true})
@@ -85,8 +85,8 @@ func (n *Namespace) make(ctx context.Context, manager, name string, object map[s
 	return n.failed("create", deployments, err)
 }
 
-// Begin lets the data grid of a unit begin that was prepared, once its functions are ready.
-// Until then it is an ErrNotYet.
+// Begin starts the data grid of a prepared unit once its functions are ready. Until then it returns
+// ErrNotYet.
 func (n *Namespace) Begin(ctx context.Context, id string) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -118,13 +118,13 @@ func (n *Namespace) Begin(ctx context.Context, id string) error {
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 
-// unwritten tells that the CRM has not filled in what Prepare made.
+// unwritten reports whether the CRM has yet to fill in the Deployment that Prepare created.
 func (d *deployment) unwritten() bool {
 	containers := d.Spec.Template.Spec.Containers
 	return len(containers) > 0 && containers[0].Image == placeholder
 }
 
-// waits tells that a data grid was prepared and has not begun.
+// waits reports whether a data grid was prepared and has not started.
 func (d *deployment) waits() bool {
 	return d.Metadata.Annotations[waitsAnnotation] != "" && d.mayWaitForEver()
 }

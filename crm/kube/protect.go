@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	// softManager owns how functions come and go, apart from the rest.
+	// softManager is a separate field manager for the settings that let functions start and stop
+	// gracefully.
 	softManager = "oprc-pm-keep"
-	// probeSeconds is how often a function is asked whether it listens, and
-	// stopSeconds how long one goes on that is to end: callers learn of it late.
+	// probeSeconds is the interval of a function's readiness probe. stopSeconds is how long a
+	// terminating function keeps running, because callers learn of the termination late.
 	probeSeconds, stopSeconds = 1, 5
-	// shortGrace ends a data grid that no longer counts. By itself it answers for
-	// another 30 seconds.
+	// shortGrace is the grace period for an obsolete data grid, which would otherwise keep serving
+	// for 30 seconds.
 	shortGrace = 1
 )
 
-// Protect is for a unit that has just come up: from then on no change ends its
-// data grid, and its functions come and go without failed invocations. The CRM
-// often makes a new unit twice; what is left of the first data grid is ended.
+// Protect is called once a unit has started. From then on no change stops its data grid, and its
+// functions are replaced without failed invocations. The CRM often creates a new unit twice, so
+// Protect also stops what is left of the first data grid.
 func (n *Namespace) Protect(ctx context.Context, id string) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -47,10 +48,10 @@ func (n *Namespace) Protect(ctx context.Context, id string) error {
 	return nil
 }
 
-// hold keeps the pod of a unit's data grid whatever the CRM writes into its
-// Deployment, by pausing that. It must not be paused before it has a pod, since
-// none would come, nor while one replaces another: Kubernetes would still end the
-// old one, or leave both.
+// hold pauses the Deployment of a unit's data grid, so that its pod survives whatever the CRM
+// writes. The Deployment must not be paused before it has a pod, or it would never get one. Nor may
+// it be paused while one pod replaces another: Kubernetes would still stop the old pod, or keep
+// both.
 func (n *Namespace) hold(ctx context.Context, u *unit) error {
 	grid := u.grid()
 	switch {
@@ -61,17 +62,16 @@ func (n *Namespace) hold(ctx context.Context, u *unit) error {
 	case grid.Spec.Paused:
 		return nil
 	case grid.Spec.Replicas == 0, grid.Status.Replicas == 0 && find(grid.Status.Conditions, "ReplicaFailure").Status == "True":
-		// There is none, nor will there be: nothing to keep, and perhaps the change
-		// is what makes room for it.
+		// There is no pod and none is coming, so there is nothing to keep. The change may even be
+		// what makes room for one.
 		return nil
 	case !grid.settled():
-		return notYet("the unit's data grid is being made or replaced")
+		return notYet("the unit's data grid is being created or replaced")
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{"paused": true})
 }
 
-// endSurplus ends data grids that are about to end, and would go on answering,
-// beside the one that runs.
+// endSurplus stops terminating data grids that would keep serving next to the running one.
 func (n *Namespace) endSurplus(ctx context.Context, u *unit) error {
 	if !u.wantsGrid() {
 		return nil
@@ -90,7 +90,7 @@ func (n *Namespace) endSurplus(ctx context.Context, u *unit) error {
 	return n.endLingering(ctx, grids)
 }
 
-// staying counts the pods that are not about to end.
+// staying counts the pods that are not terminating.
 func staying(pods []pod) int {
 	count := 0
 	for i := range pods {
@@ -105,8 +105,8 @@ func (n *Namespace) gridPods(ctx context.Context, base string) ([]pod, error) {
 	return list[pod](ctx, n, pods, "app", gridName(base))
 }
 
-// endLingering ends those pods soon that are about to end anyway. Any other one
-// would be replaced by its ReplicaSet, with an empty one.
+// endLingering shortens the grace period of pods that are already terminating. Any other pod would
+// be replaced by its ReplicaSet with an empty one.
 func (n *Namespace) endLingering(ctx context.Context, pods []pod) error {
 	for i := range pods {
 		meta := pods[i].Metadata
@@ -128,9 +128,9 @@ func (n *Namespace) end(ctx context.Context, meta metadata) error {
 	return n.failed("delete", pods, err)
 }
 
-// soften gives a function's pods a readiness probe, so that an old one stays until
-// its successor listens, and a pause before they end. What somebody else has set
-// there stays. d may be nil: a function may have no Deployment.
+// soften adds two settings to a function's pods: a readiness probe, so that an old pod stays until
+// its successor listens, and a pause before they stop. It keeps settings that others have made. d
+// may be nil, because a function may have no Deployment.
 func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error {
 	if d == nil {
 		return nil
@@ -159,12 +159,12 @@ func (n *Namespace) soften(ctx context.Context, d *deployment, port int64) error
 	return err
 }
 
-// refusesSleep tells that Kubernetes is older than 1.30. 1.29 drops the sleep and then misses a
-// handler (422); earlier ones don't know the field (500).
+// refusesSleep reports whether err shows that Kubernetes is older than 1.30. 1.29 drops the sleep
+// and then reports a missing handler (422); earlier versions don't know the field (500).
 func refusesSleep(err error) bool {
 	refusal, ok := errors.AsType[*apierrors.StatusError](err)
 	return ok && strings.Contains(refusal.Error(), "lifecycle.preStop")
 }
 
-// isOurs tells whether a probe looks like the one that soften sets.
+// isOurs reports whether a probe looks like the one that soften sets.
 func (p *probe) isOurs() bool { return p.TCPSocket != nil && p.PeriodSeconds == probeSeconds }

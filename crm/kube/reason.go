@@ -9,8 +9,8 @@ import (
 // maxReason bounds a reason, in bytes.
 const maxReason = 200
 
-// say takes a reason, unless there is one already. who is the part of the unit
-// that it is about, told when there are several.
+// say records a reason, unless there already is one. who is the affected part of the unit; it is
+// named if there are several parts.
 func (s *State) say(reason, who string, tell bool) {
 	if reason == "" || s.Reason != "" {
 		return
@@ -46,7 +46,7 @@ func explain(d *deployment, pods []pod) string {
 	return reason
 }
 
-// refusal tells why Kubernetes makes no pods: a quota, or a rule for pods.
+// refusal returns why Kubernetes creates no pods: a quota or a pod policy.
 func refusal(d *deployment) string {
 	failure := find(d.Status.Conditions, "ReplicaFailure")
 	if failure.Status != "True" {
@@ -60,10 +60,10 @@ func refusal(d *deployment) string {
 	return why
 }
 
-// trouble tells why a pod is not ready, if it cannot get there by itself.
+// trouble returns why a pod is not ready, if it cannot become ready by itself.
 func (p *pod) trouble() string {
 	if scheduled := find(p.Status.Conditions, "PodScheduled"); scheduled.Status == "False" && scheduled.Reason == "Unschedulable" {
-		// What follows is about making room by ending other pods.
+		// The rest of the message is about preempting other pods.
 		why, _, _ := strings.Cut(scheduled.Message, " preemption: ")
 		return "no node has room: " + why
 	}
@@ -90,8 +90,8 @@ func (p *pod) image(name string) string {
 	return ""
 }
 
-// trouble tells why a container does not run. Right after a crash it is shown as
-// terminated, then as waiting, then as running, until the next.
+// trouble returns why a container is not running. After a crash it is shown as terminated, then as
+// waiting, then as running until the next crash.
 func (c *containerStatus) trouble(image string) string {
 	ended := c.State.Terminated
 	if ended == nil {
@@ -106,7 +106,7 @@ func (c *containerStatus) trouble(image string) string {
 	case ended != nil && (ended.ExitCode != 0 || c.RestartCount > 0):
 		return fmt.Sprintf("container crashed with exit code %d%s", ended.ExitCode, times(c.RestartCount))
 	case waiting != nil && strings.HasSuffix(waiting.Reason, "Error"):
-		return "container cannot be made: " + waiting.Message
+		return "container cannot be created: " + waiting.Message
 	}
 	return ""
 }
@@ -118,8 +118,8 @@ func times(restarts int) string {
 	return fmt.Sprintf(" (%d times)", restarts)
 }
 
-// pullCause returns the end of the message about an image, which is a chain of
-// causes. Between two tries the same comes with more in front of it.
+// pullCause returns the last cause in an image pull message, which is a chain of causes. Between
+// two attempts, the same message gets a longer prefix.
 func pullCause(message string) string {
 	message = oneLine(message)
 	at := strings.LastIndex(message, ": ")

@@ -4,8 +4,8 @@ import "context"
 
 var statefulSets = resource{Group: "apps", Version: "v1", Resource: "statefulsets"}
 
-// statefulSet has what says which pods there are to be. Kubernetes fills in the number of
-// replicas where nobody says it.
+// statefulSet has the fields that determine which pods should exist. Kubernetes fills in the number
+// of replicas if it is unset.
 type statefulSet struct {
 	Metadata metadata `json:"metadata"`
 	Spec     struct {
@@ -16,9 +16,9 @@ type statefulSet struct {
 	} `json:"spec"`
 }
 
-// ScaledDown tells whether a StatefulSet, which is to have replicas, is to go on without the
-// pod of a number. It is not where the set as a whole is stopped or deleted: then nobody
-// stays for whom the pod could make way.
+// ScaledDown reports whether a StatefulSet is being scaled down past the pod with the given
+// ordinal, and returns its desired number of replicas. It reports false if the whole set is stopped
+// or deleted, because then no other pod remains to take over.
 func (n *Namespace) ScaledDown(ctx context.Context, set string, ordinal int) (down bool, replicas int, err error) {
 	s, err := get[statefulSet](ctx, n, statefulSets, set)
 	if err != nil {

@@ -34,10 +34,10 @@ func (r resource) name() string {
 	return r.Resource + "." + r.Group
 }
 
-// ownerLabel has the name of the ClassRuntime on all that the CRM makes of it.
+// ownerLabel holds the name of the ClassRuntime on all objects that the CRM creates for it.
 const ownerLabel = "oaas.io/owner"
 
-// The types below have only what is read here.
+// The types below have only the fields that this package reads.
 
 type metadata struct {
 	Name              string            `json:"name"`
@@ -109,8 +109,8 @@ type deployment struct {
 	} `json:"status"`
 }
 
-// settled tells whether all pods there are, and as many as there should be, are
-// of the newest template. Pods that are about to end do not count.
+// settled reports whether a Deployment has the desired number of pods and all have the newest
+// template. Terminating pods do not count.
 func (d *deployment) settled() bool {
 	return d.Status.ObservedGeneration >= d.Metadata.Generation &&
 		d.Status.UpdatedReplicas == d.Spec.Replicas && d.Status.Replicas == d.Spec.Replicas
@@ -237,14 +237,14 @@ func selected[T any](ctx context.Context, n *Namespace, r resource, selector str
 
 func decode(from map[string]any, into any) error {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(from, into); err != nil {
-		return &Error{Kind: ErrInvalid, Reason: "Kubernetes gives an object that cannot be read: " + err.Error(), Err: err}
+		return &Error{Kind: ErrInvalid, Reason: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
 	}
 	return nil
 }
 
-// apply sets the given fields of a Deployment and owns them from then on, as
-// manager. It changes the Deployment only as it was seen: one that changed since
-// has to be looked at again, and one that is gone is not made again.
+// apply sets the given fields of a Deployment and owns them as manager. It changes only the version
+// that the caller has seen: if the Deployment has changed since, the caller must read it again, and
+// if it is gone, it is not recreated.
 func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment, force bool, spec map[string]any) error {
 	object := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apps/v1", "kind": "Deployment", "spec": spec,
@@ -252,12 +252,12 @@ func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment,
 	}}
 	_, err := n.of(deployments).Apply(ctx, seen.Metadata.Name, object, metav1.ApplyOptions{FieldManager: manager, Force: force})
 	if apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
-		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + seen.Metadata.Name + " is just changing", Err: err}
+		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + seen.Metadata.Name + " is being changed", Err: err}
 	}
 	return n.failed("patch", deployments, err)
 }
 
-// merge changes a ClassRuntime: what the change does not name stays.
+// merge patches a ClassRuntime. Fields that the change does not name are kept.
 func (n *Namespace) merge(ctx context.Context, name string, change map[string]any) error {
 	body, err := json.Marshal(change)
 	if err != nil {

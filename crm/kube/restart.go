@@ -7,11 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// restartManager owns the annotation with which kubectl rollout restart replaces pods, too.
+// restartManager owns the annotation that replaces pods, the same one that kubectl rollout restart
+// uses.
 const restartManager = "oprc-pm-restart"
 
-// Restart replaces the pod of a data grid on a volume. First the CRM writes the Deployment again,
-// so the new pod has the image and the variables that the CRM has now.
+// Restart replaces the pod of a data grid on a volume. It first makes the CRM rewrite the
+// Deployment, so that the new pod gets the CRM's current image and variables.
 func (n *Namespace) Restart(ctx context.Context, id string) error {
 	u, err := n.restartable(ctx, id)
 	if err == nil {
@@ -26,7 +27,7 @@ func (n *Namespace) Restart(ctx context.Context, id string) error {
 	}
 	for u.runtime.Status.ObservedGeneration <= before {
 		if !wait.For(ctx, 4*endLook) {
-			return notYet("the CRM has not answered the change of ClassRuntime %s", u.runtime.Metadata.Name)
+			return notYet("the CRM has not processed the change of ClassRuntime %s yet", u.runtime.Metadata.Name)
 		}
 		if u, err = n.restartable(ctx, id); err != nil {
 			return err
@@ -50,7 +51,7 @@ func (n *Namespace) Renew(ctx context.Context, id string) error {
 	return n.apply(ctx, manager, u.grid(), true, map[string]any{})
 }
 
-// restartable reads a unit whose data grid can end without a loss.
+// restartable reads a unit and checks that its data grid can stop without losing objects.
 func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -68,8 +69,9 @@ func (n *Namespace) restartable(ctx context.Context, id string) (*unit, error) {
 	return u, err
 }
 
-// outdated tells that a paused data grid on a volume is to run another image than it does. Other
-// differences don't count: the CRM writes the same variables in another order each time.
+// outdated reports whether a paused data grid on a volume should run a different image than it
+// does. Other differences don't count, because the CRM writes the same variables in a different
+// order each time.
 func (d *deployment) outdated(pods []pod) bool {
 	template := pod{Spec: d.Spec.Template.Spec}
 	return d.Spec.Paused && template.Spec.claim() != "" && d.Status.UpdatedReplicas == 0 &&

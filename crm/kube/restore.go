@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// askedAnnotation is on a ClassRuntime of which all was missing.
+	// askedAnnotation is set on a ClassRuntime whose objects were all missing.
 	askedAnnotation = "oprc-pm/asked-again"
-	// askedAddon is a name among the add-ons of a ClassRuntime that no CRM knows.
+	// askedAddon is an add-on name for a ClassRuntime that no CRM knows.
 	askedAddon = "oprc-pm-asked-again"
 )
 
-// Restore has the CRM make again what is missing of a unit. Nothing is done where
-// nothing is missing, or the CRM has something to do for the unit anyway.
+// Restore makes the CRM recreate the missing parts of a unit. It does nothing if no part is
+// missing, or if the CRM already has work pending for the unit.
 //
-// The CRM looks at a resource whenever it changes, but makes nothing for one of
-// which something is there unless its specification changed: then a word changes
-// that means nothing to it.
+// The CRM reconciles a resource whenever it changes. But if some of its objects exist, the CRM
+// creates nothing unless the spec changed. In that case Restore changes a value in the spec that
+// the CRM ignores.
 func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVolume) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -32,7 +32,7 @@ func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVo
 		if err != nil || len(pods) > 0 {
 			return err
 		}
-		// There is nothing to keep, and so one may come.
+		// There is no pod to keep, so allow a new one.
 		return n.apply(ctx, manager, grid, true, map[string]any{})
 	}
 	complete := !u.lacksFunction() && (grid != nil || !u.wantsGrid())
@@ -58,9 +58,9 @@ func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVo
 	return n.merge(ctx, name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 }
 
-// awaitEnd is for a unit whose data grid's Deployment was deleted: the pod goes on
-// answering for a while. With a second one beside it callers would go on asking the
-// first when it is gone, for good.
+// awaitEnd waits for the pod of a deleted data grid Deployment, which keeps serving for a while. If
+// a second pod started next to it, callers would keep calling the first one forever, even after it
+// is gone.
 func (n *Namespace) awaitEnd(ctx context.Context, u *unit) error {
 	if !u.wantsGrid() {
 		return nil
@@ -75,13 +75,13 @@ func (n *Namespace) awaitEnd(ctx context.Context, u *unit) error {
 	if err := n.endLingering(ctx, grids); err != nil {
 		return err
 	}
-	return notYet("the data grid that was deleted is ending")
+	return notYet("the deleted data grid is still stopping")
 }
 
-// askAgain returns add-ons that mean the same and are not the same.
+// askAgain returns a different list of add-ons with the same meaning.
 func askAgain(addons []string) []string {
 	if addons == nil {
-		// What the CRM takes for no list.
+		// This is the CRM's default for a missing list.
 		addons = []string{"odgm"}
 	}
 	if i := slices.Index(addons, askedAddon); i >= 0 {

@@ -11,16 +11,17 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// endLook and endWait bound how long Kubernetes is given to begin ending a pod.
+// endLook and endWait are the poll interval and the timeout of the wait for Kubernetes to start
+// terminating a pod.
 const endLook, endWait = 50 * time.Millisecond, time.Second
 
-// Retire ends the data grid of a unit that is to be deleted, and tells whether it is gone.
-// Call it until that is so, and delete the unit then. In the other order the data grid would
-// go on taking calls for half a minute, and have no functions for them.
+// Retire stops the data grid of a unit that is about to be deleted, and reports whether it is gone.
+// Call it until it returns true, and then delete the unit. In the opposite order, the data grid
+// would keep accepting calls for half a minute without functions to serve them.
 //
-// A pod that is ended by hand is replaced, so there must be none wanted first. But then its
-// ReplicaSet ends it, with all the time that the pod has, and no shorter one is heeded any
-// more. So one that was not prepared is taken from its ReplicaSet; a paused Deployment makes no
+// A pod that is deleted directly gets replaced, so the desired count must be zero first. But then
+// its ReplicaSet deletes it with the full grace period, and a shorter one is ignored after that. So
+// a pod that was not prepared is first detached from its ReplicaSet; a paused Deployment creates no
 // other.
 func (n *Namespace) Retire(ctx context.Context, id string) (gone bool, err error) {
 	u, err := n.unit(ctx, id)
@@ -59,7 +60,7 @@ func (n *Namespace) Retire(ctx context.Context, id string) (gone bool, err error
 	return false, err
 }
 
-// release takes pods from their ReplicaSets, and ends those that have none any more.
+// release detaches pods from their ReplicaSets, and deletes the pods that no longer have one.
 func (n *Namespace) release(ctx context.Context, grids []pod) error {
 	orphan := metav1.DeletePropagationOrphan
 	for i := range grids {
@@ -80,7 +81,7 @@ func (n *Namespace) release(ctx context.Context, grids []pod) error {
 	return nil
 }
 
-// endsSoon tells whether pods need no more than a moment to end.
+// endsSoon reports whether the pods need only a moment to stop.
 func endsSoon(pods []pod) bool {
 	return !slices.ContainsFunc(pods, func(p pod) bool { return p.Spec.TerminationGracePeriodSeconds > shortGrace })
 }

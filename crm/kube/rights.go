@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Everybody with valid credentials may ask these two what he may do, and who he is.
+// Any authenticated client may use these two resources to check its permissions and its identity.
 var (
 	accessReviews = resource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
 	selfReviews   = resource{Group: "authentication.k8s.io", Version: "v1", Resource: "selfsubjectreviews"}
@@ -41,12 +41,12 @@ func (n *Namespace) MissingRights(ctx context.Context) ([]string, error) {
 	return missing, nil
 }
 
-// ServiceAccount returns whose the credentials are, as NAMESPACE/NAME; empty: it is not known,
-// or no service account.
+// ServiceAccount returns the service account of the credentials, as NAMESPACE/NAME. It returns ""
+// if the identity is unknown or is not a service account.
 func (n *Namespace) ServiceAccount(ctx context.Context) string {
 	answer, err := n.review(ctx, selfReviews, "SelfSubjectReview", nil)
 	if err != nil {
-		return "" // Kubernetes has it since 1.28
+		return "" // requires Kubernetes 1.28 or later
 	}
 	user, _, _ := unstructured.NestedString(answer, "status", "userInfo", "username")
 	account, is := strings.CutPrefix(user, "system:serviceaccount:")
@@ -56,7 +56,7 @@ func (n *Namespace) ServiceAccount(ctx context.Context) string {
 	return strings.Replace(account, ":", "/", 1)
 }
 
-// review asks the API server a question that is put as an object, which it does not keep.
+// review sends the API server a query in the form of an object, which the server does not store.
 func (n *Namespace) review(ctx context.Context, r resource, kind string, spec map[string]any) (map[string]any, error) {
 	question := map[string]any{"apiVersion": r.Group + "/" + r.Version, "kind": kind}
 	if spec != nil {

@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// Rule is a right that the calls of this package need, in the CRM's namespace.
+// Rule is a permission that this package needs in the CRM's namespace.
 type Rule struct {
 	Group    string
 	Resource string
 	Verbs    []string
-	// Optional: units are changed in place without it. Roles of release 0.6 lack it.
+	// Optional: in-place changes work without it. Roles from release 0.6 lack it.
 	Optional bool
 }
 
-// Rules returns just the rights that are needed.
+// Rules returns exactly the permissions that are needed.
 func Rules() []Rule {
 	return []Rule{
 		{Group: classRuntimes.Group, Resource: classRuntimes.Resource, Verbs: []string{"get", "patch"}},
 		{Group: deployments.Group, Resource: deployments.Resource, Verbs: []string{"get", "list", "create", "patch", "delete"}},
 		{Group: replicaSets.Group, Resource: replicaSets.Resource, Verbs: []string{"delete"}},
 		{Group: pods.Group, Resource: pods.Resource, Verbs: []string{"list", "delete"}},
-		// The API server has asked for either, depending on its version.
+		// The API server requires one verb or the other, depending on its version.
 		{Group: pods.Group, Resource: pods.Resource + "/portforward", Verbs: []string{"create", "get"}},
 		{Group: knativeServices.Group, Resource: knativeServices.Resource, Verbs: []string{"list"}},
 		{Resource: claims.Resource, Verbs: []string{"get", "create", "patch", "delete"}, Optional: true},
@@ -29,9 +29,9 @@ func Rules() []Rule {
 	}
 }
 
-// RoleYAML returns a Role with these rights for a namespace, and the RoleBinding
-// that gives it to a service account: NAME, or NAMESPACE/NAME when that lives in
-// another one. Each account has a binding of its own, so that one does not replace another.
+// RoleYAML returns a Role with these permissions for a namespace, and a RoleBinding that grants it
+// to a service account. subject is NAME, or NAMESPACE/NAME if the account is in another namespace.
+// Each account gets its own binding, so that one does not replace another.
 func RoleYAML(namespace, subject string) string {
 	home, account, other := strings.Cut(subject, "/")
 	if !other {

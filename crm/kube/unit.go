@@ -9,14 +9,14 @@ import (
 // unit is a unit as Kubernetes holds it.
 type unit struct {
 	runtime classRuntime
-	// base is what the names of its parts begin with.
+	// base is the name prefix of its parts.
 	base        string
 	deployments []deployment
 	// services are read only when Deployments of functions are missing.
 	services []knativeService
 }
 
-// unit reads a unit. ErrNotFound when there is none.
+// unit reads a unit. It returns ErrNotFound if the unit does not exist.
 func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 	name := runtimeName(id)
 	if name == "" {
@@ -36,8 +36,8 @@ func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 	return u, err
 }
 
-// changeable is unit for calls that change it: they come too late for one that is
-// on its way out, and its successor of the same id too early.
+// changeable is unit for calls that change it. It fails if the unit is being deleted: the call is
+// too late for that unit, and too early for a successor with the same id.
 func (n *Namespace) changeable(ctx context.Context, id string) (*unit, error) {
 	u, err := n.unit(ctx, id)
 	if err == nil && u.runtime.Metadata.deleting() {
@@ -85,7 +85,8 @@ func (u *unit) container(i int) *container {
 	return nil
 }
 
-// lacksFunction tells whether the CRM should have made more for the functions.
+// lacksFunction reports whether an object that the CRM should have created for a function is
+// missing.
 func (u *unit) lacksFunction() bool {
 	for i, f := range u.runtime.Spec.Functions {
 		if module(f) == "" && u.container(i) == nil {
@@ -95,8 +96,8 @@ func (u *unit) lacksFunction() bool {
 	return false
 }
 
-// wantsGrid tells whether the CRM makes a data grid for the unit. The resource may
-// say no; so may the CRM's own settings, which show in the functions it made.
+// wantsGrid reports whether the CRM creates a data grid for the unit. The resource can disable it.
+// So can the CRM's own settings, which show in the functions that it created.
 func (u *unit) wantsGrid() bool {
 	isGrid := func(addon string) bool { return strings.EqualFold(addon, "odgm") }
 	if u.runtime.Spec.Addons != nil && !slices.ContainsFunc(u.runtime.Spec.Addons, isGrid) {

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// No call tells whether a data grid writes to disk, and older ones ignore the option. But
-	// only those that do report releaseVariable, as member 4 of their capabilities. Setting it
-	// changes nothing else: true is their default.
+	// No call reveals whether a data grid writes to disk, and older ones ignore the option. But
+	// only those that support disks report releaseVariable, as member 4 of their capabilities.
+	// Setting it has no other effect, because true is their default.
 	capabilitiesMethod = "/oprc.DataService/Capabilities"
 	releaseVariable    = "ODGM_EVENT_PIPELINE_ENABLED"
 	// patienceForCount is how long a data grid may take to list its shards.
@@ -24,7 +24,7 @@ const (
 )
 
 // VerifyGrid checks that a data grid has its volume, writes to disk and has opened all shards.
-// Kubernetes calls it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
+// Kubernetes considers it ready without any of these. Errors: ErrNoVolume, ErrNotYet.
 func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolume) error {
 	base := baseName(runtimeName(id))
 	grids, err := n.gridPods(ctx, base)
@@ -32,7 +32,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 		return err
 	}
 	if slices.ContainsFunc(grids, func(p pod) bool { return p.Spec.claim() != v.Claim }) {
-		return invalid("the data grid runs without its volume; kubectl -n %s delete deployment %s has it made again", n.name, gridName(base))
+		return invalid("the data grid runs without its volume; to recreate it, run kubectl -n %s delete deployment %s", n.name, gridName(base))
 	}
 	g, err := n.DataGrid(ctx, id)
 	if err != nil {
@@ -41,7 +41,7 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	defer g.Close()
 	switch writes, err := g.writesToDisk(ctx); {
 	case err != nil && time.Since(gridOf(grids).Started) > patienceForVolume && g.refused.Load() != nil:
-		return invalid("the data grid cannot be asked whether it writes to disk: %v", err)
+		return invalid("cannot check whether the data grid writes to disk: %v", err)
 	case err != nil:
 		return notYet("its data grid does not answer yet")
 	case !writes:
@@ -57,19 +57,19 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 		if err := n.replaceIfLocked(ctx, grids, v.Claim); err != nil {
 			return err
 		}
-		return notYet("its data grid has opened %d of %d shards; if that stays, see oprc-pm logs --data-grid, then oprc-pm rollout restart", len(open), want)
+		return notYet("its data grid has opened %d of %d shards; if this persists, see oprc-pm logs --data-grid, then run oprc-pm rollout restart", len(open), want)
 	}
 	return err
 }
 
-// replaceIfLocked ends a pod that found its files locked. After kubectl delete --force the next pod
-// starts while the old process lives, and it never tries again. Only the log tells that from a shard
-// that is slow to open.
+// replaceIfLocked deletes a pod that found its files locked. After kubectl delete --force, the next
+// pod starts while the old process is still alive, and it never retries. Only the log distinguishes
+// this from a shard that is slow to open.
 func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim string) error {
 	if len(grids) != 1 {
 		return nil
 	}
-	// Without the log the unit's message tells a person what to do.
+	// Without the log, the unit's message tells the user what to do.
 	lines, _, _ := n.Log(ctx, LogRequest{LogSource: LogSource{Pod: grids[0].Metadata.Name, Container: gridContainer}, Tail: model.DefaultLogLines})
 	if !slices.ContainsFunc(lines, func(l model.LogLine) bool {
 		return strings.Contains(l.Text, "Failed to sync shard") && strings.Contains(l.Text, "Locked")
@@ -82,7 +82,7 @@ func (n *Namespace) replaceIfLocked(ctx context.Context, grids []pod, claim stri
 	if err := n.end(ctx, grids[0].Metadata); err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	return notYet("its data grid found its files locked by the one before it, and starts again")
+	return notYet("its data grid found its files locked by the previous one and is restarting")
 }
 
 func (g *DataGrid) writesToDisk(ctx context.Context) (writes bool, err error) {

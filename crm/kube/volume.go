@@ -9,14 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A change that needs another data grid is another unit, also on a volume. The new unit starts
-// its functions beside the old one. Then its data grid's pod waits for the claim, and TakeVolume
-// ends the old data grid. Kubernetes does the rest, so no outage depends on the control plane.
+// A change that needs a new data grid creates a new unit, even on a volume. The new unit starts its
+// functions next to the old one. Its data grid's pod then waits for the claim, and TakeVolume stops
+// the old data grid. Kubernetes does the rest, so the length of the outage does not depend on the
+// control plane.
 
 const (
 	// volumeManager owns the fields that put a data grid on its volume.
 	volumeManager = "oprc-pm-volume"
-	// gridGroup gets the files of a volume. Kubernetes adds it to the groups of the container.
+	// gridGroup owns the files of a volume. Kubernetes adds it to the groups of the container.
 	gridGroup = 65532
 	// patienceForVolume is how long a pod waits for its claim to be bound.
 	patienceForVolume = 2 * time.Minute
@@ -31,7 +32,7 @@ func mount(spec, pod, container map[string]any, claim string) {
 	container["env"] = []any{map[string]any{"name": releaseVariable, "value": "true"}}
 }
 
-// claim returns the claim that a pod mounts; empty: none.
+// claim returns the claim that a pod mounts, or "".
 func (s *podSpec) claim() string {
 	for _, v := range s.Volumes {
 		if v.Name == "data" {
@@ -54,7 +55,7 @@ func (n *Namespace) rivals(ctx context.Context, u *unit) ([]deployment, error) {
 	}), err
 }
 
-// VolumeTaken tells whether the data grid of another unit uses the claim of this one.
+// VolumeTaken reports whether the data grid of another unit uses this unit's claim.
 func (n *Namespace) VolumeTaken(ctx context.Context, id string) (bool, error) {
 	u, err := n.unit(ctx, id)
 	if err != nil {
@@ -64,10 +65,10 @@ func (n *Namespace) VolumeTaken(ctx context.Context, id string) (bool, error) {
 	return len(rivals) > 0, err
 }
 
-// TakeVolume is for a unit whose data grid is not ready. It ends the data grid that has the
-// volume, if this one finds all its objects. The error says what the pod waits for: ErrNotYet
-// passes by itself, ErrInvalid does not, and ErrNoVolume is a claim that was not bound in time.
-// Without an error the volume is not the cause.
+// TakeVolume is called for a unit whose data grid is not ready. It stops the data grid that holds
+// the volume, provided that this unit's data grid will find all its objects. The error describes
+// what the pod is waiting for: ErrNotYet resolves by itself, ErrInvalid does not, and ErrNoVolume
+// means that the claim was not bound in time. nil means that the volume is not the cause.
 func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolume) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
@@ -96,7 +97,7 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	scheduled := find(own[at].Status.Conditions, "PodScheduled")
 	switch {
 	case len(all) > 1, strings.Contains(scheduled.Message, onePod) && c.bound():
-		return notYet("its data grid starts when the one before it has released the volume")
+		return notYet("its data grid starts when the previous one has released the volume")
 	case c.bound(), scheduled.Reason == "Unschedulable" && !strings.Contains(strings.ToLower(scheduled.Message), "volume"):
 		return nil
 	case min(time.Since(own[at].Metadata.CreationTimestamp), time.Since(c.Metadata.CreationTimestamp)) < patienceForVolume:
@@ -105,8 +106,8 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	return noVolume("storage class %q gave no %s volume within %v, see kubectl -n %s describe pvc %s", c.class(), onePod, patienceForVolume, n.name, v.Claim)
 }
 
-// endRivals ends the other data grids on a unit's claim. It goes by the notes at their
-// Deployments, not by the caller's records.
+// endRivals stops the other data grids on a unit's claim. It relies on the notes on their
+// Deployments, not on the caller's records.
 func (n *Namespace) endRivals(ctx context.Context, u *unit, v *model.UnitVolume) error {
 	rivals, err := n.rivals(ctx, u)
 	if err != nil {
@@ -123,8 +124,8 @@ func (n *Namespace) endRivals(ctx context.Context, u *unit, v *model.UnitVolume)
 	return nil
 }
 
-// onLostMachine tells that the kubelet of a pod is silent. The node controller then turns Ready
-// to False and leaves the rest as the kubelet reported it last.
+// onLostMachine reports whether the kubelet of a pod has stopped reporting. The node controller
+// then sets Ready to False and leaves the rest as the kubelet last reported it.
 func (p *pod) onLostMachine() bool {
 	return find(p.Status.Conditions, "Ready").Status == "False" && find(p.Status.Conditions, "ContainersReady").Status == "True" &&
 		find(p.Status.Conditions, "Ready").Reason != "ReadinessGatesNotReady"

@@ -2,9 +2,9 @@ package kube
 
 import "google.golang.org/protobuf/encoding/protowire"
 
-// This file reads and writes the few messages of data grids that are needed here.
+// This file encodes and decodes the few data grid messages that this package needs.
 
-// bytesCodec sends and receives messages as they are on the wire.
+// bytesCodec passes messages through in their wire format.
 type bytesCodec struct{}
 
 // Name implements encoding.Codec.
@@ -19,7 +19,8 @@ func (bytesCodec) Unmarshal(data []byte, v any) error {
 	return nil
 }
 
-// readObject reads one object of a list, and where the list goes on if it is the last.
+// readObject reads one object of a list. If it is the last of its page, it also returns the next
+// cursor.
 func readObject(answer []byte, into Objects) (next []byte, err error) {
 	var id string
 	var version uint64
@@ -40,8 +41,8 @@ func readObject(answer []byte, into Objects) (next []byte, err error) {
 	return next, err
 }
 
-// readStats reads the answer of statsMethod. Of a partition with several shards the fullest
-// counts: they hold the same objects.
+// readStats reads the response of statsMethod. If a partition has several shards, the fullest
+// counts, because they hold the same objects.
 func readStats(answer []byte) (map[Shard]uint64, error) {
 	counts := map[Shard]uint64{}
 	err := eachField(answer, func(number protowire.Number, _ uint64, shard []byte) error {
@@ -70,7 +71,7 @@ func readStats(answer []byte) (map[Shard]uint64, error) {
 	return counts, nil
 }
 
-// eachField calls fn with the numbers and the texts of a message.
+// eachField calls fn for each numeric and string field of a message.
 func eachField(message []byte, fn func(number protowire.Number, value uint64, text []byte) error) error {
 	for len(message) > 0 {
 		number, kind, length := protowire.ConsumeTag(message)
