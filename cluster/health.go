@@ -75,7 +75,7 @@ func (p *pilot) clusterState() (storage.ClusterState, bool) {
 	defer p.mu.Unlock()
 	for _, s := range out.Servers {
 		if lost := p.answers[raft.ServerID(s.ID)].Disk.Vanished; lost != "" {
-			out.Warnings = append(out.Warnings, s.Name+" has lost "+lost+", and can't store writes: docs/nodes.md says what to do")
+			out.Warnings = append(out.Warnings, s.Name+" has lost "+lost+", and can't store writes: docs/robustness.md says what to do")
 		}
 	}
 	return out, true
