@@ -46,9 +46,12 @@ will happen to each unit when the nodes start. Nothing is written.
                    the deployment or run takeover end
   left             a cluster has it, but its deployment is unknown: it is never touched
   deleted          the legacy package manager deleted its deployment: it is deleted
+  refused          a document breaks a rule: correct it with the legacy package manager;
+                   its units keep running until then
 
 --back shows whether you can switch back to the legacy package manager, and which units are
-being replaced right now. Wait for those, or it will know only the old or the new unit.
+being replaced right now. They are listed as moving. Wait for those, or it will know only
+the old or the new unit.
 
 Settings are read as in oprc-pm server: from the file and the environment (STORAGE_TYPE,
 ETCD_ENDPOINTS, OPRC_CRM_... and so on). The command exits with 0 if everything stays as
