@@ -128,7 +128,7 @@ func (s *Server) leave(subject planSubject, cluster string, taken map[string]int
 	case err != nil:
 		return move, fmt.Errorf("plan deployment %q: %w", subject.deployment.Key, err)
 	case len(made.Units) == 0 || slices.ContainsFunc(made.Units, func(u model.DeploymentUnit) bool { return u.TargetCluster == cluster }):
-		move.Stays = orElse(orElse(made.Stays, made.Shortfall), "no other cluster is eligible")
+		move.Stays = orElse(orElse(made.Stays, made.Shortfall), "no other cluster fits")
 		return move, nil
 	}
 	for _, unit := range made.Units {
