@@ -43,7 +43,7 @@ func Owner(principal string) *Caller {
 	return &Caller{Holder: access.Holder{Role: model.RoleAdmin, Rights: access.Everything}, Principal: principal, Credential: "socket", owner: true}
 }
 
-// Errors of Look and Find. They reveal nothing about the credential.
+// Errors of Find, Renewed and Current. They reveal nothing about the credential.
 var (
 	ErrUnknown = errors.New("the token is unknown, or was revoked")
 	ErrExpired = errors.New("the token has expired")
