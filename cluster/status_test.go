@@ -18,7 +18,7 @@ func TestWhySilent(t *testing.T) {
 	}{
 		{"refused", fmt.Errorf("%w: connect to abc: %w", errNotSent, refused), "no answer from 127.0.0.1:7000: connection refused"},
 		{"late", fmt.Errorf("ask for status: %w", context.DeadlineExceeded), "no answer within 1s"},
-		{"other", errors.New("answer to no question"), "no answer: answer to no question"},
+		{"other", errors.New("response without a request"), "no answer: response without a request"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := whySilent(tc.err); got != tc.want {

@@ -31,7 +31,7 @@ func errnoOf(op string) error {
 // and what to do. It is no damage, and must not be told to be any.
 func wantDiskError(t *testing.T, err, errno error, path string) {
 	t.Helper()
-	remedy := "mend or replace the disk"
+	remedy := "repair or replace the disk"
 	if errors.Is(errno, syscall.ENOSPC) {
 		remedy = "make room on the disk"
 	}
