@@ -133,7 +133,7 @@ var walDamages = []damage{
 	{name: "list of segments of no bytes", do: truncated("raft/wal/wal-meta.db", 0), file: "raft/wal/wal-meta.db", says: "0 bytes", remedy: byRejoin},
 	{name: "list of segments missing", do: removed("raft/wal/wal-meta.db"), file: "raft/wal/wal-meta.db", says: "missing", remedy: byRejoin},
 	{name: "list of segments emptied", do: inBolt("raft/wal/wal-meta.db", "wal-meta", func(b *bbolt.Bucket) error { return b.Delete([]byte("m")) }),
-		file: "raft/wal/wal-meta.db", says: "does not know", remedy: byRejoin},
+		file: "raft/wal/wal-meta.db", says: "which it does not list", remedy: byRejoin},
 	{name: "log missing", do: removed("raft/wal"), file: "raft/wal", says: "missing", remedy: byRejoin},
 	{name: "snapshots missing", do: removed("raft/snapshots"), file: "raft/wal", says: "entries between are missing", remedy: byRejoin},
 }
