@@ -43,7 +43,7 @@ func TestAcceptEtcd(t *testing.T) {
 		}
 	}
 	look := accept().want(t, exitConflict).out
-	for _, text := range []string{"differs: clusters/far was changed", "follows: remove clusters/far: cannot be read", "nothing was changed; --yes does it"} {
+	for _, text := range []string{"differs: clusters/far was changed", "follows: remove clusters/far: cannot be read", "nothing was changed; use --yes to make the change"} {
 		if !strings.Contains(look, text) {
 			t.Errorf("a look does not say %q:\n%s", text, look)
 		}

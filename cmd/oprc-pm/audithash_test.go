@@ -44,7 +44,7 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 	node := inBackground(t, []string{"OPRC_AUDIT_DIR=" + record, "OPRC_AUDIT_READS=true", "OPRC_AUDIT_FILE_BYTES=65536"}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK)
-	contains(t, cli(t, "", "", "audit", "check", record, "--data-dir", data).want(t, exitOK).err, "knows no hash")
+	contains(t, cli(t, "", "", "audit", "check", record, "--data-dir", data).want(t, exitOK).err, "has no hash")
 	asker := newAsker(t)
 	asked := 0
 	waitFor(t, "the cluster knows the end of a file", func() error {
@@ -68,7 +68,7 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 	anew, short := t.TempDir(), t.TempDir()
 	forged(t, files, anew)
 	cli(t, "", "", "audit", "check", anew).want(t, exitOK)
-	contains(t, cli(t, "", "", "audit", "check", anew, "--server", server).want(t, exitFailure).out, filepath.Base(files[0]), "altered", "written anew")
+	contains(t, cli(t, "", "", "audit", "check", anew, "--server", server).want(t, exitFailure).out, filepath.Base(files[0]), "altered", "was rewritten")
 
 	first, err := os.ReadFile(files[0])
 	if err != nil {
@@ -79,6 +79,6 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	cli(t, "", "", "audit", "check", short).want(t, exitOK)
-	contains(t, cli(t, "", "", "audit", "check", short, "--data-dir", data).want(t, exitFailure).out, "missing", "the cluster knows of number")
+	contains(t, cli(t, "", "", "audit", "check", short, "--data-dir", data).want(t, exitFailure).out, "missing", "the control plane knows of number")
 	node.end(t)
 }

@@ -51,7 +51,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	}
 	before := unit()
 
-	const drop = "drop the change: apply the former file again\n"
+	const drop = "drop the change: apply the previous file again\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
 	contains(t, cli(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, byApply)
@@ -72,7 +72,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
 	moved := cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-").want(t, exitOK)
-	contains(t, moved.err, "drop the change: apply the former file again, with edge in target_envs\n")
+	contains(t, moved.err, "drop the change: apply the previous file again, with edge in target_envs\n")
 	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
 	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).err, "")
@@ -81,7 +81,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 func TestWhyUnhealthy(t *testing.T) {
 	t.Parallel()
 	for message, want := range map[string]string{
-		"":                                   "no node has asked it yet",
+		"":                                   "no node has probed it yet",
 		"cannot connect: connection refused": "cannot connect to http://crm:1: connection refused",
 		"it speaks gRPC, not HTTP":           "it speaks gRPC, not HTTP",
 	} {

@@ -84,14 +84,14 @@ func TestOpenEtcdWarns(t *testing.T) {
 		want   string
 	}{
 		"open":                {func(*config.Config) {}, "neither a user nor a certificate"},
-		"a password in clear": {func(c *config.Config) { c.Storage.Etcd.Username = "pm" }, "without encryption"},
+		"a password in clear": {func(c *config.Config) { c.Storage.Etcd.Username = "pm" }, "is not encrypted"},
 		"user, encrypted": {func(c *config.Config) {
 			c.Storage.Etcd.Username, c.Storage.Etcd.Endpoints = "pm", []string{"https://etcd-1:2379"}
 		}, ""},
 		"certificate":     {func(c *config.Config) { c.Storage.Etcd.TLS.ClientCertPath = "client.pem" }, ""},
 		"on this machine": {func(c *config.Config) { c.Storage.Etcd.Endpoints = []string{"localhost:2379", "http://127.0.0.1:2379"} }, ""},
 		"no etcd":         {func(c *config.Config) { c.Storage.Type = config.StorageRaft }, ""},
-		"an open API":     {func(c *config.Config) { c.Auth.Mode = config.AuthObserve }, "whoever reaches the API"},
+		"an open API":     {func(c *config.Config) { c.Auth.Mode = config.AuthObserve }, "anyone who reaches the API"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -79,7 +79,7 @@ func TestImportIntoOneProject(t *testing.T) {
 	t.Parallel()
 	server := withTeams(t)
 	r := cli(t, server, "name: shop-p\nclasses: [{key: C}]\n# end of export: 1 document\n", "import", "-f", "-", "--prune", "--project", "bank")
-	contains(t, r.want(t, exitFailure).err, `package "shop-p" is in a project where`)
+	contains(t, r.want(t, exitFailure).err, `package "shop-p" is in a project that this request may not change`)
 	r = cli(t, server, "name: new\n# end of export: 1 document\n", "import", "-f", "-", "--prune", "--project", "bank").want(t, exitOK)
 	equal(t, r.out, "package/new created\ndeployment/bank-d deleted\npackage/bank-p deleted\n")
 	// What get shows has its project, too, which only an export decides.
@@ -88,7 +88,7 @@ func TestImportIntoOneProject(t *testing.T) {
 	cli(t, server, strings.ReplaceAll(strings.Replace(shown, "project: shop", "project: gone", 1), "shop-p", "copy"), "import", "-f", "-", "--project", "bank").want(t, exitOK)
 	whole := projectsExport(t, server)
 	contains(t, cli(t, server, whole, "import", "-f", "-", "--project", "bank").want(t, exitUsage).err, "leave out --project")
-	contains(t, cli(t, server, whole, "apply", "-f", "-").want(t, exitUsage).err, "only oprc-pm import takes")
+	contains(t, cli(t, server, whole, "apply", "-f", "-").want(t, exitUsage).err, "only oprc-pm import accepts")
 	for _, wrong := range []string{"projects: [{name: A}]", "projects: [{name: a, grants: [{role: admin, principal: x}]}]", "projects: [{name: a, limits: {packages: -1}}]", "projects: [{name: a}, {name: a}]"} {
 		cli(t, server, wrong, "import", "-f", "-").want(t, exitUsage)
 	}

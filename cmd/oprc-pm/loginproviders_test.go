@@ -95,7 +95,7 @@ func TestLoginRefusesBeforeTheBrowser(t *testing.T) {
 	s := newSignedOn(t)
 	contains(t, runIn(t.Context(), nil, "", "login", "--server", s.server).want(t, exitUsage).err, "set HOME")
 	issuer := fmt.Sprintf(`OPRC_AUTH_ISSUERS={"corp":{"url":%q,"client_id":"oprc-pm"}}`, s.provider.URL)
-	for mode, want := range map[string]string{"off": "auth.mode is off", "enforce": "access init comes first"} {
+	for mode, want := range map[string]string{"off": "auth.mode is off", "enforce": "run oprc-pm access init first"} {
 		dir := t.TempDir()
 		inBackground(t, []string{issuer}, serverArgs(dir, "--auth-mode", mode)...)
 		server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr

@@ -56,12 +56,12 @@ func TestConsequence(t *testing.T) {
 		status string
 		want   string
 	}{
-		"left":       {model.Deployment{}, model.ClusterUnhealthy, "left already; what is still there is removed once it answers"},
+		"left":       {model.Deployment{}, model.ClusterUnhealthy, "units have moved; leftovers are removed when the cluster is back"},
 		"degraded":   {placed(here, nil), model.ClusterDegraded, "nothing, unless it gets worse"},
 		"no wish":    {placed(here, nil), model.ClusterUnhealthy, "stays: failover is not enabled"},
 		"not wanted": {placed(here, &model.Failover{Toleration: &toleration}), model.ClusterUnhealthy, "stays: failover is not enabled"},
-		"its own":    {placed(here, &model.Failover{Enabled: true, Toleration: &toleration}), model.ClusterUnhealthy, "is left when it has been so for 90s"},
-		"usual":      {placed(here, &model.Failover{Enabled: true}), model.ClusterUnhealthy, "is left when it has been so for crm.failover.toleration"},
+		"its own":    {placed(here, &model.Failover{Enabled: true, Toleration: &toleration}), model.ClusterUnhealthy, "units move away after 90s in this state"},
+		"usual":      {placed(here, &model.Failover{Enabled: true}), model.ClusterUnhealthy, "units move away after crm.failover.toleration in this state"},
 	} {
 		t.Run(name, func(t *testing.T) { equal(t, consequence(test.d, unit, "a", test.status), test.want) })
 	}
@@ -95,7 +95,7 @@ func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	if code := <-status.code; code != exitFailure {
 		t.Errorf("exit code %d\n%s%s", code, status.out.String(), status.err.String())
 	}
-	contains(t, status.err.String(), "error: what deployment/D was to run was taken back: return to revision 1; describe deployment tells why\n")
+	contains(t, status.err.String(), "error: the change of deployment/D was rolled back: return to revision 1; describe deployment tells why\n")
 	r := cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
 	contains(t, r.out, "deployment/D Complete: revision 3 (return to revision 1) runs in 1 of 1 clusters\n")
 	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "Complete: revision 3 (return to revision 1) runs")
@@ -124,7 +124,7 @@ func TestWaitEndsWhenPaused(t *testing.T) {
 	})
 	changed := strings.Replace(shopWith("target_envs: [oaas-1]"), "img:1", "img:2", 1)
 	r := cli(t, server, changed, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
-	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "; oprc-pm rollout resume D goes on with it\n")
+	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "; oprc-pm rollout resume D continues it\n")
 }
 
 // What does not run says why, in the words of the unit that is down; what has
@@ -143,9 +143,9 @@ func TestWaitingNamesWhatIsToBlame(t *testing.T) {
 	}}
 	equal(t, strings.Join(r.waiting(), "; "), "deployment/b is DOWN: x: no such image")
 	r.behind["a"] = true
-	contains(t, strings.Join(r.waiting(), "; "), "deployment/a runs what its package said before")
+	contains(t, strings.Join(r.waiting(), "; "), "deployment/a still runs the previous version of its package")
 	r.deployments, r.order, r.behind = map[string]model.Deployment{"a": running}, []string{"a"}, map[string]bool{}
-	equal(t, strings.Join(r.waiting(), "; "), "the servers did not say whether it does")
+	equal(t, strings.Join(r.waiting(), "; "), "the servers did not confirm the state")
 }
 
 // Partial lists say in words what is missing.
@@ -175,7 +175,7 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 	contains(t, r.err, "edge-1: no such image")
 	waitFor(t, "the rollout has failed", func() error {
 		r := cli(t, server, "", "rollout", "status", "D").want(t, exitOK)
-		if regexp.MustCompile(`Failed: revision 1 .*; rollout resume tries it again, rollout undo goes back\n  c-\w+ in edge-1 is DOWN: no such image\n`).MatchString(r.out) {
+		if regexp.MustCompile(`Failed: revision 1 .*; rollout resume tries it again, rollout undo rolls it back\n  c-\w+ in edge-1 is DOWN: no such image\n`).MatchString(r.out) {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
@@ -194,7 +194,7 @@ func TestApplyTellsHowToDropAClass(t *testing.T) {
 	cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	without := "name: shop\nclasses: []\n"
 	r := cli(t, server, without, "apply", "-f", "-").want(t, exitConflict)
-	contains(t, r.err, `class "C" is missing but deployed (D)`, "--force stores it all the same")
+	contains(t, r.err, `class "C" is missing but deployed (D)`, "--force stores it anyway")
 	cli(t, server, without, "apply", "--force", "-f", "-").want(t, exitOK)
 	// What it runs is left alone and goes on serving, which is no success of a
 	// change that cannot be planned.

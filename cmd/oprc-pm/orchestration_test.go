@@ -323,8 +323,8 @@ func TestApplyKeepsSwitches(t *testing.T) {
 	contains(t, r.out, "cluster/made: nothing would change", "deployment/D: nothing would change")
 	r = cli(t, server, strings.Replace(text, "zone: z", "zone: y", 1), "apply", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
-	equal(t, r.err, "cluster/made stays cordoned, which the file does not say; oprc-pm uncordon made ends that\n"+
-		"cluster/made stays draining, which the file does not say; oprc-pm uncordon made ends that\n"+
+	equal(t, r.err, "cluster/made stays cordoned, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
+		"cluster/made stays draining, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"deployment/D stays paused, which the file does not say; oprc-pm rollout resume D ends that\n")
 	contains(t, cli(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, exitOK).out, "draining", "zone=y")
 
@@ -386,7 +386,7 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 	r := cli(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	contains(t, r.err, "error: the rollout of deployment/D has failed: ")
 	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitFailure)
-	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo goes back\n")
+	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
 
 	edge.SetFaults(sim.Faults{})
 	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
@@ -443,7 +443,7 @@ func TestOrchestrationUsage(t *testing.T) {
 		"rollout":                             {exitOK, ""},
 		"rollout status":                      {exitUsage, "use: oprc-pm rollout status DEPLOYMENT"},
 		"rollout status a b":                  {exitUsage, `unexpected "a b"`},
-		"rollout status none --wait 5s":       {exitUsage, "5s is taken for a name; for a time to wait write --wait=5s"},
+		"rollout status none --wait 5s":       {exitUsage, "5s is read as a name; for a time to wait write --wait=5s"},
 		"drain oaas-1 --wait 5m":              {exitUsage, "write --wait=5m"},
 		"delete deployment none --wait 1m30s": {exitUsage, "write --wait=1m30s"},
 		"rollout status none":                 {exitNotFound, "none"},

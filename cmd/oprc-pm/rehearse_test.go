@@ -71,7 +71,7 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// Who may not have a backup rehearses with what he may read, and it comes to the same.
+// A caller who can't read backups rehearses with what it can read, with the same result.
 func TestRehearseAsReader(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -94,7 +94,7 @@ func TestRehearseAsReader(t *testing.T) {
 		if err := json.Unmarshal([]byte(r.out), &reports[i]); err != nil {
 			t.Fatal(err)
 		}
-		if told := strings.Contains(r.err, "may not have a backup"); told != (token == viewer) {
+		if told := strings.Contains(r.err, "can't read backups"); told != (token == viewer) {
 			t.Errorf("stderr: %s", r.err)
 		}
 		reports[i].At = time.Time{}

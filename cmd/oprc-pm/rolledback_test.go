@@ -22,7 +22,7 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	equal(t, cli(t, server, pkg("img:3"), "apply", "-f", "-").want(t, exitOK).err, "")
 	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
 	cli(t, server, "", "rollout", "undo", "D").want(t, exitOK)
-	const want = "warning: deployment/D: was rolled back to revision 2, and keeps the functions of that time until its own file is applied again\n"
+	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's functions until its own file is applied again\n"
 	for _, verb := range []string{"plan", "diff"} {
 		equal(t, cli(t, server, pkg("img:4"), verb, "-f", "-").want(t, exitFailure).err, want)
 		equal(t, cli(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, exitFailure).err, "")

@@ -131,7 +131,7 @@ func TestSnapshotFiles(t *testing.T) {
 		t.Errorf("files: %v, %v, want one", left, err)
 	}
 	r := cli(t, "", "", "cluster", "snapshot", "inspect", file).want(t, exitOK)
-	contains(t, r.out, "storage memory", "deployment", "is whole")
+	contains(t, r.out, "storage memory", "deployment", "is intact")
 	var h backup.Header
 	r = cli(t, "", "", "cluster", "snapshot", "inspect", file, "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &h); err != nil || h.Keys == 0 || h.Node != "n1" {

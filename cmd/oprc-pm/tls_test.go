@@ -117,9 +117,9 @@ func TestKeyringAndWarnings(t *testing.T) {
 	fields := strings.Fields(shown)
 	print := fields[len(fields)-1]
 	r := cli(t, server, "", "cluster", "keyring").want(t, exitOK)
-	equal(t, r.out, "NAME   SECURITY   SENDS WITH     UNDERSTANDS\ndev    require    "+print+"   "+print+"\n\nAll nodes agree; the next step may follow.\n")
+	equal(t, r.out, "NAME   SECURITY   SENDS WITH     UNDERSTANDS\ndev    require    "+print+"   "+print+"\n\nAll nodes agree; you can take the next step.\n")
 	contains(t, cli(t, server, "", "cluster", "keyring", "-o", "json").want(t, exitOK).out, `"security": "require"`, print)
-	equal(t, cli(t, startNode(t), "", "cluster", "keyring").want(t, exitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; the next step may follow.\n")
+	equal(t, cli(t, startNode(t), "", "cluster", "keyring").want(t, exitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; you can take the next step.\n")
 	r = cli(t, server, "", "cluster", "health").want(t, exitOK)
 	if strings.Contains(r.out, "warning") {
 		t.Errorf("nothing is to be warned of:\n%s", r.out)

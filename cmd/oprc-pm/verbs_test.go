@@ -210,7 +210,7 @@ func TestApplyInput(t *testing.T) {
 		},
 		"missing file":    {args: []string{"apply", "-f", "/nowhere.yml"}, code: exitUsage, err: []string{"/nowhere.yml"}},
 		"empty directory": {args: []string{"apply", "-f", t.TempDir()}, code: exitUsage, err: []string{"holds no .yml, .yaml or .json file"}},
-		"nothing in it":   {args: []string{"apply", "-f", "-"}, stdin: "# nothing\n", code: exitUsage, err: []string{"there is no package and no deployment"}},
+		"nothing in it":   {args: []string{"apply", "-f", "-"}, stdin: "# nothing\n", code: exitUsage, err: []string{"contains no package, deployment or cluster"}},
 		"no file":         {args: []string{"apply"}, code: exitUsage, err: []string{"-f FILE is missing"}},
 		"odd dry run":     {args: []string{"apply", "-f", "-", "--dry-run=maybe"}, code: exitUsage, err: []string{"--dry-run must be none, client or server"}},
 		"syntax":          {args: []string{"apply", "-f", "-"}, stdin: "name: [", code: exitUsage, err: []string{"standard input: "}},

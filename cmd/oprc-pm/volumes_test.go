@@ -54,7 +54,7 @@ func TestPersistentClass(t *testing.T) {
 
 	contains(t, run(exitOK, "", "rollout restart D"), "deployment/D restarted")
 	contains(t, run(exitOK, "", "delete deployment D --wait=1m"), "objects stay on claim d-", "kubectl delete pvc d-")
-	contains(t, run(exitOK, persistentShop, "apply -f - --wait=1m"), "goes on with the objects that an earlier deployment D of shop.C left")
+	contains(t, run(exitOK, persistentShop, "apply -f - --wait=1m"), "continues with the objects that an earlier deployment D of shop.C left")
 	if _, err := edge.Gateway().Get("shop.C", "o"); err != nil {
 		t.Error(err)
 	}

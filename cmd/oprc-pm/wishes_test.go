@@ -148,6 +148,6 @@ func TestMovedClusterLeavesUnits(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := cli(t, server, "", "apply", "-f", file).want(t, exitOK)
-	contains(t, r.err, "warning: cluster/edge-1: 1 units were made at the former address")
+	contains(t, r.err, "warning: cluster/edge-1: 1 units were created at the former address")
 	equal(t, cli(t, server, "", "apply", "-f", file).want(t, exitOK).err, "")
 }
