@@ -442,7 +442,7 @@ func TestGRPCSurvivesMisbehaviour(t *testing.T) {
 		garbage.ProtoReflect().SetUnknown([]byte{0x07, 0xff, 0xff})
 		recorder := &grpcRecorder{answer: always(garbage, nil)}
 		client := newTestGRPCClient(t, "http://"+newGRPCServer(t, nil, recorder), nil)
-		if got := ask(t, client); got.Reason != "answer is not of the agreed form" || got.Class != ClassRetryable {
+		if got := ask(t, client); got.Reason != "response is malformed" || got.Class != ClassRetryable {
 			t.Errorf("got %+v, want a malformed answer, retryable", got)
 		}
 	})

@@ -114,13 +114,13 @@ func TestGRPCStatusAsksForTheRecord(t *testing.T) {
 		},
 		"a record that does not know": {
 			message: "found", runtime: one(record(crmpb.DeploymentCondition_DEPLOYMENT_CONDITION_UNKNOWN, 0, "hm")),
-			state: "Unknown", phase: "UNKNOWN", text: `for a state only "found"`, calls: both,
+			state: "Unknown", phase: "UNKNOWN", text: `its only status is "found"`, calls: both,
 		},
 		"an answer without a record": {
-			message: "found", runtime: one(nil), state: "Unknown", phase: "UNKNOWN", text: `for a state only "found"`, calls: both,
+			message: "found", runtime: one(nil), state: "Unknown", phase: "UNKNOWN", text: `its only status is "found"`, calls: both,
 		},
 		"a record that went meanwhile is no lost unit": {
-			message: "found", runtimeErr: refused(codes.NotFound), state: "Unknown", phase: "UNKNOWN", text: "nothing tells whether it runs: no record", calls: both,
+			message: "found", runtimeErr: refused(codes.NotFound), state: "Unknown", phase: "UNKNOWN", text: "cannot tell whether it is running: no record", calls: both,
 		},
 		"no call for a record, but a list": {
 			message: "found", runtimeErr: refused(codes.Unimplemented), list: list(nil, &crmpb.ClassRuntimeSummary{Id: "u0"}, pending),
@@ -133,15 +133,15 @@ func TestGRPCStatusAsksForTheRecord(t *testing.T) {
 		},
 		"a list without it": {
 			message: "found", runtimeErr: refused(codes.Unimplemented), list: list(&crmpb.ClassRuntimeSummary{Id: "u0"}),
-			state: "Unknown", phase: "UNKNOWN", text: "nothing tells whether it runs: no record", calls: append(all[:3:3], methodList),
+			state: "Unknown", phase: "UNKNOWN", text: "cannot tell whether it is running: no record", calls: append(all[:3:3], methodList),
 		},
 		"neither": {
 			message: "found", runtimeErr: refused(codes.Unimplemented), listErr: refused(codes.Unimplemented),
-			state: "Unknown", phase: "UNKNOWN", text: `nothing tells whether it runs: no record, and for a state only "found"`, calls: all,
+			state: "Unknown", phase: "UNKNOWN", text: `cannot tell whether it is running: no record, and its only status is "found"`, calls: all,
 		},
 		"neither, and nothing said": {
 			runtimeErr: refused(codes.Unimplemented), listErr: refused(codes.Unimplemented),
-			state: "Unknown", phase: "UNKNOWN", text: "nothing tells whether it runs: no record, and no state", calls: all,
+			state: "Unknown", phase: "UNKNOWN", text: "cannot tell whether it is running: no record, and no state", calls: all,
 		},
 		"a record later": {message: "found", runtimeErr: refused(codes.Unavailable), want: ClassRetryable, calls: both},
 		"a list later": {

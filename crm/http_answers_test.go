@@ -71,7 +71,7 @@ func TestAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 				if Refused(err) || !MayArrive(err) {
 					t.Errorf("%s: refused %v, may arrive %v, want false, true", call, Refused(err), MayArrive(err))
 				}
-				contains(t, failed.Reason, "not as a CRM does")
+				contains(t, failed.Reason, "the response is not from a CRM")
 				contains(t, failed.Reason, http.StatusText(test.status))
 			}
 		})

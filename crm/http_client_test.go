@@ -125,7 +125,7 @@ func TestClientClassifiesAnswers(t *testing.T) {
 	}{
 		{200, `{"id":"x","status":"Running"}`, ClassOK, ""},
 		{500, body, ClassRetryable, "answered 500 Internal Server Error: no such luck"},
-		{503, "", ClassRetryable, "answered 503 Service Unavailable, but not as a CRM does"},
+		{503, "", ClassRetryable, "answered 503 Service Unavailable, but the response is not from a CRM"},
 		{503, body, ClassRetryable, "answered 503 Service Unavailable: no such luck"},
 		{507, body, ClassRetryable, "no such luck"},
 		{429, body, ClassRetryable, "no such luck"},
@@ -140,13 +140,13 @@ func TestClientClassifiesAnswers(t *testing.T) {
 		{404, `{"error":"no such unit","code":"not_found"}`, ClassNotFound, "no such unit"},
 		{410, `{"error":"no such unit"}`, ClassNotFound, "no such unit"},
 		{422, `{"message":"other shape"}`, ClassTerminal, "other shape"},
-		{422, `not json`, ClassRetryable, "answered 422 Unprocessable Entity, but not as a CRM does"},
-		{301, "", ClassRetryable, "but not as a CRM does; redirects are not followed"},
-		{307, body, ClassRetryable, "but not as a CRM does; redirects are not followed"},
-		{200, `{"id":`, ClassRetryable, "not of the agreed form"},
-		{200, `{"id":17}`, ClassRetryable, "not of the agreed form"},
-		{200, ``, ClassRetryable, "not of the agreed form"},
-		{200, `<html>welcome</html>`, ClassRetryable, "answered 200 OK, but not as a CRM does"},
+		{422, `not json`, ClassRetryable, "answered 422 Unprocessable Entity, but the response is not from a CRM"},
+		{301, "", ClassRetryable, "but the response is not from a CRM; redirects are not followed"},
+		{307, body, ClassRetryable, "but the response is not from a CRM; redirects are not followed"},
+		{200, `{"id":`, ClassRetryable, "response is malformed"},
+		{200, `{"id":17}`, ClassRetryable, "response is malformed"},
+		{200, ``, ClassRetryable, "response is malformed"},
+		{200, `<html>welcome</html>`, ClassRetryable, "answered 200 OK, but the response is not from a CRM"},
 		{400, `{"error":"two\nlines` + strings.Repeat("x", 1000) + `"}`, ClassTerminal, "two lines"},
 	}
 	for _, c := range cases {
@@ -173,7 +173,7 @@ func TestClientClassifiesAnswers(t *testing.T) {
 				return
 			}
 			wantStatus := c.status
-			if strings.Contains(c.reason, "not as a CRM does") {
+			if strings.Contains(c.reason, "the response is not from a CRM") {
 				wantStatus = 0 // it was not the CRM that answered
 			}
 			var call *CallError
@@ -235,7 +235,7 @@ func TestClientSurvivesMisbehaviour(t *testing.T) {
 				_, _ = io.WriteString(w, `{"error":"`+strings.Repeat("x", 1<<20)+`"}`)
 			},
 			// Whose words these are cannot be told.
-			ClassRetryable, "answered 400 Bad Request, but not as a CRM does",
+			ClassRetryable, "answered 400 Bad Request, but the response is not from a CRM",
 		},
 		"hangs up": {
 			func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
