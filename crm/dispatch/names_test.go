@@ -46,7 +46,7 @@ func TestTooLongClassIsRefused(t *testing.T) {
 	w.lead(1)
 	w.put(d)
 	until(t, "it is refused", func() bool { return w.unitIn("a").Phase == model.UnitDown })
-	contains(t, w.unitIn("a").LastError, "has 65 letters, and the platform makes no data grid for more than 63")
+	contains(t, w.unitIn("a").LastError, "has 65 characters, but the platform creates no data grid for a name longer than 63")
 	if got := w.unitsIn("a"); len(got) != 0 {
 		t.Errorf("the cluster has %v, want nothing", got)
 	}
