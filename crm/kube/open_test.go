@@ -42,7 +42,7 @@ func TestOpenKeepsSecrets(t *testing.T) {
 	if err := os.WriteFile(file, fmt.Appendf(nil, "apiVersion: v1\nkind: Config\nusers: [%s, %s]\n", user, user), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(Config{Kubeconfig: file}); err == nil || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "is no valid kubeconfig") {
+	if _, err := Open(Config{Kubeconfig: file}); err == nil || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "is not a valid kubeconfig") {
 		t.Errorf("error is %v, want that the file is not valid, without its token", err)
 	}
 }

@@ -46,7 +46,7 @@ func TestProtectWhileTheCRMWrites(t *testing.T) {
 		}
 		return 0, nil
 	}
-	if err := n.Protect(t.Context(), "u"); !errors.Is(err, ErrNotYet) || err.Error() != "the Deployment u-odgm is just changing" {
+	if err := n.Protect(t.Context(), "u"); !errors.Is(err, ErrNotYet) || err.Error() != "the Deployment u-odgm is being changed" {
 		t.Errorf("error is %v, want that the data grid changes", err)
 	}
 	if paused := member(s.objects["deployments/u-odgm"], "spec")["paused"]; paused != nil {

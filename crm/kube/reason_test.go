@@ -24,7 +24,7 @@ func TestReason(t *testing.T) {
 		{"first crash", status("state: {terminated: {exitCode: 2, reason: Error}}"), "container crashed with exit code 2"},
 		{"memory", status("restartCount: 2, state: {waiting: {reason: CrashLoopBackOff}}, lastState: {terminated: {exitCode: 137, reason: OOMKilled}}"),
 			"container ran out of memory (2 times)"},
-		{"configuration", status(`state: {waiting: {reason: CreateContainerConfigError, message: 'secret "s" not found'}}`), `container cannot be made: secret "s" not found`},
+		{"configuration", status(`state: {waiting: {reason: CreateContainerConfigError, message: 'secret "s" not found'}}`), `container cannot be created: secret "s" not found`},
 		{"no room", edit(sampleUnit, ready, `status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable,
   message: "0/3 nodes are available: 3 Insufficient cpu. preemption: 0/3 nodes are available: 3 No preemption victims found for incoming pod."}]}`),
 			"no node has room: 0/3 nodes are available: 3 Insufficient cpu."},
