@@ -52,7 +52,7 @@ func TestCompare(t *testing.T) {
 		},
 		"wanted again": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}}, []model.UnitStatus{have("a", "x1", model.UnitDeleting)},
-			[]Change{{Action: ChangeCreate, Cluster: "a", Unit: "x1", Reason: "wanted again, while being removed"}},
+			[]Change{{Action: ChangeCreate, Cluster: "a", Unit: "x1", Reason: "was being removed, but is wanted again"}},
 		},
 		"remove": {
 			Plan{Units: []model.DeploymentUnit{unit("a", "x1")}, UnknownEnvs: []string{"c"}},

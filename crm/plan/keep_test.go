@@ -55,7 +55,7 @@ func TestKeepLongIDs(t *testing.T) {
 func TestWays(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "new", ClassKey: "Cart", TargetCluster: "a"}
-	const drop = "drop the change: apply the former file again"
+	const drop = "drop the change: apply the previous file again"
 	const lose = "lose the objects: oprc-pm rollout resume cart --lose-objects"
 	for name, test := range map[string]struct {
 		of   Manners

@@ -318,7 +318,7 @@ func TestFailover(t *testing.T) {
 		if back.Units[0].ID != home.Units[0].ID || back.Placed[0].For != "" || back.Placed[0].Replaces != away.Placed[0].Cluster {
 			t.Errorf("got %+v, want a as it was, replacing %s", back.Placed[0], away.Placed[0].Cluster)
 		}
-		says(t, back, "a", "back in its own place")
+		says(t, back, "a", "has recovered, so the deployment moves back")
 	})
 	t.Run("not back when failback is off", func(t *testing.T) {
 		t.Parallel()
@@ -392,7 +392,7 @@ func TestReasonsAreForPeople(t *testing.T) {
 		"c": "score 0.9",
 		"d": "not eligible: avoided since 2026-03-01T03:04:05Z: Drain, maintenance",
 		"e": "not eligible: drained",
-		"f": "not eligible: availability 0.5 is too low to reach 0.99 with as few clusters",
+		"f": "not eligible: availability 0.5 is too low to reach 0.99 with this number of clusters",
 	} {
 		says(t, plan, cluster, want)
 	}

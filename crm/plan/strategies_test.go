@@ -167,7 +167,7 @@ func TestLoadBalancing(t *testing.T) {
 		t.Parallel()
 		plan := best(t, "b", cluster("a", load(50, 100)), cluster("b", load(60, 300)))
 		says(t, plan, "b", "load 60/300")
-		says(t, plan, "a", "load 50/100; others are better or enough")
+		says(t, plan, "a", "load 50/100; other clusters are better or already enough")
 		if a, b := verdictOn(t, plan, "a"), verdictOn(t, plan, "b"); a.Score >= b.Score || a.Selected || !b.Selected {
 			t.Errorf("got %+v and %+v, want b selected for its score", a, b)
 		}
@@ -274,9 +274,9 @@ func TestAffinity(t *testing.T) {
 		t.Parallel()
 		plan := mustMake(t, with(model.Placement{Affinity: terms(model.AffinityTerm{Class: "Stock", Required: true}, model.AffinityTerm{Deployment: "stock-eu"})}))
 		says(t, plan, "b", "beside deployment stock-eu")
-		says(t, plan, "a", "class shop.Stock does not run there, which is required")
+		says(t, plan, "a", "class shop.Stock does not run there, but the affinity requires it")
 		plan = mustMake(t, with(model.Placement{AntiAffinity: terms(model.AffinityTerm{Class: "Stock", Required: true})}))
-		says(t, plan, "b", "class shop.Stock runs there, which is to be kept away from")
+		says(t, plan, "b", "class shop.Stock runs there, which the anti-affinity forbids")
 	})
 	t.Run("required, but nowhere", func(t *testing.T) {
 		t.Parallel()
