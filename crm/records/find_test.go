@@ -29,12 +29,12 @@ func TestSearchThatFindsNothing(t *testing.T) {
 			w.units["u"] = []inventory.UnitRef{{Cluster: "a", Unit: "u"}}
 		}, "cluster_unavailable: cluster a: cannot connect"},
 		{"one did not answer", "", func(w *world) { w.add("a", failing(down("a"))); w.add("b", holding("y", 1)) },
-			`cluster_unavailable: cluster a: cannot connect; it may know unit "u", which no cluster that answered does`},
+			`cluster_unavailable: cluster a: cannot connect; it may have unit "u", which was not found in the clusters that answered`},
 		{"several were not heard", "", func(w *world) {
 			w.add("a", failing(down("a")))
 			w.add("b", holding("y", 1))
 			w.add("c", failing(down("c")))
-		}, `cluster_unavailable: cluster a: cannot connect; it may know unit "u", which no cluster that answered does; so may c`},
+		}, `cluster_unavailable: cluster a: cannot connect; it may have unit "u", which was not found in the clusters that answered; so may c`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
