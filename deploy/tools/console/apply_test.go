@@ -64,7 +64,7 @@ func TestApplying(t *testing.T) {
 	// Somebody is faster.
 	p.deploy("second", "oaas-2")
 	b.click("Apply 2 changes")
-	b.see("somebody changed it since", "oaas-1 new, oaas-2 removed")
+	b.see("something changed since the preview", "oaas-1 new, oaas-2 removed")
 	b.click("Apply 2 changes")
 	b.see("Applied 2 changes")
 	b.wait("both run", `[...document.querySelectorAll(".changes li")].filter(e => e.innerText.includes("Running")).length === 2`)
