@@ -137,7 +137,7 @@ func TestApplyRefuses(t *testing.T) {
 		problem, message string
 	}{
 		"nothing":             {"", " \n", 400, "body@0", "a body is required"},
-		"comments":            {"", "# later\n---\n", 400, "body@0", "no package and no deployment"},
+		"comments":            {"", "# later\n---\n", 400, "body@0", "contains no package, deployment or cluster"},
 		"no YAML":             {"", "name: shop\nclasses: [\n", 400, "document 1@2", "malformed YAML"},
 		"no JSON":             {"", "{\"name\": \"shop\",\n\"a\" \"b\"}", 400, "document 1@2", "malformed JSON"},
 		"a wrong value":       {"", "name: x\n---\nname: shop\ndisabled: maybe\n", 400, "document 2: disabled@4", "true or false"},
@@ -261,8 +261,8 @@ func TestApplyTellsWhatHasNoEffect(t *testing.T) {
 		"document 2: colour@7: is not a known field and is ignored",
 		"document 2: target_env@8: is not a known field and is ignored, did you mean target_envs?",
 		"deployment/d: f@10: nothing to run, since container_image or wasm_module_url is missing",
-		"cluster/edge-1@1: stays cordoned, which the file does not say; oprc-pm uncordon edge-1 ends that",
-		"deployment/d@4: stays paused, which the file does not say; oprc-pm rollout resume d ends that",
+		"cluster/edge-1@1: stays cordoned, although the file does not say so; to undo that, run oprc-pm uncordon edge-1",
+		"deployment/d@4: stays paused, although the file does not say so; to undo that, run oprc-pm rollout resume d",
 		`deployment/d: functions[0].function_key@10: function "f" is not defined in package shop; known: F`,
 		"deployment/d@12: target_envs: no cluster or environment is called egde-2; known: edge-2, edge-1, edge-3",
 	}

@@ -249,7 +249,7 @@ func TestDeleteClusterThatDeploymentsName(t *testing.T) {
 		a.putDeployment(fmt.Sprintf("d%d", i), "shop", "edge-1", "edge-2")
 	}
 	got := a.must(a.do(call{"DELETE", clusters + "/edge-1", "", nil}), 409)
-	if want := "named in target_envs by d0, d1, d2, d3, d4 and 2 more: take it off them first"; !strings.Contains(string(got.body), want) {
+	if want := "named in target_envs by d0, d1, d2, d3, d4 and 2 more: remove it from them first"; !strings.Contains(string(got.body), want) {
 		t.Errorf("got %s, want %q", got.body, want)
 	}
 	for i := range 6 {

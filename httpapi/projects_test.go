@@ -57,8 +57,8 @@ func TestBadProjects(t *testing.T) {
 	}{
 		{"POST", "", `{"name":"A"}`, 400, "name"},
 		{"POST", "", `{"name":"new","limits":{"packages":-1}}`, 400, "packages"},
-		{"POST", "", `{"name":"almond"}`, 409, "exists already"},
-		{"POST", "", `{"name":"default"}`, 409, "exists already"},
+		{"POST", "", `{"name":"almond"}`, 409, "already exists"},
+		{"POST", "", `{"name":"default"}`, 409, "already exists"},
 		{"PUT", "/almond", ``, 400, "body"},
 		{"PUT", "/almond", `{"limits":{"packages":"many"}}`, 400, "packages"},
 		{"PUT", "/almond", `{"limits":{"packages":1.5}}`, 400, "packages"},

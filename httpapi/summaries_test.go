@@ -191,7 +191,7 @@ func (silentPlace) List(ctx context.Context) ([]model.StoredBackup, error) {
 func TestBackupsThatDoNotAnswer(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) { d.Snapshots = silentPlace{&snapshots{}} }})
-	if got := string(a.must(a.get("/api/v1/summary"), 200).body); !strings.Contains(got, "the place of the backups does not answer") {
+	if got := string(a.must(a.get("/api/v1/summary"), 200).body); !strings.Contains(got, "the backup destination does not respond") {
 		t.Errorf("summary: %s", got)
 	}
 }

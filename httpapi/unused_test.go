@@ -38,10 +38,10 @@ func TestDeploymentsInsidePackages(t *testing.T) {
 				if made := a.get(deps+"/d").status == 200; made != tt.made {
 					t.Errorf("made: %t, want %t", made, tt.made)
 				}
-				if told := strings.Contains(string(got.body), `"warnings":["deployments: the 1 inside`); told != tt.warned {
+				if told := strings.Contains(string(got.body), `"warnings":["deployments: 1 embedded`); told != tt.warned {
 					t.Errorf("got %s, want a warning in it: %t", got.body, tt.warned)
 				}
-				if warned := strings.Contains(got.header.Get("Warning"), "deployments: the 1 inside the package are not made"); warned != tt.warned {
+				if warned := strings.Contains(got.header.Get("Warning"), "deployments: 1 embedded in the package, but not created"); warned != tt.warned {
 					t.Errorf("warnings %q, want one: %t", got.header.Values("Warning"), tt.warned)
 				}
 			})
