@@ -233,7 +233,7 @@ func TestOptionWithoutMeaning(t *testing.T) {
 		only(c.Packages.Get(t.Context(), "x", client.IfVersion(3))),
 		drain(c.Packages.List(t.Context(), client.PackageFilter{}, client.Force())),
 	} {
-		if err == nil || !strings.Contains(err.Error(), "means nothing to") {
+		if err == nil || !strings.Contains(err.Error(), "does not apply to") {
 			t.Errorf("got %v", err)
 		}
 	}
