@@ -94,7 +94,7 @@ func TestWatchGoesToTheNextServer(t *testing.T) {
 	var since []string
 	working := serve(t, breaking(t, 100, &since))
 	busy := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, 503, `{"error":"all watch streams are taken","code":"unavailable"}`)
+		answer(w, 503, `{"error":"all watch streams are in use","code":"unavailable"}`)
 	})
 	w := newClient(t, nil, refusing(t), busy, working).Watch(t.Context(), 5)
 	defer w.Close()
@@ -163,7 +163,7 @@ func TestWatchEndsWhenOtherThingsAreVisible(t *testing.T) {
 		if r.URL.Query().Get("since") == "6" {
 			t.Error("it goes on as if nothing were missing")
 		}
-		_, _ = io.WriteString(w, event(6, "b", true)+"event: error\ndata: {\"error\":\"you have rights in other projects than before\",\"code\":\"gone\",\"request_id\":\"\"}\n\n")
+		_, _ = io.WriteString(w, event(6, "b", true)+"event: error\ndata: {\"error\":\"the projects in which you have rights have changed\",\"code\":\"gone\",\"request_id\":\"\"}\n\n")
 	})
 	w := newClient(t, nil, server).Watch(t.Context(), 5)
 	defer w.Close()
