@@ -14,9 +14,9 @@ import (
 func TestListenErrorsNameTheSetting(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
-		"end the process that has it": syscall.EADDRINUSE,
+		"stop the process that uses it": syscall.EADDRINUSE,
 		"no such address":             fmt.Errorf("listen: %w", syscall.EADDRNOTAVAIL),
-		"one from 1024 on":            errors.New("listen tcp :80: bind: permission denied"),
+		"use 1024 or higher":            errors.New("listen tcp :80: bind: permission denied"),
 		"no such host":                &net.DNSError{Err: "no such host", Name: "localhst"},
 	} {
 		got := ListenError("server.http_addr", err)

@@ -287,7 +287,7 @@ func TestEverySettingRefuses(t *testing.T) {
 		case reflect.String, reflect.Slice, reflect.Map:
 			if s.value.Type() != reflect.TypeFor[Secret]() && !strings.HasPrefix(key, "crm.clusters.") {
 				refused("", []string{s.variables[0] + `="alpha`}, s.variables[0], "quote")
-				refused("", []string{s.variables[0] + "=alpha\t # first"}, s.variables[0], "take the comment away")
+				refused("", []string{s.variables[0] + "=alpha\t # first"}, s.variables[0], "remove the comment")
 			}
 		default:
 			refused(nested(key, "soon"), nil, last, `"soon"`)

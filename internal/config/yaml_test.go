@@ -86,8 +86,8 @@ func TestFormsOfGrants(t *testing.T) {
 		list + "---\n" + token:                  "read grants: line 5: there is more than one YAML document",
 		list + "grants: []\n":                   "read grants: line 4: grants: is given twice, first in line 1",
 		"grants:\n- {rol: admin}\n":             "read grants: line 2: grants[0].rol: unknown key, did you mean role?",
-		"# nobody\n":                            "read grants: it is empty; to take all back, write grants: []",
-		"grants:\n- admin\n":                    "read grants: line 2: grants[0]: wants a section",
+		"# nobody\n":                            "read grants: it is empty; to revoke all grants, write grants: []",
+		"grants:\n- admin\n":                    "read grants: line 2: grants[0]: must be a section",
 		"tokens:\n- {expires_at: 2027-03-20}\n": "read grants: line 2: tokens[0].expires_at: ",
 	} {
 		if _, err := ReadGrants([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
@@ -100,7 +100,7 @@ func TestFormsOfGrants(t *testing.T) {
 func TestCommentInPlaceOfAValue(t *testing.T) {
 	t.Parallel()
 	c, err := Load("settings", []byte("storage:\n  etcd:\n    password: #s3cret\n    username: # nobody\nserver:\n  max_conns: #12\n"), nil)
-	want := "settings: line 3: storage.etcd.password: a # begins a comment, so nothing is set: put the value in quotes if it is one"
+	want := "settings: line 3: storage.etcd.password: a # begins a comment, so nothing is set: if it is part of the value, put the value in quotes"
 	if got := strings.Join(c.Warnings, "\n"); err != nil || got != want {
 		t.Errorf("got %q, error %v, want %q", got, err, want)
 	}
