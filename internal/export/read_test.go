@@ -75,8 +75,8 @@ func TestReaderSeesWhatIsMissing(t *testing.T) {
 		"by hand, in one line":      {"name: a", false, "does not end with the number"},
 		"of an earlier release":     {earlier, false, "does not end with the number"},
 		"earlier, cut in a line":    {earlier[:len(earlier)-1], true, "does not end with the number"},
-		"a document too few":        {strings.Replace(export, "---\nname: a\n...\n", "", 1), false, "counts 2 documents, and before it are 1"},
-		"joined, the first too few": {strings.Replace(export, "---\nname: a\n...\n", "", 1) + export, false, "and before it are 1"},
+		"a document too few":        {strings.Replace(export, "---\nname: a\n...\n", "", 1), false, "counts 2 documents, but 1 come before it"},
+		"joined, the first too few": {strings.Replace(export, "---\nname: a\n...\n", "", 1) + export, false, "but 1 come before it"},
 		"joined, the second cut":    {export + export[:strings.Index(export, "# end")], false, "does not end with the number"},
 	} {
 		_, end := readAll(t, test.text)
