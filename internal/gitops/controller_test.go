@@ -51,7 +51,7 @@ func TestRecoveryIsLoggedWithoutAList(t *testing.T) {
 	running.Go(func() { store.RunWithContext(ctx) })
 	defer running.Wait()
 	defer cancel()
-	for _, want := range []string{"does not know the resources", "can be read again"} {
+	for _, want := range []string{"resource definitions are not installed", "can be read again"} {
 		select {
 		case got := <-log:
 			if !strings.Contains(got, want) {
