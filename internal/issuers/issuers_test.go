@@ -136,7 +136,7 @@ func TestClaimsThatAreRefused(t *testing.T) {
 		"no issuer":            {`{"iss":null}`, "auth.issuers"},
 		"expired":              {fmt.Sprintf(`{"exp":%d}`, at(-61*time.Second)), "expired at"},
 		"without an end":       {`{"exp":null}`, "never expires"},
-		"not yet":              {fmt.Sprintf(`{"nbf":%d}`, at(90*time.Second)), "good from"},
+		"not yet":              {fmt.Sprintf(`{"nbf":%d}`, at(90*time.Second)), "not valid before"},
 		"nobody":               {`{"sub":null}`, "(sub)"},
 		"a name of two lines":  {`{"sub":"a\nb"}`, "(sub)"},
 		"groups of no names":   {`{"groups":{"a":1}}`, "groups"},
