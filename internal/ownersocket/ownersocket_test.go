@@ -38,7 +38,7 @@ func TestListen(t *testing.T) {
 		if err := os.WriteFile(path, []byte("kept"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ownersocket.Listen(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "no socket") {
+		if _, err := ownersocket.Listen(t.Context(), dir); err == nil || !strings.Contains(err.Error(), "not a socket") {
 			t.Errorf("listen in the place of a file: %v", err)
 		}
 	}
