@@ -137,7 +137,7 @@ func TestKeysStay(t *testing.T) {
 		says string
 	}{
 		"init again":       {func() error { made, err := f.Init("shop"); return errorIf(len(made) > 0, err) }, ""},
-		"another cluster":  {func() error { _, err := f.Init("other"); return err }, `is of the cluster "shop", not of "other"`},
+		"another cluster":  {func() error { _, err := f.Init("other"); return err }, `belongs to the cluster "shop", not to "other"`},
 		"issue again":      {func() error { return f.Node("n1", nil, CertificateLife) }, "tls renew"},
 		"a path as a name": {func() error { return f.Node("../n1", nil, CertificateLife) }, "must be 1 to 63"},
 		"no host":          {func() error { return f.Node("n2", []string{"https://n2"}, CertificateLife) }, "is not the name or the address of a host"},
@@ -154,7 +154,7 @@ func TestKeysStay(t *testing.T) {
 	if err := os.Remove(f.file("api-ca.crt")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Init("shop"); err == nil || !strings.Contains(err.Error(), "only one is there") {
+	if _, err := f.Init("shop"); err == nil || !strings.Contains(err.Error(), "exists; put the other one back") {
 		t.Errorf("init beside a key alone: %v", err)
 	}
 	if got := string(read(t, f.Path, "api-ca.key")); got != before["api-ca.key"] {
@@ -246,7 +246,7 @@ func TestGossipKeys(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "holds no key", "# none\n": "holds no key", first + "\ncanary secret": "line 2 is no key", "c2hvcnQ=": "line 1 is no key",
+		"": "holds no key", "# none\n": "holds no key", first + "\ncanary secret": "line 2 is not a key", "c2hvcnQ=": "line 1 is not a key",
 	} {
 		if _, err := GossipKeys(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
 			t.Errorf("%q: got %v, want %q", text, err, want)

@@ -90,7 +90,7 @@ func TestCompleteRefuses(t *testing.T) {
 		want  string
 	}{
 		"authorities lost": {func(s Shared) { clear(s.Authorities) }, "nodes is gone"},
-		"key lost":         {func(s Shared) { delete(s.Nodes, "tls.key") }, "only one is there"},
+		"key lost":         {func(s Shared) { delete(s.Nodes, "tls.key") }, "exists; put the other one back"},
 		"of somebody else": {func(s Shared) {
 			other := newShared()
 			if err := other.Complete("other", []string{"x"}, now); err != nil {
