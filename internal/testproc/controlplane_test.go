@@ -104,7 +104,7 @@ func TestControlPlaneCommands(t *testing.T) {
 	want(2, "--data-dir", "recover")
 	want(1, "no node.json", "recover", "--data-dir", t.TempDir())
 	want(0, "nothing was changed", "recover", "--data-dir", alive)
-	want(0, "done; the raft directory as it was is in", "recover", "--data-dir", alive, "--yes")
+	want(0, "done; a copy of the old raft directory is in", "recover", "--data-dir", alive, "--yes")
 	c.Nodes = c.Nodes[:1]
 	c.Start(t, 0)
 	c.WaitReady(t, 0, 15*time.Second)

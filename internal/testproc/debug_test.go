@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +69,7 @@ func TestDebug(t *testing.T) {
 		t.Errorf("to anybody: exit code %d: %s", code, said)
 	}
 	code, said := oprcPM(t, "debug", "--data-dir", c.Nodes[0].DataDir, "--out", out, "--for", "1s")
-	if code != 0 || !strings.Contains(said, "node/node-1 has told") || !strings.Contains(said, "node/node-2 tells nothing") {
+	if code != 0 || !regexp.MustCompile(`node/node-1 sent \d+ KiB`).MatchString(said) || !strings.Contains(said, "node/node-2 sent no report") {
 		t.Fatalf("exit code %d: %s", code, said)
 	}
 	files := unpacked(t, out)
@@ -153,7 +154,7 @@ func TestLogLevel(t *testing.T) {
 	more := func(period string) {
 		t.Helper()
 		code, out := oprcPM(t, "cluster", "log-level", "debug", "--for", period, at)
-		if code != 0 || strings.Count(out, "logs from debug on until") != 3 {
+		if code != 0 || strings.Count(out, "logs at level debug until") != 3 {
 			t.Errorf("exit code %d: %s", code, out)
 		}
 	}
@@ -179,10 +180,10 @@ func TestLogLevel(t *testing.T) {
 		})
 	}
 	code, out := oprcPM(t, "cluster", "log-level", "error", "--node", "node-0", at)
-	if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(out, "node/node-0 logs from error on until") {
+	if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(out, "node/node-0 logs at level error until") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
-	if code, out = oprcPM(t, "cluster", "log-level", "default", at); code != 0 || strings.Count(out, "logs from info on, as its settings say") != 3 {
+	if code, out = oprcPM(t, "cluster", "log-level", "default", at); code != 0 || strings.Count(out, "logs at level info, as its settings say") != 3 {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	if code, out = oprcPM(t, "cluster", "log-level", "loud", at); code != 2 {
