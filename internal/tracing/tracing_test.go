@@ -196,7 +196,7 @@ func TestCollectorRefuses(t *testing.T) {
 	send(512)
 	await("sent", 512)
 	end(t, tracer, time.Minute)
-	if text := log.String(); strings.Count(text, "takes no traces") != 1 || !strings.Contains(text, "401") || strings.Count(text, "takes traces again") != 1 {
+	if text := log.String(); strings.Count(text, "does not accept traces") != 1 || !strings.Contains(text, "401") || strings.Count(text, "accepts traces again") != 1 {
 		t.Errorf("the log says:\n%s", text)
 	}
 }
