@@ -159,7 +159,7 @@ func TestBackAfterAnHour(t *testing.T) {
 	if got := attempts.Load(); got > 90 {
 		t.Errorf("%d attempts in an hour", got)
 	}
-	if got := m.Warnings(); len(got) != 1 || !strings.Contains(got[0], "webhook chat: an event waits for 1h") {
+	if got := m.Warnings(); len(got) != 1 || !strings.Contains(got[0], "webhook chat: an event has been waiting for 1h") {
 		t.Errorf("warnings: %q", got)
 	}
 	var text strings.Builder

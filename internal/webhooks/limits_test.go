@@ -172,7 +172,7 @@ func TestNewSecret(t *testing.T) {
 	w.delivered(m, 3)
 	w.writeSecret("canary")
 	w.happens("4")
-	w.await("an error", func() bool { return strings.Contains(m.List()[0].Error, "line 1 is no secret") })
+	w.await("an error", func() bool { return strings.Contains(m.List()[0].Error, "line 1 is not a secret") })
 	w.writeSecret(fresh)
 	w.clock.retry()
 	r.gets("4")
