@@ -68,13 +68,13 @@ var tamperings = map[string]tampered{
 	"requests_changed": {puts: map[string]string{"requests/12345678": "x"}, names: []string{"requests/12345678 was added"}, gone: []string{"requests/12345678"}},
 	"value_emptied":    {puts: map[string]string{"cluster_health/edge-1": ""}, names: []string{"cluster_health/edge-1 was added"}, gone: []string{"cluster_health/edge-1"}},
 	"rejected_compacted": {puts: map[string]string{"packages/shop": `{"name":`}, compacted: true,
-		names: []string{"packages/shop was replaced by what cannot be taken over"}, there: []string{"deployments/cart"}},
+		names: []string{"packages/shop was replaced by a value that cannot be taken over"}, there: []string{"deployments/cart"}},
 	"plain_rejected_compacted": {puts: map[string]string{"packages/plain": `{"name":`}, compacted: true,
-		names: []string{"packages/plain was replaced by what cannot be taken over"}, there: []string{"packages/shop"}},
+		names: []string{"packages/plain was replaced by a value that cannot be taken over"}, there: []string{"packages/shop"}},
 	"legacy_and_more": {puts: map[string]string{"packages/shop": legacyPackage("shop", "theirs", ""), "runtime_states/r": "x"}, compacted: true,
 		names: []string{"runtime_states/r was added"}, gone: []string{"runtime_states/r"}, there: []string{"packages/shop"}},
 	"deployment_spoiled": {puts: map[string]string{"deployments/cart": `{"key":`}, compacted: true,
-		names: []string{"deployments/cart was replaced by what cannot be taken over"}, there: []string{"rejected/deployments/cart"}},
+		names: []string{"deployments/cart was replaced by a value that cannot be taken over"}, there: []string{"rejected/deployments/cart"}},
 }
 
 // TestAccept changes keys of ours while no node runs. No node starts, and says which keys
@@ -210,7 +210,7 @@ func TestAcceptAtOnce(t *testing.T) {
 			switch {
 			case err == nil && report.Done:
 				accepted++
-			case err != nil && !strings.Contains(err.Error(), "meanwhile"):
+			case err != nil && !strings.Contains(err.Error(), "in the meantime"):
 				t.Errorf("accept: %v", err)
 			}
 		})

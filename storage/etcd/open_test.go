@@ -79,7 +79,7 @@ func TestOpenRefusesWhatItCannotRead(t *testing.T) {
 			if _, err := client.Put(t.Context(), cfg.Prefix+"/clusters/x", `{}`); err != nil {
 				t.Fatal(err)
 			}
-		}, "changed by something else"},
+		}, "changed by something other than oprc-pm"},
 		"headless": {func(cfg etcd.Config) {
 			if _, err := client.Delete(t.Context(), cfg.Prefix+"/system/head"); err != nil {
 				t.Fatal(err)

@@ -185,7 +185,7 @@ func TestOlderStateIsRestored(t *testing.T) {
 	case <-within(t, patience).Done():
 		t.Fatal("the node goes on")
 	}
-	if err := node.Err(); err == nil || !strings.Contains(err.Error(), "started anew") {
+	if err := node.Err(); err == nil || !strings.Contains(err.Error(), "must be restarted") {
 		t.Errorf("fault: %v", err)
 	}
 	wantLost(t, node, "older state", "3")
