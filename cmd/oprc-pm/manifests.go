@@ -84,7 +84,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 		return manifests{}, err
 	}
 	if set.Empty() {
-		return manifests{}, usagef("%s: there is no package and no deployment in it, nor a cluster", strings.Join(paths, ", "))
+		return manifests{}, usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
 	}
 	if err := images.check(); err != nil {
 		return manifests{}, err
