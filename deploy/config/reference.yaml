@@ -18,269 +18,282 @@
 # log names others that have changed, which wait for a restart, and an invalid file changes
 # nothing.
 
-# The HTTP API.
+# This section configures the HTTP API.
 server:
-  # Where the API listens, HOST:PORT; port 0 lets the system choose. `host` and
-  # `port` may be given in place of it (SERVER_HOST, SERVER_PORT). Where SERVER_HOST is
-  # no address of this machine, it listens on all of them.
+  # The API listens on this HOST:PORT; port 0 lets the system choose. You can set `host` and
+  # `port` (SERVER_HOST, SERVER_PORT) instead. If SERVER_HOST is not an address of this machine,
+  # the API listens on all addresses.
   # Flag --http-addr; OPRC_HTTP_ADDR.
   http_addr: 0.0.0.0:8080
-  # Where the API listens for HTTPS, beside http_addr: clients change one by one. Empty:
-  # nowhere.
+  # The API listens for HTTPS on this address, in addition to http_addr, so that clients can
+  # switch one by one. If empty, HTTPS is off.
   # Flag --https-addr; OPRC_HTTPS_ADDR.
   https_addr: ""
-  # What https_addr shows and asks for.
+  # These are the certificates that https_addr presents and accepts.
   tls:
-    # The certificate, in PEM, with those that link it to its authority, if any.
+    # This PEM file holds the certificate and any intermediate certificates.
     cert_file: ""
-    # Its key; empty: in cert_file, too.
+    # This file holds the certificate's key. If empty, the key is read from cert_file.
     key_file: ""
-    # The authorities of client certificates. Clients may show one; one that is not of
-    # these is refused. Empty: none is asked for.
+    # This file holds the authorities for client certificates. A client certificate is optional,
+    # but one from another authority is refused. If empty, no client certificate is requested.
     client_ca_file: ""
-  # How many processors the node uses at once, at most; 0: as many as it may.
+  # The node uses at most this many processors at once; 0 means all that are available.
   # SERVER_WORKERS.
   workers: 0
-  # A clean stop takes at most this long, all steps together.
+  # A graceful shutdown takes at most this long in total.
   # SIGHUP.
   shutdown_timeout: 15s
-  # So long a node that was told to stop goes on taking requests before that: it says that
-  # it is not ready, and with each answer that the connection ends. Longer than load
-  # balancers need to notice (Kubernetes: 5s). Another SIGTERM ends it.
+  # After a node is told to stop, it keeps serving requests for this long before it shuts down.
+  # Meanwhile it reports that it is not ready, and closes each connection after the response. Set
+  # this longer than load balancers need to notice (Kubernetes: 5s). A second SIGTERM cuts the
+  # delay short.
   # SIGHUP.
   drain_delay: 0s
-  # A folder of other web pages, with an index.html, such as the platform's own. They get all
-  # paths that the API has not, and the console moves from / to /console/.
+  # This directory holds other web pages, such as the platform's own, with an index.html. They
+  # are served on all paths that the API does not use, and the console moves from / to /console/.
   # STATIC_DIR.
   static_dir: ""
   # Larger request bodies are refused with 413.
   # SIGHUP.
   max_body_bytes: 8388608
-  # Longer request lines and headers, together, are refused with 431.
+  # A request whose request line and headers together exceed this size is refused with 431.
   max_header_bytes: 16384
-  # For reading one whole request, from its first byte.
+  # This timeout applies to reading a whole request, counted from its first byte.
   read_timeout: 30s
-  # For writing one answer, or one part of a long list.
+  # This timeout applies to writing a response, or one part of a long list.
   write_timeout: 30s
-  # A connection that sends no further request is closed after this. Longer than load
-  # balancers keep theirs (60s to 10m), or they send requests into closed ones.
+  # An idle connection is closed after this long. Set it longer than the idle timeout of your
+  # load balancers (60s to 10m), or they will send requests on closed connections.
   idle_timeout: 11m
-  # So long a read or a write may wait for the store; then 503, or 504 when a
-  # write may have been committed.
+  # A read or a write may wait this long for the store. It then fails with 503, or with 504 if
+  # the write may have been committed.
   # SIGHUP.
   request_timeout: 10s
-  # Connections served at once; on further ones only probes and metrics are answered,
-  # and all else with 503.
+  # The node serves this many connections at once. On additional connections it serves only
+  # probes and metrics, and returns 503 for everything else.
   # SIGHUP.
   max_conns: 4096
-  # The same for one client address; 0 is no limit. Behind a proxy that does not say whom
-  # it speaks for (X-Forwarded-For, Forwarded) all clients have one address.
+  # This limits the connections from one client address, in the same way as max_conns; 0 means no
+  # limit. Behind a proxy that does not identify its clients (X-Forwarded-For, Forwarded), all
+  # clients share one address.
   # SIGHUP.
   max_conns_per_ip: 0
-  # Requests handled at once; further ones are answered 503.
+  # The node handles this many requests at once; additional ones get 503.
   # SIGHUP.
   max_in_flight: 2048
-  # What one caller may ask of one node.
+  # These rate limits apply per caller and per node.
   rates:
-    # Reads a second; 0 is no limit.
+    # A caller may send this many reads per second; 0 means no limit.
     # SIGHUP.
     reads_per_second: 0
-    # Changes a second; 0 is no limit.
+    # A caller may send this many writes per second; 0 means no limit.
     # SIGHUP.
     writes_per_second: 0
-  # The networks of proxies that say for whom they speak (X-Forwarded-For), such as
-  # 10.0.0.0/8, separated by commas. What they pass on counts as their client's, and tokens
-  # may come from them over plain HTTP.
+  # These are the networks of trusted proxies, such as 10.0.0.0/8, separated by commas. A request
+  # from such a proxy is attributed to the client in X-Forwarded-For, and may carry a token over
+  # plain HTTP.
   # SIGHUP.
   trusted_proxies: []
-  # Watch streams served at once; further ones are answered 503.
+  # The node serves this many watch streams at once; additional ones get 503.
   # SIGHUP.
   max_watchers: 1024
-  # The origins whose web pages may use the API, such as https://ui.example.com, separated
-  # by commas; * is any, "" none. With reads, pages of any origin may read. Pages of this
-  # service and of the browser's own machine may always write.
+  # Web pages from these origins may use the API. Separate origins such as https://ui.example.com
+  # with commas; * allows all and "" allows none. With reads, pages from any origin may read.
+  # Pages from this service and from the browser's own machine may always write.
   cors_allow_origin: reads
-  # The address under which browsers reach the API, with the path that a proxy puts in
-  # front, such as https://pm.example.com/oprc. Empty: found out from each request
-  # (Host, X-Forwarded-Host, X-Forwarded-Prefix).
+  # Browsers reach the API at this URL, including any path prefix that a proxy adds, for example
+  # https://pm.example.com/oprc. If empty, it is derived from each request (Host,
+  # X-Forwarded-Host, X-Forwarded-Prefix).
   public_url: ""
 
-# Who may use the API (docs/security.md).
+# This section controls access to the API (docs/security.md).
 auth:
-  # off: everybody may do everything. observe: likewise, but what enforce would refuse is
-  # counted and logged. enforce: a request without the needed role is refused. Each node
-  # has its own mode, so that a running cluster can be secured node by node.
+  # With off, every request is allowed. With observe, every request is allowed too, but those
+  # that enforce would refuse are counted and logged. With enforce, a request without the
+  # required role is refused. Each node has its own mode, so that you can secure a running
+  # control plane node by node.
   # Flag --auth-mode.
   mode: "off"
-  # A file with grants and tokens that the leader keeps as they are written there, such
-  # as those of the first admin. Give it to all nodes.
+  # This file lists grants and tokens, such as those of the first admin. The leader keeps them in
+  # sync with the file. Give it to all nodes.
   grants_file: ""
-  # Others who say who somebody is, by a name of your choice: what they call ann is
-  # NAME:ann here. In the environment OPRC_AUTH_ISSUERS, as JSON, replaces this map.
+  # These are the identity providers, each under a name of your choice: a provider's user ann is
+  # NAME:ann here. The environment variable OPRC_AUTH_ISSUERS (JSON) replaces this map.
   issuers: {}
   #  corp:
-  #    # What its tokens say they are from (iss), to the letter.
+  #    # This must match the issuer (iss) in its tokens exactly.
   #    url: https://login.example.com
-  #    # People sign in as this client of it. In the console, which the issuer sends them back
-  #    # to at https://NODE/api/v1/login/NAME/callback; and with `oprc-pm login`, at
-  #    # http://127.0.0.1/callback and any port. Empty: none do.
+  #    # People sign in through this client of the issuer. The redirect URL is
+  #    # https://NODE/api/v1/login/NAME/callback for the console, and http://127.0.0.1/callback with
+  #    # any port for `oprc-pm login`. If empty, people cannot sign in.
   #    client_id: ""
-  #    # The secret that the issuer wants from that client, if any.
+  #    # This is the secret of that client, if the issuer requires one.
   #    client_secret: ""
-  #    # With a secret: another client, without one, for `oprc-pm login`.
+  #    # If client_id has a secret, `oprc-pm login` uses this second client, which has none.
   #    cli_client_id: ""
-  #    # The secret of that other client, where the issuer wants one even from desktop programs,
-  #    # as Google does. Nodes tell it to everybody.
+  #    # This is the secret of cli_client_id, for issuers such as Google that require one even from
+  #    # desktop programs. Nodes disclose it to anyone.
   #    cli_client_secret: ""
-  #    # What is asked for besides openid when somebody signs in: some issuers tell groups only
-  #    # then.
+  #    # These scopes are requested at sign-in, in addition to openid. Some issuers report groups only
+  #    # if a scope asks for them.
   #    scopes: []
-  #    # Programs, such as CI jobs and the service accounts of Kubernetes, may show tokens that
-  #    # are for one of these (aud). Empty: none may.
+  #    # Programs, such as CI jobs and Kubernetes service accounts, may present tokens for one of
+  #    # these audiences (aud). If empty, no such tokens are accepted.
   #    audiences: [oprc-pm]
-  #    # The claim that names the groups of somebody, in the token or at UserInfo.
+  #    # This claim, in the token or from UserInfo, lists a user's groups.
   #    groups_claim: groups
-  #    # Where its keys are; empty: where it announces them, below url.
+  #    # The issuer's keys are fetched from this URL. If empty, it is discovered from url.
   #    jwks_url: ""
-  #    # A file with the token to show there, if one is wanted. Kubernetes wants that of a
-  #    # pod: /var/run/secrets/kubernetes.io/serviceaccount/token
+  #    # This file holds the token for jwks_url, if one is required. Kubernetes requires a pod's
+  #    # token: /var/run/secrets/kubernetes.io/serviceaccount/token
   #    jwks_token_file: ""
-  #    # A file with its keys, where nobody can be asked for them. It is read again when it
-  #    # changes.
+  #    # This file holds the issuer's keys, for cases where they cannot be fetched. It is reread when
+  #    # it changes.
   #    jwks_file: ""
-  #    # The authorities of its certificate; empty: the system's.
+  #    # This file holds the authorities for the issuer's certificate. If empty, the system's are
+  #    # used.
   #    ca_file: ""
 
-# How nodes find and name each other.
+# This section sets how nodes discover and identify each other.
 cluster:
-  # The name in lists and logs; empty means the host's name.
+  # The node appears under this name in lists and logs. If empty, the host name is used.
   # Flag --node-name; OPRC_NODE_NAME.
   node_name: ""
-  # Holds everything that this node must not forget.
+  # This directory holds all of the node's persistent state.
   # Flag --data-dir; OPRC_DATA_DIR.
   data_dir: ./data
-  # Raft and node-to-node calls.
+  # The node listens here for Raft and node-to-node calls.
   # Flag --cluster-addr; OPRC_CLUSTER_ADDR.
   cluster_addr: 0.0.0.0:7000
-  # Discovery, TCP and UDP.
+  # The node listens here for discovery (gossip), over TCP and UDP.
   # Flag --gossip-addr; OPRC_GOSSIP_ADDR.
   gossip_addr: 0.0.0.0:7946
-  # The name or address by which the others reach this node; a DNS name stays a
-  # name and is resolved at each dial. Empty: found out from the addresses above.
+  # Other nodes reach this node at this name or address. A DNS name is kept as a name and
+  # resolved on every dial. If empty, it is derived from cluster_addr and gossip_addr.
   # Flag --advertise-host; OPRC_ADVERTISE_HOST.
   advertise_host: ""
-  # The address behind advertise_host, which gossip needs. Empty: asked of DNS, which may
-  # not know it yet, or still the one before, where addresses change with each start.
+  # Gossip needs the IP address of advertise_host. If empty, it is looked up in DNS. Where
+  # addresses change on every start, DNS may not know the address yet, or may still return the
+  # previous one.
   advertise_ip: ""
-  # The cluster's name in the certificates of its nodes: each shows one for server.NAME,
-  # and wants one of the others. The same on all of them.
+  # This names the control plane in the certificates of its nodes. Each node presents a
+  # certificate for server.NAME and requires the same from its peers. Use the same name on all
+  # nodes.
   name: oprc
-  # How nodes talk to each other, on cluster_addr and gossip_addr: off, accept (plain,
-  # and takes encrypted too), send (encrypted, and takes plain too) or require. Each step
-  # understands the one before and after it: a running cluster takes one step on all
-  # nodes, then the next (docs/security.md).
+  # Sets the encryption between nodes, on cluster_addr and gossip_addr: off, accept (sends
+  # plaintext, accepts both), send (sends encrypted, accepts both) or require. Each step is
+  # compatible with the one before and the one after it. In a running control plane, move all
+  # nodes by one step before you start the next (docs/security.md).
   security: "off"
-  # Needed from accept on.
+  # The TLS files are required unless security is off.
   tls:
-    # The certificate, in PEM, with those that link it to its authority, if any.
+    # This PEM file holds the certificate and any intermediate certificates.
     cert_file: ""
-    # Its key; empty: in cert_file, too.
+    # This file holds the certificate's key. If empty, the key is read from cert_file.
     key_file: ""
-    # The authorities whose certificates are believed. They should vouch for nodes only.
+    # This file holds the trusted certificate authorities. They should sign node certificates only.
     ca_file: ""
-  # Gossip keys, one a line, as `oprc-pm tls gossip-key` makes them: the first encrypts,
-  # all decrypt. Needed from accept on, and read again when it changes.
+  # This file holds gossip keys, one per line, as created by `oprc-pm tls gossip-key`. The first
+  # key encrypts; all keys decrypt. The file is required unless security is off, and is reread
+  # when it changes.
   gossip_keys_file: ""
-  # Nodes to ask for the others: HOST or HOST:PORT of their gossip_addr; a DNS
-  # name may resolve to many. A variable separates them with commas.
+  # The node contacts these seeds to discover its peers. Each is the HOST or HOST:PORT of a
+  # gossip_addr; a DNS name may resolve to many nodes. In an environment variable, separate them
+  # with commas.
   # Flag --join; OPRC_JOIN.
   join: []
-  # So many nodes must have met before they form a new cluster. The same on all
-  # of them. Once a cluster exists, it only counts for autopilot.min_quorum.
-  # A node that expects 1 founds a cluster alone, but with join only if that leads
-  # nowhere but to itself; else it waits to be added.
+  # This many nodes must discover each other before they form a new control plane. Use the same
+  # value on all nodes. Once the control plane exists, the value only affects
+  # autopilot.min_quorum. With 1, a node bootstraps alone; but if join is set and leads to
+  # anything other than the node itself, the node waits to be added.
   # Flag --bootstrap-expect; OPRC_BOOTSTRAP_EXPECT.
   bootstrap_expect: 1
-  # How the leader looks after the servers. A node that was replaced by one of
-  # the same name with an empty disk is removed once that one votes, whatever is
-  # set here.
+  # Autopilot controls how the leader manages the servers. Regardless of these settings, a node
+  # that was replaced by one with the same name and an empty disk is removed once its replacement
+  # is a voter.
   autopilot:
-    # Remove servers that were silent for longer than dead_server_threshold, one
-    # at a time and only while all others are healthy. A server that comes back
-    # later is added again.
+    # If true, servers that have been silent for longer than dead_server_threshold are removed, one
+    # at a time and only while all other servers are healthy. A server that comes back later is
+    # added again.
     cleanup_dead_servers: true
     dead_server_threshold: 5m
-    # A server is healthy when it heard from the leader so recently …
+    # A server is healthy only if it has heard from the leader within this time.
     last_contact_threshold: 1s
-    # … and is at most so many log entries behind.
+    # A server is healthy only if it is at most this many log entries behind.
     max_trailing_logs: 250
-    # A new server votes after it was healthy for so long.
+    # A new server becomes a voter after it has been healthy for this long.
     server_stabilization_time: 10s
-    # Never remove a server by itself when fewer voters would stay. 0: a majority
-    # of bootstrap_expect or of the present voters, whichever is more.
+    # Autopilot never removes a server if fewer than this many voters would remain. 0 means a
+    # majority of bootstrap_expect or of the current voters, whichever is larger.
     min_quorum: 0
 
-# The replicated log.
+# This section configures the replicated log.
 raft:
-  # wal (segments), boltdb (one file), or auto: what the data directory has, and wal
-  # in a new one.
+  # Selects the log store: wal (segment files), boltdb (one file) or auto. With auto, an existing
+  # data directory keeps its store, and a new one uses wal.
   log_store: auto
-  # So long without a word from the leader makes a follower suspect it …
+  # A follower that has not heard from the leader for this long suspects that the leader has
+  # failed.
   heartbeat_timeout: 500ms
-  # … and so long a candidate waits for votes.
+  # A candidate waits this long for votes.
   election_timeout: 500ms
-  # So long a leader stays one without hearing from a majority.
+  # A leader steps down if it has not heard from a majority for this long.
   leader_lease_timeout: 400ms
-  # How often an idle leader repeats to its followers how far the log is committed:
-  # the longest that one lags behind when it missed that.
+  # An idle leader resends the commit index to its followers at this interval. A follower that
+  # missed an update lags behind by at most this long.
   commit_timeout: 500ms
-  # How often it is considered to take a snapshot …
+  # The node checks at this interval whether to take a snapshot.
   snapshot_interval: 30s
-  # … which happens when so many entries were applied since the last …
+  # The node takes a snapshot once this many entries have been applied since the last one.
   snapshot_threshold: 8192
-  # … and keeps so many for followers that are a little behind.
+  # After a snapshot, this many log entries are kept for followers that are slightly behind.
   trailing_logs: 10240
-  # A server that is further behind is sent a snapshot. So much more of the log is
-  # kept for it until it has caught up, as far as the disk has room. 0: nothing is,
-  # and a server on a slow link may need one snapshot after the other.
+  # A server that is too far behind for the log receives a snapshot. Until it has caught up, up
+  # to this much extra log is kept for it, if the disk has room. With 0, no extra log is kept,
+  # and a server on a slow link may need one snapshot after another.
   # SIGHUP.
   catch_up_log_bytes: 1073741824
-  # Accepted, without effect: writes are never slowed down for such a server.
+  # This setting is accepted but has no effect: writes are never throttled for a server that is
+  # catching up.
   catch_up_limit_writes: true
 
-# The disk of data_dir. Of a share and a size of free space the lesser counts.
+# This section applies to the disk that holds data_dir. Where free space is given both as a
+# percentage and as a size, the smaller one applies.
 disk:
-  # How often free space is looked at.
+  # Free space is checked at this interval.
   interval: 5s
-  # With less than this a node warns: log, metric, event …
+  # With less free space than this, a node warns in its log, in a metric and with an event.
   # SIGHUP.
   alarm_percent: 15
   # SIGHUP.
   alarm_bytes: 2147483648
-  # … and with less than this it counts as unable to write. The leader refuses
-  # writes (disk_full, 507) when it, or a majority, is unable to; reads go on.
+  # With less free space than this, a node counts as unable to write. If the leader or a majority
+  # of the nodes is unable to write, the leader refuses writes (disk_full, 507); reads still
+  # work.
   # SIGHUP.
   refuse_percent: 5
   # SIGHUP.
   refuse_bytes: 536870912
-  # Held in a file, and given up then, so that what is under way can end. 0: none.
+  # This much space is reserved in a file, and released when the node becomes unable to write, so
+  # that operations in progress can finish. 0 reserves nothing.
   reserve_bytes: 33554432
-  # A leader whose write to the log takes longer steps down.
+  # A leader steps down if a write to its log takes longer than this.
   stall_timeout: 3s
-  # Rewrite the log's file at every start, without the room that deleted entries
-  # left in it.
+  # If true, the log file is rewritten at every start, to reclaim the space of deleted entries.
   # Flag --compact.
   compact_at_start: false
 
-# Where the documents are.
+# This section selects where documents are stored.
 storage:
-  # raft: replicated among the nodes. memory: in this process only, lost with it.
-  # etcd: in a shared etcd, see docs/etcd.md. `storage_type` may be
-  # written for `type`. Where the type is not set and etcd.endpoints is, a new
-  # node uses etcd, and one with documents in its data directory stays with raft.
+  # With raft, documents are replicated among the nodes. With memory, they exist only in this
+  # process and are lost when it exits. With etcd, they are stored in a shared etcd
+  # (docs/etcd.md). You can write `storage_type` instead of `type`. If the type is not set but
+  # etcd.endpoints is, a new node uses etcd, and a node with documents in its data directory
+  # keeps using raft.
   # Flag --storage; STORAGE_TYPE.
   type: raft
-  # Read only when type is etcd.
+  # This section is read only if type is etcd.
   etcd:
     # ETCD_ENDPOINTS.
     endpoints:
@@ -293,362 +306,375 @@ storage:
     password: ""
     # ETCD_TIMEOUT.
     timeout: 30s
-    # TLS is on when it is enabled here, when a certificate is named, or when an
-    # endpoint begins with https://.
+    # TLS is on if it is enabled here, if a certificate is set, or if an endpoint starts with
+    # https://.
     tls:
       # ETCD_TLS_ENABLED.
       enabled: false
-      # The authorities to trust; empty means the system's.
+      # This file holds the trusted certificate authorities. If empty, the system's are used.
       # ETCD_CA_CERT_PATH.
       ca_cert_path: ""
       # ETCD_CLIENT_CERT_PATH.
       client_cert_path: ""
       # ETCD_CLIENT_KEY_PATH.
       client_key_path: ""
-      # Expected in the server's certificate; empty means the host that is called.
+      # The server's certificate must have this name. If empty, the host that is called is expected.
       server_name: ""
-      # Trust any certificate.
+      # If true, any certificate is trusted.
       # ETCD_TLS_INSECURE.
       insecure: false
-    # After so long, in whole seconds, a node that is silent loses leadership.
+    # A node loses leadership after it has been silent for this long. Use whole seconds.
     session_ttl: 10s
-    # At most what etcd was started with: --max-txn-ops and --max-request-bytes.
+    # These limits must not exceed etcd's own --max-txn-ops and --max-request-bytes.
     max_txn_ops: 128
     max_request_bytes: 1572864
   memory: {}
 
-# The clusters that deployments run in. Those below are registered when this node
-# leads; further ones can be added through the API while the nodes run.
+# This section configures the clusters that deployments run in. The clusters listed here are
+# registered when this node is the leader. You can add more through the API at run time.
 crm:
-  # Where new deployments go that do not say where, and what is asked where a
-  # request names no cluster; must be one of `clusters` where there are any. A
-  # variable that names none of them has no effect.
+  # This cluster is used for new deployments and for requests that name no cluster. If `clusters`
+  # is not empty, it must be one of them. An environment variable that names none of them has no
+  # effect.
   # CRM_DEFAULT_CLUSTER.
   default_cluster: ""
-  # How CRMs are spoken to whose cluster below does not say: http, grpc, or auto,
-  # which is http until one turns out to speak gRPC, and gRPC for good from then on.
+  # This protocol is used for clusters that do not set their own: http, grpc or auto. With auto,
+  # a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
   # CRM_DEFAULT_PROTOCOL.
   default_protocol: auto
-  # The time between two probes of one CRM; one that failed is repeated after a
-  # second.
+  # Each CRM is probed at this interval. A failed probe is retried after a second.
   # CRM_HEALTH_CHECK_INTERVAL.
   health_check_interval: 3s
-  # Accepted, without effect: answers come from the probes.
+  # This setting is accepted but has no effect: health responses come from the probes.
   # CRM_HEALTH_CACHE_TTL.
   health_cache_ttl: 0s
   circuit_breaker:
-    # So many failures in a row and the CRM is left alone …
+    # After this many consecutive failures, the breaker opens and the CRM is no longer called.
     # CRM_CIRCUIT_BREAKER_FAILURE_THRESHOLD.
     failure_threshold: 5
-    # … this long, before one call may try again …
+    # The breaker stays open for this long before it allows one trial call.
     # CRM_CIRCUIT_BREAKER_TIMEOUT.
     timeout: 60s
-    # … and at most this long, however often that fails.
+    # The wait before a trial call never exceeds this, however many trial calls fail.
     # CRM_CIRCUIT_BREAKER_RETRY_TIMEOUT.
     retry_timeout: 300s
-  # A folder with a folder for each cluster, by its name, with any of the files
-  # token, password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when they
-  # are needed and read again when they change. What `clusters` says comes first;
-  # CRM_<NAME>_TOKEN comes last.
+  # This directory has one subdirectory per cluster, named after it, with any of the files token,
+  # password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when needed and reread when
+  # they change. Settings in `clusters` take precedence over these files, and the files over
+  # CRM_<NAME>_TOKEN.
   # CRM_SECRETS_DIR.
   secrets_dir: ""
-  # Where deployments and CRMs do not say.
+  # Planning uses these values where deployments and CRMs give none.
   planning:
-    # A deployment is planned to be available this share of the time.
+    # By default, a deployment is planned to be available for this fraction of the time.
     availability: 0.99
-    # A cluster is taken to be available this share of the time.
+    # By default, a cluster is assumed to be available for this fraction of the time.
     cluster_availability: 0.99
-    # A deployment that names no cluster runs in at most so many.
+    # A deployment that names no cluster runs in at most this many clusters.
     max_clusters: 50
-    # One replica of a function serves so many requests per second.
+    # One replica of a function is assumed to serve this many requests per second.
     replica_throughput: 100
-  # Deployments that opted in leave a cluster that is lost.
+  # Failover moves deployments that opted in away from a lost cluster.
   failover:
-    # So long it must have been unhealthy.
+    # Deployments leave a cluster after it has been unhealthy for this long.
     toleration: 5m
-    # No more than so many deployments are moved in a minute.
+    # At most this many deployments are moved per minute.
     max_evictions_per_minute: 100
-    # So long it must have been healthy before they may come back.
+    # A cluster must be healthy for this long before deployments may return to it.
     recovery: 30s
-  # What CRMs hold is compared with what is recorded.
+  # Drift detection compares the units in each CRM with the recorded ones.
   drift:
-    # The time between two looks at one cluster.
+    # Each cluster is checked for drift at this interval.
     interval: 30s
-    # Units that nobody asked for: report, adopt (those that are wanted; the
-    # others are reported) or remove (those that are surely ours).
+    # Sets what happens to orphans, which are units that the control plane has no record of:
+    # report, adopt (adopts those that a deployment needs and reports the rest) or remove (removes
+    # those that are certainly ours).
     orphan_policy: report
-    # They are removed when they have been seen for so long.
+    # An orphan is removed only after it has been seen for this long.
     orphan_grace: 1m
-  # How units are brought to clusters.
+  # This section controls how units are deployed to clusters.
   deploy:
-    # A deployment that cannot be brought up in some of its clusters is given up
-    # in all, where it does not say itself.
+    # If true, a deployment that cannot start in some of its clusters is rolled back in all of
+    # them. A deployment can override this.
     # DEPLOY_ROLLBACK_ON_PARTIAL.
     rollback_on_partial: false
-    # Accepted, without effect: calls are repeated until they succeed.
+    # This setting is accepted but has no effect: calls are retried until they succeed.
     # DEPLOY_MAX_RETRIES.
     max_retries: 0
-  # By the name that deployments use in target_envs. In the environment:
+  # Clusters are listed under the names that deployments use in target_envs. These environment
+  # variables also configure them:
   #   CRM_CLUSTERS_JSON='{"oaas-1":{"url":"http://crm-1:8088"}}' (or an array
-  #     with "name" in each), with the keys below, replaces this map;
-  #   CRM_CLUSTERS=oaas-1,oaas-2 replaces it too, where CRM_CLUSTERS_JSON is not set;
-  #   CRM_CLUSTER_OAAS_1_URL and, for the other keys below, _PROTOCOL, _TIMEOUT,
-  #     _LABELS (zone=a,tier=edge), _TLS_CA_CERT_PATH and so on change oaas-1;
-  #   CRM_OAAS_1_URL and CRM_OAAS_1_TOKEN do, too. Here words may be shortened to
-  #     three letters or more where that fits one cluster only: CRM_PROD_EAST_URL
-  #     is for production-east. A token that is for none of these clusters is for
-  #     one of that very name that is added later;
-  #   CRM_DEFAULT_URL (with CRM_DEFAULT_TIMEOUT and so on) makes one cluster named
-  #     "default" where there is none. Without it, and where nothing else names
-  #     clusters, the variables with a _URL above make them: oaas-1.
+  #     with a "name" in each item) replaces this map, and uses the same keys.
+  #   CRM_CLUSTERS=oaas-1,oaas-2 also replaces it, unless CRM_CLUSTERS_JSON is set.
+  #   CRM_CLUSTER_OAAS_1_URL changes oaas-1. For the other keys, use _PROTOCOL,
+  #     _TIMEOUT, _LABELS (zone=a,tier=edge), _TLS_CA_CERT_PATH and so on.
+  #   CRM_OAAS_1_URL and CRM_OAAS_1_TOKEN also change it. In these two, you can
+  #     shorten words to three or more letters if only one cluster matches:
+  #     CRM_PROD_EAST_URL applies to production-east. A token that matches no
+  #     cluster is kept for a cluster with exactly that name that is added later.
+  #   CRM_DEFAULT_URL (with CRM_DEFAULT_TIMEOUT and so on) creates a cluster named
+  #     "default" if there are no clusters. If it is not set and nothing else names
+  #     clusters, each of the _URL variables above creates one, such as oaas-1.
   clusters: {}
   #  oaas-1:
-  #    # What the CRM calls itself; empty means the name above.
+  #    # This is the name that the CRM uses for itself. If empty, it is the cluster's key in this map.
   #    cluster_name: ""
-  #    # `url` may be written for `base_url`. https:// is what turns TLS on.
+  #    # You can write `url` instead of `base_url`. A URL that starts with https:// turns TLS on.
   #    base_url: https://crm-1:8088
-  #    # http, grpc or auto; left out it is default_protocol, and grpc with kubernetes.
+  #    # The protocol is http, grpc or auto. If omitted, it is grpc when kubernetes is configured, and
+  #    # otherwise default_protocol.
   #    protocol: http
-  #    # Of one call; 0 means the default.
+  #    # This timeout applies to each call; 0 means the default.
   #    timeout: 10s
-  #    # How often a read is tried before it has failed.
+  #    # A read is attempted this many times before it fails.
   #    retry_attempts: 3
-  #    # So many calls of the leader at once, and as many of everybody else.
+  #    # This limits the leader's concurrent calls. All other callers share a second limit of the same
+  #    # size.
   #    max_concurrency: 8
-  #    # For selectors and spread constraints of deployments.
+  #    # Deployments use these labels in selectors and spread constraints.
   #    labels: {zone: a}
-  #    # Further names under which deployments may target it.
+  #    # Deployments can also target the cluster under these names.
   #    environments: [edge]
-  #    # A cluster of 200 takes twice as many units as one of 100; one of 0 takes
-  #    # none that did not ask for it by name.
+  #    # A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
+  #    # weight 0 gets only the units of deployments that name it.
   #    weight: 100
-  #    # No more units than that are placed there; 0 means what the CRM reports, or
-  #    # no limit.
+  #    # At most this many units are placed in the cluster. 0 means the capacity that the CRM reports,
+  #    # or no limit if it reports none.
   #    capacity: 0
   #    authentication:
-  #      # none, bearer (token), basic (username, password) or certificate. Left
-  #      # out: a token from `secrets_dir` or CRM_<NAME>_TOKEN where there is one.
+  #      # The type is none, bearer (token), basic (username, password) or certificate. If omitted, the
+  #      # node sends the token from `secrets_dir` or CRM_<NAME>_TOKEN, if there is one.
   #      auth_type: bearer
   #      token: ${CRM_TOKEN:-}
   #      username: ""
   #      password: ""
-  #      # One file with the certificate and its key; or tls.client_cert_path.
+  #      # This file holds both the certificate and its key. You can use tls.client_cert_path instead.
   #      certificate_path: ""
-  #    # A token may be given as `api_key` here, in place of authentication.
+  #    # You can give a token here as `api_key` instead of using authentication.
   #    api_key: ""
-  #    # Without effect where base_url begins with http://, but that with `enabled`
-  #    # no credentials are sent there. Files are read again when they change.
+  #    # If base_url starts with http://, these settings have no effect, except that `enabled` stops
+  #    # credentials from being sent there. The files are reread when they change.
   #    tls:
   #      enabled: false
-  #      # The authorities to trust; empty means the system's.
+  #      # This file holds the trusted certificate authorities. If empty, the system's are used.
   #      ca_cert_path: ""
   #      client_cert_path: ""
   #      client_key_path: ""
-  #      # Expected in the server's certificate; empty means the host that is called.
+  #      # The server's certificate must have this name. If empty, the host that is called is expected.
   #      server_name: ""
-  #      # Trust any certificate.
+  #      # If true, any certificate is trusted.
   #      insecure: false
-  #    # The Kubernetes in which a CRM that speaks gRPC makes its units. With it what
-  #    # runs is changed in place, so that no object is lost; `oprc-pm clusters access`
-  #    # prints the rights that this needs. Without a kubeconfig it is the one in
-  #    # `secrets_dir`, else the service account of the pod that this node runs in. Where
-  #    # `enabled` is false it is used if there is access; with true the cluster is not
-  #    # called without it.
+  #    # This gives access to the Kubernetes cluster in which a gRPC CRM creates its units. With that
+  #    # access, running units are changed in place, so that no objects are lost; `oprc-pm clusters
+  #    # access` prints the required permissions. If no kubeconfig is set, the node uses the one in
+  #    # `secrets_dir`, or else the service account of its own pod. If `enabled` is false, the access
+  #    # is used when it is available. If it is true, the cluster is not called without it.
   #    kubernetes:
   #      enabled: false
   #      kubeconfig: ""
-  #      # Empty means the kubeconfig's current one.
+  #      # If empty, the kubeconfig's current context is used.
   #      context: ""
-  #      # Of the CRM; empty means the context's, or the pod's own.
+  #      # This is the CRM's namespace. If empty, the context's namespace is used, or the pod's own.
   #      namespace: ""
 
-# Where web pages find objects.
+# This section configures the gateway through which web pages reach objects.
 gateway:
-  # The platform's gateway, as http://gateway:80. Empty: /api/gateway/ answers 503.
+  # This is the platform's gateway, for example http://gateway:80. If empty, /api/gateway/
+  # returns 503.
   # GATEWAY_URL.
   url: ""
-  # The gateways of single environments, for /api/gateway/env/NAME/. Other names get url,
-  # or without it the first of these by name.
+  # These are the gateways of individual environments, for /api/gateway/env/NAME/. Other names
+  # use url or, if that is empty, the first of these gateways in name order.
   # GATEWAY_URLS_JSON.
   urls: {}
-  # So long it may take to answer, and then be silent.
+  # The gateway may take this long to respond, and may then pause for this long.
   # GATEWAY_TIMEOUT.
   timeout: 30s
   # Larger request bodies are refused with 413.
   # GATEWAY_MAX_PAYLOAD_BYTES.
   max_payload_bytes: 52428800
 
-# Classes that are written as scripts (docs/takeover.md).
+# This section configures classes that are written as scripts (docs/takeover.md).
 scripts:
-  # The platform's compiler, as http://compiler:3000. Empty: the paths for scripts and
-  # artifacts answer 503.
+  # This is the platform's compiler, for example http://compiler:3000. If empty, the paths for
+  # scripts and artifacts return 503.
   # OPRC_COMPILER_URL.
   compiler_url: ""
-  # For one call of it.
+  # This timeout applies to each call to the compiler.
   # OPRC_COMPILER_TIMEOUT.
   compiler_timeout: 2m
-  # How often a build is tried again that the compiler did not answer.
+  # If the compiler does not respond, a build is retried this many times.
   # OPRC_COMPILER_MAX_RETRIES.
   compiler_max_retries: 2
-  # The folder for modules, which should outlive the node. Each node has its own, and asks
-  # the others for what it lacks.
+  # Modules are stored in this directory, which should outlive the node. Each node has its own,
+  # and fetches missing modules from the other nodes.
   # OPRC_ARTIFACT_DIR.
   artifact_dir: /data/wasm-modules
-  # Where units find modules, as http://oprc-pm:8080/api/v1/artifacts. Empty: at this node.
+  # Units download modules from this URL, for example http://oprc-pm:8080/api/v1/artifacts. If
+  # empty, they download them from this node.
   # OPRC_ARTIFACT_BASE_URL.
   artifact_base_url: ""
 
-# What may be done to packages.
+# This section sets the defaults for storing and deleting packages.
 packages:
-  # Deleting a package takes its deployments along where the request does not say
-  # (?cascade=false keeps it from it).
+  # If true, deleting a package also deletes its deployments by default. A request can opt out
+  # with ?cascade=false.
   # PACKAGE_DELETE_CASCADE; SIGHUP.
   delete_cascade: false
-  # Storing a package makes the deployments inside it where the request does not say
-  # (?apply_deployments=false keeps it from it).
+  # If true, storing a package also creates its embedded deployments by default. A request can
+  # opt out with ?apply_deployments=false.
   # SIGHUP.
   apply_deployments: false
 
-# Backups by schedule, and what a new cluster begins with (docs/nodes.md).
+# This section configures scheduled backups, and the restore at a control plane's first start
+# (docs/operations.md).
 backup:
-  # The leader makes one so long after the newest that is there, reads it back, and
-  # then removes old ones; 0 means never.
+  # When the newest backup is this old, the leader creates a new one, reads it back, and then
+  # removes old ones. 0 turns scheduled backups off.
   # SIGHUP.
   interval: 0s
-  # Which backups of this cluster stay at a destination; 0 is no bound. The newest
-  # always stays.
+  # Retention limits the backups of this control plane that are kept at each destination; 0 means
+  # no limit. The newest backup is always kept.
   retention:
     # SIGHUP.
     count: 30
     # SIGHUP.
     age: 0s
-  # Where they go: a directory (shared by the nodes, or each leader fills its own),
-  # S3-compatible storage, or both.
+  # Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
+  # directory; otherwise each leader writes to its own.
   directory: ""
   s3:
-    # https:// is what turns TLS on.
+    # An endpoint that starts with https:// turns TLS on.
     endpoint: ""
-    # It must exist.
+    # The bucket must already exist.
     bucket: ""
     prefix: oprc-pm
     region: us-east-1
-    # Keys, and the session token of temporary ones, may be in files instead, which are
-    # read again when they are needed.
+    # The keys, and the session token of temporary keys, can be given in files instead. The files
+    # are reread when they are needed.
     access_key: ""
     access_key_file: ""
     secret_key: ""
     secret_key_file: ""
     session_token: ""
     session_token_file: ""
-    # In place of keys: a role that is assumed with the token in a file (web identity), as
-    # AWS and MinIO give to pods.
+    # Instead of using keys, the node can assume a role with the token in this file (web identity).
+    # AWS and MinIO offer this to pods.
     # AWS_WEB_IDENTITY_TOKEN_FILE.
     web_identity_token_file: ""
     # AWS_ROLE_ARN.
     role_arn: ""
-    # In place of keys: the role of the machine, container or pod that this node is (AWS).
+    # If true, the node uses the AWS role of its machine, container or pod instead of keys.
     instance_role: false
-    # Where keys for a role come from; empty: from AWS.
+    # This endpoint issues the keys for a role. If empty, they come from AWS.
     role_endpoint: ""
-    # The bucket in the path of URLs instead of in the host's name. The same as
+    # If true, the bucket name goes in the URL's path instead of the host name. This is the same as
     # address_style: path.
     path_style: false
-    # Where the bucket stands in URLs: host, path, or auto: in the host's name where the
-    # store is known to want it there, and else in the path.
+    # Sets where the bucket name goes in URLs: host, path or auto. With auto, it goes in the host
+    # name if the store is known to require that, and otherwise in the path.
     address_style: auto
-    # How the store is asked to encrypt: AES256 with its own key, aws:kms with that of
-    # encryption_key_id or its default one, customer with the key in encryption_key_file,
-    # which the store forgets: 32 bytes, as they are or in base64. Without that file such
-    # backups are lost.
+    # Selects server-side encryption. AES256 uses the store's own key. aws:kms uses the key in
+    # encryption_key_id, or the default key. customer uses the key in encryption_key_file (32
+    # bytes, raw or in base64). The store does not keep a customer key: if you lose that file, you
+    # lose the backups.
     encryption: ""
     encryption_key_id: ""
     encryption_key_file: ""
     tls:
-      # The authorities to trust; empty means the system's.
+      # This file holds the trusted certificate authorities. If empty, the system's are used.
       ca_cert_path: ""
-      # Trust any certificate.
+      # If true, any certificate is trusted.
       insecure: false
-  # At its first start, and never later, the control plane restores the newest intact
-  # backup that is in directory or s3 (not in folders below), whatever its name and
-  # whichever control plane made it. The log says which, and what was passed over.
+  # If true, the control plane restores a backup at its first start, and never later. It picks
+  # the newest intact backup in directory or s3 (not in subdirectories), regardless of its name
+  # and of the control plane that created it. The log shows which backup was restored and which
+  # were skipped.
   restore_if_empty: false
-  # Of a backup that is restored through the API; it is held in memory meanwhile.
+  # This limits the size of a backup that is restored through the API. The backup is held in
+  # memory during the restore.
   # SIGHUP.
   max_restore_bytes: 268435456
 
-# What a node tells about itself. Metrics are at /metrics of server.http_addr, and of metrics_port.
+# This section configures logs, metrics and traces. Metrics are served at /metrics, on
+# server.http_addr and on metrics_port.
 observability:
-  # debug, info, warn or error. RUST_LOG counts with its bare level only.
+  # The level is debug, info, warn or error. From RUST_LOG, only the global level is used.
   # LOG_LEVEL, RUST_LOG; SIGHUP.
   log_level: info
-  # text or json.
+  # The format is text or json.
   # LOG_FORMAT.
   log_format: text
-  # A further port, on all addresses, for /metrics, /livez and /readyz alone. It answers
-  # from the first moment of a start on, and however busy the API is. 0: there is none.
+  # This additional port serves only /metrics, /livez and /readyz, on all addresses. It responds
+  # from the very start of the process, however busy the API is. 0 turns it off.
   # METRICS_PORT.
   metrics_port: 0
-  # The collector that gets traces by OTLP over HTTP, as http://collector:4318. Port 4317,
-  # where collectors take gRPC, stands for 4318 of the same host. Empty: nothing is traced.
-  # OTEL_EXPORTER_OTLP_ENDPOINT, and further variables of OpenTelemetry (docs/operations.md).
+  # Traces are sent to this collector with OTLP over HTTP, for example http://collector:4318.
+  # Port 4317, the gRPC port of collectors, is replaced by 4318 on the same host. If empty,
+  # nothing is traced. OTEL_EXPORTER_OTLP_ENDPOINT and other OpenTelemetry variables also apply
+  # (docs/operations.md).
   otlp_endpoint: ""
-  # The share of requests that are traced, of those that come without a trace context. One
-  # that has it says itself whether it is. OTEL_TRACES_SAMPLER and its _ARG.
+  # This fraction of the requests without a trace context is traced. For other requests, the
+  # trace context decides. OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG also set it.
   # SIGHUP.
   trace_ratio: 0.01
-  # A Jaeger, where otlp_endpoint is empty: traces go to port 4318 of its host.
+  # If otlp_endpoint is empty, traces go to port 4318 on the host of this Jaeger endpoint.
   jaeger_endpoint: ""
-  # false: nothing is traced, whatever stands above.
+  # If false, nothing is traced, regardless of the other settings.
   tracing_enabled: true
-  # Accepted, without effect: there are always metrics.
+  # This setting is accepted but has no effect: metrics are always on.
   metrics_enabled: true
 
-# The record of who did what (docs/security.md).
+# This section configures the audit log, which records who did what (docs/security.md).
 audit:
-  # The folder for it: files of JSON lines, one for each change, denial and backup, with
-  # who, when and what, and never what was sent. Each node needs a folder of its own,
-  # outside data_dir. Empty: nothing is recorded.
+  # The directory of the audit log. Its files hold one JSON line for each change, denial and
+  # backup, with the caller, the time and the action, but never the request body. Each node needs
+  # its own directory, outside data_dir. If empty, nothing is recorded.
   dir: ""
-  # Requests that only read are recorded, too.
+  # If true, read-only requests are recorded too.
   reads: false
-  # A file of this size is followed by another …
+  # When an audit file reaches this size, a new one is started.
   file_bytes: 104857600
-  # … and of these so many stay; 0: all.
+  # This many audit files are kept; 0 keeps all.
   keep_files: 0
-  # What happens when the disk takes no more. continue: changes are made, and how many
-  # records are missing is recorded later. refuse: changes are answered with 503 until
-  # they can be recorded; reads go on.
+  # Sets what happens when the disk is full. With continue, changes are still made, and the
+  # number of missing records is recorded later. With refuse, changes fail with 503 until they
+  # can be recorded again; reads still work.
   on_full: continue
 
-# Where events are posted to, by a name of your choice (docs/webhooks.md). Give them to all
-# nodes: the one that leads sends. In the environment OPRC_WEBHOOKS, as JSON, replaces this map.
+# Events are posted to these webhooks, each under a name of your choice (docs/webhooks.md).
+# Configure them on all nodes, because the current leader sends the events. The environment
+# variable OPRC_WEBHOOKS (JSON) replaces this map.
 # SIGHUP.
 webhooks: {}
 #  pager:
-#    # It may hold a token, so it is shown nowhere but for its host.
+#    # The URL may contain a token, so only its host is ever shown.
 #    url: https://hooks.example.com/oprc
-#    # A file with the secret that signs what is sent: whsec_ and 24 to 64 bytes in base64. It
-#    # is read again when it changes. Several, each in a line, sign all: so one can be replaced.
+#    # This file holds the secret that signs each delivery: whsec_ followed by 24 to 64 bytes in
+#    # base64. It is reread when it changes. If it has several secrets, one per line, each of them
+#    # signs, so that you can rotate them.
 #    secret_file: /etc/oprc-pm/webhook.secret
-#    # Which events are sent: of any of these types (Normal, Warning, Alarm) …
+#    # Only events of these types (Normal, Warning, Alarm) are sent. If empty, all types are sent.
 #    types: [Warning, Alarm]
-#    # … with any of these reasons, such as FailoverBraked; in all of them * stands for any text …
+#    # Only events with one of these reasons, such as FailoverBraked, are sent; * matches any text.
+#    # If empty, all reasons are sent.
 #    reasons: []
-#    # … about any of these: deployment/shop-*, cluster/edge-1, package/*, node/*. Empty: all.
+#    # Only events about one of these objects are sent, such as deployment/shop-*, cluster/edge-1,
+#    # package/* or node/*. If empty, events about all objects are sent.
 #    objects: []
-#    # Networks of this machine, of the site or of the link where the receiver may be, such as
-#    # 10.0.0.0/8. Elsewhere than there and in the Internet nothing is sent, whatever a name
-#    # resolves to.
+#    # The receiver may be in these loopback, private or link-local networks, such as 10.0.0.0/8.
+#    # Events are sent only to these networks and to public addresses, whatever a name resolves to.
 #    networks: []
-#    # Send to an http:// address, too, where others can read what is sent.
+#    # If true, an http:// URL is allowed, although the events can then be intercepted.
 #    allow_http: false
-#    # The authorities of its certificate; empty: the system's.
+#    # This file holds the authorities for the receiver's certificate. If empty, the system's are
+#    # used.
 #    ca_file: ""
-#    # How long an answer is waited for.
+#    # The node waits this long for a response.
 #    timeout: 10s
 
-# The program that this one takes the place of: field is the package manager of the
-# platform in the field. Functions that say no min_scale then get one of 1, so that
-# they keep a pod without calls; it changes no unit that runs. And deployments are answered
-# with what they run and where, unless the request gives a ?view=.
+# Set this to field if oprc-pm replaces the platform's legacy package manager. Functions
+# without a min_scale then get a min_scale of 1, so that they keep a pod when idle; running
+# units are not changed. Responses also show what each deployment runs and where, unless the
+# request sets ?view=.
 compatible: ""
