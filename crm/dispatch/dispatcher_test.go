@@ -344,7 +344,7 @@ func TestFailuresThenRecovery(t *testing.T) {
 					d := w.deployment()
 					return d.Status != nil && d.Status.LastError != ""
 				})
-				contains(t, w.deployment().Status.LastError, "a: deploy: answer")
+				contains(t, w.deployment().Status.LastError, "a: deploy: response")
 			}
 			w.sims["a"].SetFaults(sim.Faults{})
 			w.running()
