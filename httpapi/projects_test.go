@@ -69,7 +69,7 @@ func TestBadProjects(t *testing.T) {
 		{"PUT", "/A", `{}`, 400, "name"},
 		{"PUT", "/a%2fb", `{}`, 400, "name"},
 		{"DELETE", "/almond", ``, 409, "1 package, 1 deployment:"},
-		{"DELETE", "/default", ``, 409, "always"},
+		{"DELETE", "/default", ``, 409, "is built in"},
 		{"DELETE", "/none", ``, 404, "does not exist"},
 	} {
 		if got := w.do(w.admin, tt.method, "/api/v1/projects"+tt.path, tt.body, tt.status); !strings.Contains(got, tt.told) {
