@@ -50,7 +50,7 @@ func TestIssuersThatAreRefused(t *testing.T) {
 		`{"corp":{"url":"https://a.example.com","jwks_url":"http://b.example.com/keys","audiences":["a"]}}`:               "over plain HTTP",
 		`{"token":{"url":"https://a.example.com","audiences":["a"]}}`:                                                     "choose another name",
 		`{"a:b":{"url":"https://a.example.com","audiences":["a"]}}`:                                                       "letters, digits",
-		`{"a":{"url":"https://a.example.com","audiences":["a"]},"b":{"url":"https://a.example.com","audiences":["a"]}}`:   "auth.issuers.b.url: is that of a",
+		`{"a":{"url":"https://a.example.com","audiences":["a"]},"b":{"url":"https://a.example.com","audiences":["a"]}}`:   "auth.issuers.b.url: is also the url of a",
 		`{"a":{"url":"https://a.example.com","audiences":["a"],"jwks_url":"https://a.example.com/k","jwks_file":"keys"}}`: "auth.issuers.a.jwks_file",
 		`{"a":{"url":"https://a.example.com","audiences":["a"],"jwks_token_file":"token"}}`:                               "auth.issuers.a.jwks_token_file",
 		`{"a":{"url":"https://a.example.com","audience":["a"]}}`:                                                          "did you mean audiences",
