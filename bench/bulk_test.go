@@ -26,7 +26,7 @@ func filledBulk(t *testing.T, count int) (*apiServer, *bulk) {
 	return server, docs
 }
 
-// TestBulkBodies: each is the package that its number says, of the same size.
+// TestBulkBodies: each body is the package with that number, and all have the same size.
 func TestBulkBodies(t *testing.T) {
 	t.Parallel()
 	docs, err := newBulk("bench-test", 20, 2048)
@@ -123,7 +123,7 @@ func TestBulkLoads(t *testing.T) {
 	}
 }
 
-// TestBulkVerifyMisses: what is gone is missed.
+// TestBulkVerifyMisses: verification notices a missing package.
 func TestBulkVerifyMisses(t *testing.T) {
 	t.Parallel()
 	server, docs := filledBulk(t, 6)

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 		switch os.Args[1] {
 		case "plain-server":
 			os.Exit(plainChild(os.Args[2:]))
-		case "--name": // The first that etcd is started with.
+		case "--name": // The first argument that etcd is started with.
 			etcdmain.Main(os.Args)
 			return
 		case "server":
@@ -195,8 +195,8 @@ func TestMeasureRefuses(t *testing.T) {
 	}
 }
 
-// TestMeasure loads a server that is there already, beside the plain one, and
-// leaves nothing behind. The token goes to the server with each request, and is told nowhere.
+// TestMeasure loads a running server alongside the plain one, and leaves nothing behind. The token
+// is sent with each request and is never printed.
 func TestMeasure(t *testing.T) {
 	t.Parallel()
 	const token = "oprc_secret"

@@ -8,8 +8,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// storedForm is what a server makes of a document: what it knows itself comes
-// first.
+// storedForm returns a document as a server stores it, with the server's own fields first.
 func storedForm(body []byte) []byte {
 	return append([]byte(`{"resource_version":12,"generation":3,"created_at":"2026-01-02T03:04:05Z","updated_at":"2026-01-02T03:04:05Z",`+"\n"), body[1:]...)
 }

@@ -11,12 +11,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// calmEtcd keeps the leader of an etcd on a busy machine: with the usual second, one that gets no
-// processor for that long is none any more, and what was asked of it meanwhile fails.
+// calmEtcd keeps etcd's leader stable on a busy machine. With the default timeout, a leader that
+// gets no CPU for one second loses leadership, and its pending requests fail.
 var calmEtcd = []string{"ETCD_HEARTBEAT_INTERVAL=300", "ETCD_ELECTION_TIMEOUT=3000"}
 
-// etcdHost starts etcd from this test program, which is the real one when it is
-// called as one (see TestMain).
+// etcdHost starts etcd from this test binary, which runs a real etcd when it gets etcd's arguments
+// (see TestMain).
 func etcdHost(t *testing.T) *Host {
 	t.Helper()
 	program := testProgram(t)
@@ -206,7 +206,7 @@ func TestFindEtcd(t *testing.T) {
 	if err := os.Mkdir(filepath.Dir(program), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	// Each goes before those in front of it.
+	// Each path takes precedence over the earlier ones.
 	for _, path := range []string{filepath.Join(dir, "bin", "bench-etcd"), filepath.Join(dir, "etcd")} {
 		if err := os.WriteFile(path, nil, 0o700); err != nil {
 			t.Fatal(err)

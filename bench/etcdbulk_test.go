@@ -8,8 +8,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// TestEtcdBulk: what is changed in an etcd reaches its watchers, and what somebody else
-// does to it neither they nor those who read back take for a change of their own.
+// TestEtcdBulk: changes in etcd reach its watchers. Neither watchers nor readers mistake another
+// client's change for their own.
 func TestEtcdBulk(t *testing.T) {
 	t.Parallel()
 	e, err := etcdHost(t).startEtcd(t.Context(), 1, t.TempDir())

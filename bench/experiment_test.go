@@ -18,11 +18,12 @@ func experimentHost(t *testing.T) Host {
 	}
 }
 
-// calmRaft is to nodes what calmEtcd is to an etcd: their leaders end after less than half a second.
+// calmRaft does for nodes what calmEtcd does for etcd: by default, a leader steps down after less
+// than half a second.
 const calmRaft = "raft: {heartbeat_timeout: 2s, election_timeout: 2s, leader_lease_timeout: 2s}\n"
 
-// experiments are all, in short, with the figures that each must have and that
-// cannot be zero.
+// experiments lists a short version of every experiment, with the figures that must be present and
+// nonzero.
 var experiments = []struct {
 	name    string
 	smoke   Experiment

@@ -9,9 +9,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// failoverNodes are servers that share what is stored, as nodes of a cluster do.
-// unable decides, for each request, whether a node answers that it is unable: before
-// it has stored the package, or after.
+// failoverNodes returns servers that share their storage, like the nodes of a cluster. For each
+// request, unable decides whether a node responds as unavailable, either before or after it stores
+// the package.
 func failoverNodes(t *testing.T, count int, unable func(node, request int) (before, after bool)) (api *apiServer, addrs []string, keys map[string][]string) {
 	t.Helper()
 	api = &apiServer{docs: map[string][]byte{}}

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestFsync: every record is in the file when its client goes on, groups are as
-// large as asked, and nobody waits for ever for who has left.
+// TestFsync: every record is in the file before its client continues, groups have the requested
+// size, and no client waits forever for one that has left.
 func TestFsync(t *testing.T) {
 	t.Parallel()
 	for _, group := range []int{1, 3, 4, 100} {
@@ -104,8 +104,7 @@ func (f *Fsync) gathers() bool {
 	return f.gathering != nil
 }
 
-// TestFsyncFails: what the disk did not take is not counted, and what it lost is
-// noticed.
+// TestFsyncFails: failed writes are not counted, and lost writes are detected.
 func TestFsyncFails(t *testing.T) {
 	t.Parallel()
 	f, s := newTestFsync(t, 1)

@@ -102,7 +102,7 @@ func checkNesting(t *testing.T, page []byte) {
 	}
 }
 
-// TestHTMLOfOld: a report without anything that came later is a page, too.
+// TestHTMLOfOld: an old report that lacks the newer fields still renders.
 func TestHTMLOfOld(t *testing.T) {
 	t.Parallel()
 	r := &Report{Schema: reportSchema, Runs: []Run{{Name: "get", Subjects: []SubjectReport{{Name: "stale"}}}}}
@@ -184,8 +184,8 @@ func TestValueText(t *testing.T) {
 	}
 }
 
-// TestColours: what is beside our own servers has one colour in all plots, which no
-// server of ours has.
+// TestColours: each baseline has the same color in all plots, and none of our servers uses that
+// color.
 func TestColours(t *testing.T) {
 	t.Parallel()
 	got := strings.Join(coloursOf([]string{"via leader", "etcd", "via follower", "plain", "fsync", "a", "b", "c", "d"}), " ")

@@ -160,7 +160,7 @@ func TestRunTakesTurns(t *testing.T) {
 	}
 }
 
-// TestRunGuards: what must not pass for a figure.
+// TestRunGuards covers results that must not be reported as measurements.
 func TestRunGuards(t *testing.T) {
 	t.Parallel()
 	// Each of the four clients gets to do one operation at least, however busy the machine is.

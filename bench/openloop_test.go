@@ -41,8 +41,8 @@ func TestOpenLoopRate(t *testing.T) {
 	}
 }
 
-// TestOpenLoopCountsStalls: what waits behind a stalled operation has waited too. A
-// closed loop would tell of one slow operation.
+// TestOpenLoopCountsStalls: time spent behind a stalled operation counts as latency. A closed loop
+// would report only one slow operation.
 func TestOpenLoopCountsStalls(t *testing.T) {
 	t.Parallel()
 	const stall = 600 * time.Millisecond
@@ -64,8 +64,8 @@ func TestOpenLoopCountsStalls(t *testing.T) {
 	}
 }
 
-// TestOpenLoopMisses: a server that cannot keep up does not hold the run for ever,
-// and what was never begun is not left out of the latency.
+// TestOpenLoopMisses: a server that cannot keep up does not block the run forever, and operations
+// that never started still count toward the latency.
 func TestOpenLoopMisses(t *testing.T) {
 	t.Parallel()
 	const slow = 400 * time.Millisecond
@@ -143,8 +143,7 @@ func TestLoadRefusesRate(t *testing.T) {
 	}
 }
 
-// TestReportRate: the report says what was measured how, with what became of it
-// over time.
+// TestReportRate: the report shows what was measured, how, and how it changed over time.
 func TestReportRate(t *testing.T) {
 	t.Parallel()
 	s, _ := subjectOf("a", idle(0))

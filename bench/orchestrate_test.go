@@ -38,8 +38,8 @@ func TestOrchestrateRefuses(t *testing.T) {
 	}
 }
 
-// TestOrchestrateSmoke runs the shipped program: all comes to run, the clusters
-// hold what is recorded, and then nothing is written any more.
+// TestOrchestrateSmoke runs the shipped program: all deployments start, the clusters match the
+// records, and then all writes stop.
 func TestOrchestrateSmoke(t *testing.T) {
 	t.Parallel()
 	h := Host{
@@ -152,7 +152,7 @@ func TestFigures(t *testing.T) {
 	}
 }
 
-// TestUntilGivesUp: what does not come about in time fails with how far it came.
+// TestUntilGivesUp: a wait that times out reports how far it got.
 func TestUntilGivesUp(t *testing.T) {
 	t.Parallel()
 	b := &orchestration{options: OrchestrateOptions{Limit: 20 * time.Millisecond}, local: &Local{nodes: []*child{{ready: ready{HTTPAddr: "127.0.0.1:1"}}}}}

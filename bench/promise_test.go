@@ -32,7 +32,7 @@ func TestPromiseMeasured(t *testing.T) {
 	}
 }
 
-// TestBoundsAreExplained: where a missed promise sends its reader there is something to read.
+// TestBoundsAreExplained: the documentation that a missed promise refers to exists.
 func TestBoundsAreExplained(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../docs/performance.md")
@@ -64,8 +64,8 @@ func TestBoundsAreExplained(t *testing.T) {
 	}
 }
 
-// TestPromisesOf: what was promised is found in the runs and figures where it is
-// measured, and nothing is met that was not measured.
+// TestPromisesOf: each promise is matched to the runs and figures that measure it. An unmeasured
+// promise never counts as met.
 func TestPromisesOf(t *testing.T) {
 	t.Parallel()
 	empty := promisesOf(new(Report))

@@ -28,8 +28,7 @@ func TestRestartRefuses(t *testing.T) {
 	}
 }
 
-// TestRestartSmoke is the promises at a scale at which nothing but a defect can
-// break them.
+// TestRestartSmoke checks the promises at a scale where only a bug can break them.
 func TestRestartSmoke(t *testing.T) {
 	t.Parallel()
 	h := Host{

@@ -13,9 +13,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// apiServer answers as the API does, over real HTTP, and can be made to do what a
-// correct control plane never does. What a correct one does, the gate's smoke
-// run of the shipped binary shows.
+// apiServer imitates the API over real HTTP, and can be made to misbehave. The gate's smoke run of
+// the shipped binary covers a correct control plane.
 type apiServer struct {
 	addr string
 

@@ -13,8 +13,7 @@ func targetOptions(target, workload string) Options {
 	return o
 }
 
-// TestMeasureBeside measures a control plane beside all that there is to measure it
-// beside, and leaves nothing behind.
+// TestMeasureBeside measures a control plane alongside every baseline, and leaves nothing behind.
 func TestMeasureBeside(t *testing.T) {
 	t.Parallel()
 	server := startAPI(t)

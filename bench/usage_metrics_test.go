@@ -43,14 +43,14 @@ func TestSampleServers(t *testing.T) {
 	if got := after.allocsSince(before, between); got < 999 || got > 1000 {
 		t.Errorf("got %d allocations, want 1000", got)
 	}
-	// Asked over twice the time that counts, half of them do.
+	// The samples span twice the measured time, so half of the allocations count.
 	if got := after.allocsSince(before, between/2); got < 499 || got > 500 {
 		t.Errorf("got %d allocations, want 500", got)
 	}
 }
 
-// TestSampleServersUnknown: a process that tells nothing has no figures, and no
-// sum is made of the others'.
+// TestSampleServersUnknown: if a process reports no metrics, it has no figures, and no total is
+// computed from the others.
 func TestSampleServersUnknown(t *testing.T) {
 	t.Parallel()
 	mute := serve(t, func(ctx *fasthttp.RequestCtx) { ctx.SetStatusCode(fasthttp.StatusNotFound) })

@@ -138,7 +138,7 @@ func TestWatchOrder(t *testing.T) {
 	}
 }
 
-// TestWatchDelays: what came before its acknowledgement was not late after it.
+// TestWatchDelays: an event that arrives before its write is acknowledged has no delay.
 func TestWatchDelays(t *testing.T) {
 	t.Parallel()
 	c := watchedChanges(t, 2)

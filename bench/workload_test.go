@@ -58,8 +58,8 @@ func (w *Workload) runOnce(t *testing.T, addr string) (Run, error) {
 	return Plan{Name: w.Name, Load: shortLoad, Turns: 1, Subjects: []*Subject{s}}.Run(t.Context())
 }
 
-// runUntilWrong runs the load until that notices something, and returns what: on a busy machine a
-// client may get to do one operation in a turn, and that need not be one that shows it.
+// runUntilWrong runs the load until it detects an error, and returns the error. On a busy machine a
+// client may complete only one operation per turn, and that one may not reveal the error.
 func (w *Workload) runUntilWrong(t *testing.T, addr string) (err error) {
 	t.Helper()
 	for begun := time.Now(); err == nil && time.Since(begun) < testTimeout; {
@@ -153,8 +153,8 @@ func TestWorkloadsCatch(t *testing.T) {
 	}
 }
 
-// TestMixedCatchesOldReads: a read that misses an acknowledged write is wrong,
-// unless it asked for no better.
+// TestMixedCatchesOldReads: a read that misses an acknowledged write is wrong, unless it allowed
+// stale results.
 func TestMixedCatchesOldReads(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
