@@ -10,8 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// TestAcceptEtcd changes keys in etcd while no node runs: the node does not start and
-// names the command, which shows what differs, changes nothing, does it, and the node starts.
+// TestAcceptEtcd changes keys in etcd while no node runs. The node refuses to start and names the
+// command to run. That command first shows the differences without changing anything, then accepts
+// them, and the node starts.
 func TestAcceptEtcd(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// TestSecuringANode is the way of docs/security.md: the first admin through the socket, a
-// token for a program, and what each of them may do.
+// TestSecuringANode follows docs/security.md: it creates the first admin through the socket and a
+// token for a program, and checks what each may do.
 func TestSecuringANode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -65,7 +65,7 @@ func TestSecuringANode(t *testing.T) {
 			t.Errorf("a token is in the output: %s", text)
 		}
 	}
-	// Who is locked out goes through the socket, with every verb.
+	// A locked-out user can run every verb through the socket.
 	cli(t, "unix://"+filepath.Join(data, "admin.sock"), "", "get", "packages").want(t, exitOK)
 }
 
@@ -87,8 +87,8 @@ func TestConfiguredAdmin(t *testing.T) {
 	})
 }
 
-// TestEnforceBesideAnOpenPort is cockroach#30821 and rqlite#1051: an open port of the nodes
-// makes the guard of the API worth nothing.
+// TestEnforceBesideAnOpenPort covers cockroach#30821 and rqlite#1051: protecting the API is useless
+// while the port between nodes is open.
 func TestEnforceBesideAnOpenPort(t *testing.T) {
 	t.Parallel()
 	r := cli(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, exitUsage)
@@ -100,8 +100,9 @@ func TestEnforceBesideAnOpenPort(t *testing.T) {
 	}
 }
 
-// TestCVE201819653TokensStayWithTheirServers: the documented way of others sent secrets in
-// clear. Nothing is sent to where others could read it, nor where a server points.
+// TestCVE201819653TokensStayWithTheirServers: in that CVE, the documented setup sent secrets in
+// clear text. We send no token over a connection that others could read, or to the target of a
+// redirect.
 func TestCVE201819653TokensStayWithTheirServers(t *testing.T) {
 	t.Parallel()
 	const secret = "oprc_canary"
@@ -139,8 +140,8 @@ func TestCVE201819653TokensStayWithTheirServers(t *testing.T) {
 	}
 }
 
-// TestCVE202015113FilesAreForTheirOwner: what a node writes is for its user alone, also where
-// the folders were there before and others may look into them.
+// TestCVE202015113FilesAreForTheirOwner: only the node's user can access the node's files, even if
+// the folders already existed and others can read them.
 func TestCVE202015113FilesAreForTheirOwner(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// forged writes the files of an audit record anew, with another name in it and right hashes.
+// forged rewrites the files of an audit record with a different name and valid hashes.
 func forged(t *testing.T, files []string, to string) {
 	t.Helper()
 	previous := ""
@@ -35,8 +35,8 @@ func forged(t *testing.T, files []string, to string) {
 	}
 }
 
-// TestAuditRecordWrittenAnew: a record that was written anew as a whole, with right hashes, is
-// as it was written for who looks at it alone, and not for who asks the cluster.
+// TestAuditRecordWrittenAnew: a record that was completely rewritten with valid hashes passes
+// verification on its own, but fails when checked against the cluster.
 func TestAuditRecordWrittenAnew(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -23,7 +23,7 @@ func TestConnectCluster(t *testing.T) {
 	contains(t, cli(t, server, "", "get", "cluster", "edge", "-o", "yaml").want(t, exitOK).out, "protocol: grpc\n")
 	contains(t, cli(t, server, "", create...).want(t, exitConflict).err, "already exists", "oprc-pm apply -f")
 
-	// A file that does not say how it is spoken to changes nothing.
+	// A file that names no protocol changes nothing.
 	file := "clusters: [{name: edge, base_url: '" + crm.GRPCURL() + "'}]"
 	cli(t, server, file, "diff", "-f", "-").want(t, exitOK)
 	contains(t, cli(t, server, file, "apply", "-f", "-").want(t, exitOK).out, "cluster/edge unchanged")
@@ -37,8 +37,8 @@ func TestConnectCluster(t *testing.T) {
 	}
 }
 
-// TestWaysOfAChangeThatWaits: each command names the ways on that work where it is asked, and the
-// former file ends the wait without a loss.
+// TestWaysOfAChangeThatWaits: each command suggests only next steps that work in its context, and
+// applying the previous file ends the wait without data loss.
 func TestWaysOfAChangeThatWaits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

@@ -82,7 +82,7 @@ func TestDevTellsHowToStopACluster(t *testing.T) {
 	}
 }
 
-// TestDevHasAnExample is of somebody who has the program and no checkout.
+// TestDevHasAnExample covers a user who has the binary but no checkout.
 func TestDevHasAnExample(t *testing.T) {
 	t.Parallel()
 	text := cli(t, "", "", "dev", "--print-example").want(t, exitOK).out

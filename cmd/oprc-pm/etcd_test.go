@@ -76,7 +76,7 @@ func TestEtcdConfig(t *testing.T) {
 	}
 }
 
-// TestOpenEtcdWarns: a closed API is worth little while anybody may write to the etcd below it.
+// TestOpenEtcdWarns: protecting the API is of little use if anyone can write to its etcd.
 func TestOpenEtcdWarns(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -6,14 +6,15 @@ import (
 	"testing"
 )
 
-// projectsExport is an export that says projects, without the line that names the cluster.
+// projectsExport returns an export that includes projects, without the line that names the cluster.
 func projectsExport(t *testing.T, server string) string {
 	t.Helper()
 	_, text, _ := strings.Cut(cli(t, server, "", "export", "--projects").want(t, exitOK).out, "\n")
 	return text
 }
 
-// withTeams has two teams with something of everything, one of them beyond its bounds.
+// withTeams starts a server with two teams that have resources of every kind. One team exceeds its
+// limits.
 func withTeams(t *testing.T) (server string) {
 	t.Helper()
 	server = startOwned(t)
@@ -36,8 +37,8 @@ func withTeams(t *testing.T) (server string) {
 	return server
 }
 
-// TestExportsSayProjects: what is exported with its projects comes back to them, in an empty
-// cluster and in one that has changed, and the export of that is the same.
+// TestExportsSayProjects: an import restores documents to their projects, both in an empty cluster
+// and in one that has changed. Exporting again gives the same result.
 func TestExportsSayProjects(t *testing.T) {
 	t.Parallel()
 	first, second := withTeams(t), startOwned(t)
@@ -82,7 +83,7 @@ func TestImportIntoOneProject(t *testing.T) {
 	contains(t, r.want(t, exitFailure).err, `package "shop-p" is in a project where`)
 	r = cli(t, server, "name: new\n# end of export: 1 document\n", "import", "-f", "-", "--prune", "--project", "bank").want(t, exitOK)
 	equal(t, r.out, "package/new created\ndeployment/bank-d deleted\npackage/bank-p deleted\n")
-	// What get shows has its project, too, which only an export decides.
+	// The output of get names the project too, but only an export determines the project.
 	shown := cli(t, server, "", "get", "package", "shop-p", "-o", "yaml").want(t, exitOK).out
 	contains(t, shown, "project: shop")
 	cli(t, server, strings.ReplaceAll(strings.Replace(shown, "project: shop", "project: gone", 1), "shop-p", "copy"), "import", "-f", "-", "--project", "bank").want(t, exitOK)

@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// What the field's command line sends: whole documents, with what was left out as null.
+// The platform's CLI sends complete documents, with null for omitted fields.
 const (
 	fieldPackage = `{"name":"shop","version":"1.0","metadata":{"author":null,"description":null,"tags":[]},
  "classes":[{"key":"Cart","description":null,"state_spec":{"consistency_model":"NONE","persistent":false,"serialization_format":""},
@@ -29,7 +29,7 @@ const (
    "env_templates":{"oaas-1":"knative"},"functions":[],"condition":"PENDING","odgm":{"log":"debug"}}`
 )
 
-// fieldCall is a request of a client of the field's package manager.
+// fieldCall is a request from a client of the platform's legacy package manager.
 type fieldCall struct {
 	// client is the command or the page that sends it.
 	client             string
@@ -39,8 +39,7 @@ type fieldCall struct {
 	reads []string
 }
 
-// fieldCalls are the requests of the field's command line and of its pages, in an order in
-// which people use them.
+// fieldCalls are the requests of the platform's CLI and web pages, in a typical order.
 var fieldCalls = []fieldCall{
 	{"package apply", "GET", "/api/v1/packages/shop", "", 404, nil},
 	{"package apply", "POST", "/api/v1/packages", fieldPackage, 201, nil},
@@ -94,8 +93,8 @@ var fieldCalls = []fieldCall{
 	{"package delete", "DELETE", "/api/v1/packages/shop", "", 404, nil},
 }
 
-// TestFieldClients replays what clients of the field's package manager send: every request
-// succeeds, and the answer has what they look at.
+// TestFieldClients replays requests from clients of the platform's legacy package manager. Every
+// request succeeds, and each response has the fields that the client reads.
 func TestFieldClients(t *testing.T) {
 	t.Parallel()
 	pages := t.TempDir()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Whoever misspelt a function in a deployment hears of it, whatever he asks: the unit would hold
+// Every command reports a misspelled function in a deployment, because the unit would contain
 // nothing else.
 func TestUnknownFunctionsAreToldEverywhere(t *testing.T) {
 	t.Parallel()

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestGarbagePercent: little memory is collected rarely, and a heap that is within the
-// budget stays there.
+// TestGarbagePercent: a small heap is collected rarely, and a heap within the budget stays within
+// it.
 func TestGarbagePercent(t *testing.T) {
 	t.Parallel()
 	for live, want := range map[uint64]int{

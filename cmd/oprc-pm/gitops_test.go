@@ -45,7 +45,8 @@ func startGitops(t *testing.T, k *kubeAPI, server string, args ...string) (stop 
 	return stop
 }
 
-// awaitCondition waits until a resource says so of its newest generation: TYPE=STATUS/REASON.
+// awaitCondition waits until a resource has the conditions (TYPE=STATUS/REASON) for its latest
+// generation.
 func awaitCondition(t *testing.T, k *kubeAPI, id string, wanted ...string) object {
 	t.Helper()
 	var resource object
@@ -125,7 +126,7 @@ func imaged(image string) string {
 	return "functions: [{function_key: F, provision_config: {container_image: \"" + image + "\"}}]"
 }
 
-// TestGitopsRuns: resources run whatever comes first, and say how it goes.
+// TestGitopsRuns: resources can be applied in any order, and report their status.
 func TestGitopsRuns(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -140,7 +141,7 @@ func TestGitopsRuns(t *testing.T) {
 		t.Errorf("got %v", status)
 	}
 
-	// Watches that were cut miss nothing, also when it is too late to ask for what happened.
+	// Interrupted watches miss nothing, even if the history has expired.
 	k.interrupt()
 	k.apply("OClassDeployment/d", classDeployment(imaged("img:2")))
 	waitFor(t, "the change", func() error {
@@ -156,7 +157,7 @@ func TestGitopsRuns(t *testing.T) {
 	contains(t, fmt.Sprint(status["conditions"]), "replicas.max: is 1, less than min")
 }
 
-// TestGitopsWins: what others edit is put back; what they switch stays.
+// TestGitopsWins: manual edits are reverted, but manually set switches are kept.
 func TestGitopsWins(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -219,8 +220,8 @@ func TestGitopsAfterRollback(t *testing.T) {
 	}
 }
 
-// TestGitopsOwners: of two resources for one document the older one counts, and the other takes
-// over when that goes.
+// TestGitopsOwners: if two resources describe one document, the older one wins. The other takes
+// over when the older one is deleted.
 func TestGitopsOwners(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -238,7 +239,7 @@ func TestGitopsOwners(t *testing.T) {
 	if d := deploymentAt(t, server, "D"); *d.Functions[0].ProvisionConfig.ContainerImage != "img:young" || !d.CreatedAt.Equal(*before.CreatedAt) {
 		t.Errorf("it is %+v", d)
 	}
-	// Who never wrote the document does not delete it.
+	// A resource that never wrote the document does not delete it.
 	k.apply("OClassDeployment/third", classDeployment(""))
 	awaitCondition(t, k, "OClassDeployment/third", "Stalled=True/OwnedByAnother")
 	k.delete("OClassDeployment/third")
@@ -248,7 +249,7 @@ func TestGitopsOwners(t *testing.T) {
 	}
 }
 
-// TestGitopsDeletes: with a resource go its documents, unless it is said otherwise.
+// TestGitopsDeletes: by default, deleting a resource deletes its documents.
 func TestGitopsDeletes(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -267,7 +268,7 @@ func TestGitopsDeletes(t *testing.T) {
 	cli(t, server, "", "get", "deployment", "a").want(t, exitOK)
 	cli(t, server, "", "get", "deployment", "b").want(t, exitNotFound)
 
-	// What a package ceases to describe goes.
+	// A document that the package no longer describes is deleted.
 	k.apply("OPackage/shop", shopPackage)
 	awaitEvent(t, k, "shop Deleted: deployment/D")
 	cli(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
@@ -280,7 +281,7 @@ func TestGitopsDeletes(t *testing.T) {
 	awaitGone(t, k, "OClassDeployment/c")
 	cli(t, server, "", "get", "deployment", "c").want(t, exitOK)
 
-	// What waits for a program that is gone is freed by hand.
+	// If the program is gone, a resource that waits for it can be released by hand.
 	stop()
 	k.delete("OClassDeployment/e")
 	r := cli(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK)
@@ -326,8 +327,7 @@ func TestGitopsWithoutControlPlane(t *testing.T) {
 	}
 }
 
-// TestGitopsBesideAPerson: who switches something in the moment in which a resource is written keeps
-// it so.
+// TestGitopsBesideAPerson: a switch that a user sets while a resource is being written is kept.
 func TestGitopsBesideAPerson(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)

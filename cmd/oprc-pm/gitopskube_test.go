@@ -18,8 +18,8 @@ import (
 
 type object = map[string]any
 
-// kubeAPI is as much of an API server as `oprc-pm gitops` sees: lists, watches with bookmarks that
-// end and become too old, patches with versions, finalizers, and definitions that are deleted.
+// kubeAPI fakes the parts of an API server that `oprc-pm gitops` uses: lists, watches (with
+// bookmarks, disconnects and expiry), versioned patches, finalizers, and deletion of definitions.
 type kubeAPI struct {
 	t          *testing.T
 	kubeconfig string
@@ -35,7 +35,7 @@ type kubeAPI struct {
 	changed chan struct{}
 	// cut counts how often all watches were ended.
 	cut int
-	// conflicts are so many patches that are refused as if somebody were faster.
+	// conflicts is the number of patches to reject with a conflict.
 	conflicts int
 	// undefined: the definitions are being deleted.
 	undefined bool
@@ -156,7 +156,7 @@ func (k *kubeAPI) interrupt() {
 	k.changed = make(chan struct{})
 }
 
-// delay has watches tell nothing from now on, or all that they have not told yet.
+// delay makes watches hold back their events, or deliver all that they held back.
 func (k *kubeAPI) delay(late bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

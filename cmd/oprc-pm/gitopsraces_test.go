@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// startBetween is a way to a node on which something may happen before a request arrives: before
-// returns the status of an answer in its place, or 0.
+// startBetween starts a proxy to a node that calls before for each request. before returns the
+// status to respond with, or 0 to forward the request.
 func startBetween(t *testing.T, server string, before func(r *http.Request, forward http.Handler) int) string {
 	t.Helper()
 	target, err := url.Parse(server)
@@ -74,8 +74,8 @@ func TestGitopsPruneFails(t *testing.T) {
 	awaitNoDeployment(t, server, "D")
 }
 
-// TestGitopsDeletesUnnoted: what was written, and could not be noted, goes with its resource, also
-// if the control plane does not answer at first.
+// TestGitopsDeletesUnnoted: a document that was written but not recorded in its resource is still
+// deleted with the resource, even if the control plane is unreachable at first.
 func TestGitopsDeletesUnnoted(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -109,7 +109,7 @@ func TestGitopsDeletesUnnoted(t *testing.T) {
 	awaitNoDeployment(t, server, "D")
 }
 
-// TestGitopsLateWatch: what Kubernetes tells late is not taken for another resource.
+// TestGitopsLateWatch: a stale copy of a resource is not mistaken for another resource.
 func TestGitopsLateWatch(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -144,7 +144,7 @@ func TestGitopsMovesDeployment(t *testing.T) {
 	k.delay(true)
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	k.delete("OClassDeployment/d")
-	cli(t, server, "", "rollout", "pause", "D").want(t, exitOK) // has its resource looked at
+	cli(t, server, "", "rollout", "pause", "D").want(t, exitOK) // triggers a reconcile of its resource
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=False/Deleting")
 	k.delay(false)
 	awaitGone(t, k, "OClassDeployment/d")
@@ -166,8 +166,8 @@ func TestGitopsDropsClass(t *testing.T) {
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 }
 
-// TestGitopsBesideRefusal: while one document of a resource is refused, a rollback of another one
-// stays, and that goes when the resource drops it.
+// TestGitopsBesideRefusal: while one document of a resource is rejected, another one stays rolled
+// back, and is deleted when the resource drops it.
 func TestGitopsBesideRefusal(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -229,8 +229,8 @@ func TestGitopsTakesOverDropped(t *testing.T) {
 	awaitCondition(t, k, "OClassDeployment/d", synced, running)
 }
 
-// TestGitopsDeletesOwners: of two resources for one document the younger one deletes what the older
-// one has written, if it goes before it could write itself.
+// TestGitopsDeletesOwners: two resources describe one document. If the younger one is deleted
+// before its first write, it deletes what the older one wrote.
 func TestGitopsDeletesOwners(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -248,8 +248,8 @@ func TestGitopsDeletesOwners(t *testing.T) {
 	awaitNoDeployment(t, server, "D")
 }
 
-// TestGitopsProjectOwners: a resource of another project keeps no document here from being deleted
-// with its own one, and does not change what is deployed here.
+// TestGitopsProjectOwners: a resource of another project neither prevents a document from being
+// deleted with its own resource, nor changes this project's deployments.
 func TestGitopsProjectOwners(t *testing.T) {
 	t.Parallel()
 	server, k := startWithProject(t), newKubeAPI(t)
@@ -265,7 +265,8 @@ func TestGitopsProjectOwners(t *testing.T) {
 	awaitCondition(t, k, "OClassDeployment/shop/d", synced, running)
 }
 
-// TestGitopsLeavesNewer: what somebody applies again, after it was deleted with its resource, is theirs.
+// TestGitopsLeavesNewer: if a user reapplies a document that was deleted with its resource, it
+// belongs to that user.
 func TestGitopsLeavesNewer(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -297,7 +298,7 @@ func TestGitopsLeavesNewer(t *testing.T) {
 	}
 }
 
-// TestGitopsEndsNoted: what is written while the program is told to end is known to the next one.
+// TestGitopsEndsNoted: the next run knows about writes that were made during shutdown.
 func TestGitopsEndsNoted(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
@@ -319,8 +320,8 @@ func TestGitopsEndsNoted(t *testing.T) {
 	awaitNoDeployment(t, server, "D")
 }
 
-// TestGitopsSeesNewDocument: what was deleted and made anew while nobody looked is put back, although
-// its generations begin again.
+// TestGitopsSeesNewDocument: a document that was deleted and recreated unobserved is reverted, even
+// though its generations restart.
 func TestGitopsSeesNewDocument(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)

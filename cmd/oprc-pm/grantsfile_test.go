@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// TestGrantsFileThatIsBeingWritten: a file that is found empty or in part takes no role back, as
-// every editor leaves it for a moment, and a full disk for longer.
+// TestGrantsFileThatIsBeingWritten: an empty or partial file revokes no role. Every editor leaves
+// the file in that state briefly, and a full disk does so for longer.
 func TestGrantsFileThatIsBeingWritten(t *testing.T) {
 	t.Parallel()
 	const one, other = "grants:\n- {principal: 'corp:ann', role: admin}\n", "- {principal: 'corp:ben', role: admin}\n"

@@ -32,7 +32,8 @@ func TestMissingSocketNamesTheFlag(t *testing.T) {
 	contains(t, cli(t, "", "", "access", "init", "--data-dir", t.TempDir()).err, "a running node with --data-dir DIR")
 }
 
-// TestEndOfUnitsIsTold by plan and delete, and not again for the next deployment of that name.
+// TestEndOfUnitsIsTold: plan and delete report that units will stop. The next deployment with that
+// name does not show the old events.
 func TestEndOfUnitsIsTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

@@ -38,7 +38,7 @@ func TestImportRefuses(t *testing.T) {
 	equal(t, exportOf(t, server), empty)
 }
 
-// TestImportOfWhatWasCutOff cuts an export everywhere that a copy may end.
+// TestImportOfWhatWasCutOff truncates an export at every point where a copy could end.
 func TestImportOfWhatWasCutOff(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
@@ -78,8 +78,7 @@ func TestImportOfWhatWasCutOff(t *testing.T) {
 	cli(t, server, earlier+strings.TrimSpace(line)+"\n", "import", "-f", "-", "--prune").want(t, exitOK)
 }
 
-// TestImportTakesWhatExportWrites is of more documents and values than one file of
-// manifests may have.
+// TestImportTakesWhatExportWrites uses more documents and values than a manifest file may have.
 func TestImportTakesWhatExportWrites(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")

@@ -20,7 +20,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/testissuer"
 )
 
-// signedOn is a node that believes a provider, and somebody with a home.
+// signedOn is a node that trusts an identity provider, and a user with a home directory.
 type signedOn struct {
 	*testing.T
 	provider     *testissuer.Provider
@@ -88,8 +88,8 @@ func (s *signedOn) login(args ...string) result {
 	return result{<-b.code, b.out.String(), b.err.String()}
 }
 
-// TestLogin is somebody's day: he signs in, gets a role, works, and signs out. His token is good
-// for his servers only, and on them while the issuer is down.
+// TestLogin follows a user who signs in, gets a role, works, and signs out. The token is valid only
+// for that user's servers, and still works while the issuer is down.
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	for _, device := range []string{"--device=false", "--device"} {
@@ -125,8 +125,8 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestContextsStayWithTheirServers: what somebody got at one control plane is shown to no other,
-// and what he says himself comes first.
+// TestContextsStayWithTheirServers: credentials for one control plane are never sent to another,
+// and explicit settings take precedence.
 func TestContextsStayWithTheirServers(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
@@ -184,8 +184,8 @@ func listServer(t *testing.T, seen chan<- string) string {
 	return server.URL
 }
 
-// TestServiceAccount is the way of docs/security.md for a program in Kubernetes, whose cluster
-// nobody can ask: by the keys in a file it is known, and may change what it was allowed to.
+// TestServiceAccount follows docs/security.md for a program in an unreachable Kubernetes cluster.
+// Keys in a file authenticate the program, and it can change what it was granted.
 func TestServiceAccount(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -22,7 +22,7 @@ func (g *gate) Write(b []byte) (int, error) {
 	return g.got.Write(b)
 }
 
-// Whoever logs does not wait for who reads the log; what is dropped is counted and told.
+// Logging never blocks on the log's reader. Dropped lines are counted and reported.
 func TestLogWriterBlocksNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

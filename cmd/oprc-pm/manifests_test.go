@@ -126,8 +126,8 @@ func TestRedirectKeepsHTTPS(t *testing.T) {
 	}
 }
 
-// What get prints can be applied again and changes nothing; what a release took once can be
-// applied as it is stored.
+// Reapplying the output of get changes nothing. A document that an earlier release accepted can be
+// applied as stored.
 func TestApplyOfWhatGetPrints(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

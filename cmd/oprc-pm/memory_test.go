@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// manyPackages are as much text as no command may hold: each is manyBytes long.
+	// manyPackages of manyBytes each are more than a command may keep in memory.
 	manyPackages, manyBytes = 350, 40 << 10
 	// mayHold is what a command may hold of it, in bytes.
 	mayHold = 12 << 20
 )
 
-// heapWatch knows the most that was alive. Each look costs a collection.
+// heapWatch tracks the peak live heap. Each sample costs a garbage collection.
 type heapWatch struct {
 	calls      int
 	base, most uint64
@@ -44,8 +44,8 @@ func (h *heapWatch) look(every int) {
 	h.most = max(h.most, stats.HeapAlloc)
 }
 
-// TestCommandsHoldAPageNotEverything runs what reads or writes everything against a server
-// that holds nothing either. It is not parallel: the heap is everybody's.
+// TestCommandsHoldAPageNotEverything runs the commands that read or write all documents, against a
+// server that keeps none in memory. It is not parallel, because all tests share the heap.
 func TestCommandsHoldAPageNotEverything(t *testing.T) {
 	rest := `","version":null,"metadata":{"author":null,"description":"` + strings.Repeat("x", manyBytes) + `","tags":[]},"dependencies":[],"classes":[],"functions":[]`
 	line := func(i int) string { return fmt.Sprintf(`"name":"p%05d`, i) + rest }

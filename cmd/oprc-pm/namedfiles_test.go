@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestNamedFilesStayWhatTheyAre writes every file that a command is told to write through
-// a link, over something that is there.
+// TestNamedFilesStayWhatTheyAre writes each command's output file through a link to an existing
+// file.
 func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -40,8 +40,7 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 	}
 }
 
-// TestStandardOutputByName is of /dev/stdout, where a report beside the output would
-// damage it.
+// TestStandardOutputByName covers /dev/stdout, where a status message would corrupt the output.
 func TestStandardOutputByName(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "out")

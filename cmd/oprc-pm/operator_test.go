@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A deployment whose cluster is lost says so, and what will be done about it:
-// what is recorded of its units is what they were.
+// A deployment reports that its cluster is lost, and what happens next. Its unit records show the
+// last known state.
 func TestDescribeTellsOfTrouble(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -40,7 +40,7 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 		}
 		return fmt.Errorf("%s", r.out)
 	})
-	// One word for it, as the console has it, and a wait that ends names cluster and cause.
+	// The CLI uses the same word as the console, and a failed wait names the cluster and the cause.
 	contains(t, cli(t, server, "", "get", "deployments").want(t, exitOK).out, "RUNNING (unconfirmed)")
 	r = cli(t, server, strings.ReplaceAll(shopWith("target_envs: [edge-1]"), "img:1", "img:2"), "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable)
 	contains(t, r.err, "; edge-1 unreachable since ", " (cannot connect: connection refused)")
@@ -73,8 +73,7 @@ func placed(at []model.PlacedCluster, failover *model.Failover) model.Deployment
 	return d
 }
 
-// A return to an earlier revision is a rollout of its own that succeeds; what was
-// asked for did not.
+// A rollback is a rollout of its own and succeeds, but the requested change has failed.
 func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -127,8 +126,8 @@ func TestWaitEndsWhenPaused(t *testing.T) {
 	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "; oprc-pm rollout resume D goes on with it\n")
 }
 
-// What does not run says why, in the words of the unit that is down; what has
-// nothing to do is not blamed.
+// A deployment that is not running reports the reason of the unit that is down, and blames nothing
+// unrelated.
 func TestWaitingNamesWhatIsToBlame(t *testing.T) {
 	t.Parallel()
 	r := &rollout{order: []string{"a", "b"}, applied: map[string]appliedDeployment{"a": {repackaged: true}, "b": {repackaged: true}}}
@@ -187,7 +186,7 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 	contains(t, r.err, "error: after 1s deployment/D still has units in edge-1")
 }
 
-// Who may not drop a class that is deployed is told how it can be done.
+// If a deployed class can't be dropped, the error explains how to drop it.
 func TestApplyTellsHowToDropAClass(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -196,8 +195,7 @@ func TestApplyTellsHowToDropAClass(t *testing.T) {
 	r := cli(t, server, without, "apply", "-f", "-").want(t, exitConflict)
 	contains(t, r.err, `class "C" is missing but deployed (D)`, "--force stores it all the same")
 	cli(t, server, without, "apply", "--force", "-f", "-").want(t, exitOK)
-	// What it runs is left alone and goes on serving, which is no success of a
-	// change that cannot be planned.
+	// The existing units keep serving, but a change that cannot be planned is still not a success.
 	waitFor(t, "the deployment says that it cannot be planned", func() error {
 		r := cli(t, server, "", "rollout", "status", "D").want(t, exitOK)
 		if strings.Contains(r.out, "Planned is False (ClassNotFound): ") {
@@ -232,8 +230,8 @@ func TestDryRunWarnsOfWhatCannotBePlaced(t *testing.T) {
 	equal(t, cli(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, "")
 }
 
-// What cannot be planned is no success, although what ran before still does; unless
-// clusters have to be looked at first, or the package has only just changed.
+// A change that cannot be planned fails even if the old units still run, unless clusters have yet
+// to be probed or the package has only just changed.
 func TestWaitingEndsWithoutAPlan(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -51,8 +51,7 @@ func clusterOf(t *testing.T, server string) string {
 	return units[0].Cluster
 }
 
-// The whole way of a cluster: it is added, shown, used, cordoned, drained and
-// removed.
+// The life cycle of a cluster: it is added, shown, used, cordoned, drained and removed.
 func TestClusterVerbs(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -149,7 +148,7 @@ func TestApplyWaitsForClusters(t *testing.T) {
 			}
 			return nil
 		})
-		// Whoever didn't change the cluster has no part in its trouble.
+		// An apply that didn't change the cluster doesn't fail because of it.
 		cli(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 		file = strings.Replace(file, "{name", "{weight: 7, name", 1)
 		contains(t, cli(t, server, file, "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable).err, test.want)

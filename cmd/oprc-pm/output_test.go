@@ -38,8 +38,8 @@ func TestTablesAlignWithWideText(t *testing.T) {
 	equal(t, got.String(), "NAME   N\n東京   1\ne\u0301      2\n👩‍👩‍👧     3\n🇩🇪x    4\nabcd   5\n")
 }
 
-// TestTextOfOthersIsHarmless is of what could move a cursor, clear a screen, or turn text
-// around.
+// TestTextOfOthersIsHarmless covers text that could move the cursor, clear the screen, or reverse
+// the text direction.
 func TestTextOfOthersIsHarmless(t *testing.T) {
 	t.Parallel()
 	const bad = "a\x1b[2J\u009b31m\u202eb\u2028c\x00d\u2066e\x7f\rf"
@@ -125,8 +125,8 @@ func TestRedraw(t *testing.T) {
 	}
 }
 
-// TestPasswordsInURLsNeverShow is of passwords that are not escaped, so that they hold what
-// ends a URL or a text elsewhere.
+// TestPasswordsInURLsNeverShow covers unescaped passwords with characters that normally end a URL
+// or a string.
 func TestPasswordsInURLsNeverShow(t *testing.T) {
 	t.Parallel()
 	for _, between := range []string{`"`, `'`, "`", " ", "/", `\`, "<", "%", "?", "#", ":", "@", "://", `""`} {

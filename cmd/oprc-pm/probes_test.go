@@ -17,9 +17,8 @@ import (
 // portsTried makes freePort give each port once.
 var portsTried atomic.Int32
 
-// freePort finds a port that nobody has, at any address. It is neither of those that the system gives
-// to connections nor of those that tests choose nodes' addresses from: one of them could take it
-// before who is told to.
+// freePort finds a port that is free on all addresses. It avoids ephemeral ports and the range that
+// tests use for node addresses, because such a port could be taken before the caller binds it.
 func freePort(t *testing.T) string {
 	t.Helper()
 	const first, count = 32_000, 768

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestSharingAPlatform is the way of docs/security.md from one team to two: a package goes into a
-// project of its own, and somebody looks after that alone.
+// TestSharingAPlatform follows docs/security.md from one team to two: a package moves to its own
+// project, and a user manages only that project.
 func TestSharingAPlatform(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

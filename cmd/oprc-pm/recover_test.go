@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// What a recovery is told is read as shells and editors write it, and never by half.
+// The peers file is accepted as shells and editors write it, and is never read partially.
 func TestPeersFile(t *testing.T) {
 	t.Parallel()
 	const peers = `[{"id": "a", "address": "n1:7000", "non_voter": true}]`

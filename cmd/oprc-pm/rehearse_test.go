@@ -71,7 +71,7 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// Who may not have a backup rehearses with what he may read, and it comes to the same.
+// A user who may not take a backup rehearses with the readable documents, and gets the same result.
 func TestRehearseAsReader(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -23,9 +23,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// What programs and scripts were written against stays. Each list in testdata/released has
-// what releases had, and may only grow: OPRC_RELEASE=1 go test -run TestReleased
-// ./cmd/oprc-pm adds what is there today, when a release is made.
+// Interfaces that programs and scripts rely on must stay. Each list in testdata/released records
+// what earlier releases had, and may only grow. At release time, OPRC_RELEASE=1 go test -run
+// TestReleased ./cmd/oprc-pm adds the current entries.
 
 func releasedFile(name string) string { return filepath.Join("testdata", "released", name+".txt") }
 
@@ -260,7 +260,7 @@ func askNode(t *testing.T, server, token, method, path, body string) (int, strin
 	return res.StatusCode, string(text)
 }
 
-// closedAnswers adds what only a node tells that knows who asks.
+// closedAnswers adds the responses that only a node with authentication gives.
 func closedAnswers(t *testing.T, answers map[string]bool) {
 	t.Helper()
 	dir := t.TempDir()

@@ -113,8 +113,8 @@ func (n *configured) callWithin(limit time.Duration, method, path, body string) 
 	return response.StatusCode
 }
 
-// ask sends many requests quickly, as a proxy that speaks for another client each time, and
-// returns the first status that says that these are too many, or the last one.
+// ask sends a burst of requests as a proxy, each for a different client. It returns the first
+// status that signals too many requests, or else the last status.
 func (n *configured) ask(method string) (status int) {
 	client := &http.Client{Transport: &http.Transport{}, Timeout: 10 * time.Second}
 	defer client.CloseIdleConnections()
@@ -183,8 +183,8 @@ const (
 	somePackage = `{"name": "shop", "classes": [{"key": "C"}], "deployments": [{"key": "d", "package_name": "shop", "class_key": "C"}]}`
 )
 
-// rereadable has for each setting that applies at SIGHUP how it is before and after, and what
-// a user sees of it.
+// rereadable lists each setting that SIGHUP reloads, with its old and new value and the effect that
+// a user sees.
 var rereadable = map[string]struct {
 	before, after string
 	look          func(n *configured) any
@@ -304,7 +304,7 @@ var rereadable = map[string]struct {
 			return n.call(http.MethodPost, "/api/v1/cluster/snapshot", strings.Repeat("x", 1<<20+1))
 		}, http.StatusRequestEntityTooLarge,
 	},
-	// What a disk has is not for a test to say; what counts as little is.
+	// A test can't control the free disk space, but it can set the threshold.
 	"disk.alarm_percent": {
 		"disk: {alarm_percent: 0, alarm_bytes: 900PB, refuse_percent: 0}", "disk: {alarm_percent: 99.99999, alarm_bytes: 900PB, refuse_percent: 0}",
 		func(n *configured) any { return n.metric("oprc_disk_state") }, "1",

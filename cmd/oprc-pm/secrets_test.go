@@ -47,8 +47,8 @@ func (w secretWords) search(t *testing.T, where, text string) {
 	}
 }
 
-// TestCVE202128235SecretsShowNowhere: a node that has every kind of secret, and CRM and storage
-// that throw them back at it, tells none of them to anybody, not to an admin.
+// TestCVE202128235SecretsShowNowhere: a node has every kind of secret, and its CRM and storage echo
+// them back. The node reveals none of them, not even to an admin.
 func TestCVE202128235SecretsShowNowhere(t *testing.T) {
 	t.Parallel()
 	dir, certificates := t.TempDir(), madePKI(t)
@@ -136,7 +136,7 @@ crm:
 	}
 }
 
-// newAsker is a client without the manners of the project's own.
+// newAsker returns a plain HTTP client, without the safeguards of our own.
 func newAsker(t *testing.T) *http.Client {
 	c := &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}
 	t.Cleanup(c.CloseIdleConnections)

@@ -343,7 +343,7 @@ func TestPasswordsInURLsAreHidden(t *testing.T) {
 	contains(t, out.String(), `"msg":"y","at":"<nil>"`)
 }
 
-// A profile is what differs for a purpose. It is weaker than all that is said about a node.
+// A profile holds the settings for one purpose. Every explicit setting overrides it.
 func TestProfiles(t *testing.T) {
 	t.Parallel()
 	file := tempFile(t, "config.toml", "[cluster]\njoin = ['n1', 'n2']\n[observability]\nlog_format = 'text'\n")

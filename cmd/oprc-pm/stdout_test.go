@@ -48,7 +48,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 	}
 }
 
-// TestClosedPipe is of a reader that went away while the signal for that is ignored.
+// TestClosedPipe covers a reader that has gone away while SIGPIPE is ignored.
 func TestClosedPipe(t *testing.T) {
 	t.Parallel()
 	reader, writer, err := os.Pipe()

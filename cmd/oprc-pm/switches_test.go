@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
-// besideAPerson stands before a server. Somebody is faster than a request that faster names, as
-// METHOD PATH, with the command that it leads to; once.
+// besideAPerson is a proxy to a server. faster maps METHOD PATH to a command, which runs once, just
+// before that request is forwarded.
 func besideAPerson(t *testing.T, server string) (front string, faster *sync.Map) {
 	t.Helper()
 	faster = new(sync.Map)
@@ -25,8 +25,8 @@ func besideAPerson(t *testing.T, server string) (front string, faster *sync.Map)
 	}), faster
 }
 
-// What somebody switches while a file is applied stays, also after that was looked at; what he
-// switches back does, too.
+// A switch that a user sets or clears during an apply is kept, even if the apply has already read
+// it.
 func TestApplyBesideAPerson(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

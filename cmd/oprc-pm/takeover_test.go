@@ -20,8 +20,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// field is a platform with the earlier package manager's etcd, and that program as far as
-// others see of it: it knows the documents and the ids of its units, and nothing else.
+// field simulates a platform with the legacy package manager and its etcd. That program knows only
+// the documents and the ids of its units.
 type field struct {
 	t        *testing.T
 	etcd     *clientv3.Client
@@ -173,8 +173,8 @@ func (f *field) untouched() {
 	}
 }
 
-// TestTakeoverForthAndBack changes from the earlier package manager to nodes of ours, back
-// and forth again: no unit ends, and each program finds what the other one did.
+// TestTakeoverForthAndBack switches from the legacy package manager to our nodes, back, and forward
+// again. No unit stops, and each program sees the other's changes.
 func TestTakeoverForthAndBack(t *testing.T) {
 	t.Parallel()
 	f := newField(t, "a", "b")
@@ -293,8 +293,8 @@ func TestTakeoverAfterDeletions(t *testing.T) {
 	}
 }
 
-// TestTakeoverByHand: a unit of which nobody knows whose it is can be given to its deployment,
-// and one that is held can be ended.
+// TestTakeoverByHand: a unit with an unknown owner can be assigned to its deployment, and a held
+// unit can be deleted.
 func TestTakeoverByHand(t *testing.T) {
 	t.Parallel()
 	f := newField(t, "a", "b")

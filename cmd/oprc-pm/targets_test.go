@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Whoever misspelt a cluster hears of it in the same words, whatever he asks.
+// Every command reports a misspelled cluster in the same words.
 func TestUnknownClustersAreToldEverywhere(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)

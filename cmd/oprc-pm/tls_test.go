@@ -91,7 +91,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	contains(t, get("--key-file", ca).want(t, exitUsage).err, "--cert-file")
 	contains(t, cli(t, "http://"+s.secure.addr(), "", "get", "packages").want(t, exitUsage).err, "https://")
 
-	// The files of the other ones, one after the other: what does not fit is not taken.
+	// Replace the files one at a time: a mismatched pair is not loaded.
 	for _, name := range []string{"api.crt", "api.key"} {
 		data, err := os.ReadFile(filepath.Join(strangers, "n1", name))
 		if err != nil {

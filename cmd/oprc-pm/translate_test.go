@@ -42,8 +42,7 @@ func TestHTTPDefaults(t *testing.T) {
 	}
 }
 
-// Every setting of a cluster reaches its client, and what others may know of it
-// its document.
+// Every setting of a cluster reaches its client, and the public ones also reach its document.
 func TestCRMConfig(t *testing.T) {
 	t.Parallel()
 	cfg := config.DefaultConfig()
@@ -77,8 +76,8 @@ func TestCRMConfig(t *testing.T) {
 	}
 }
 
-// TestCVE202015136CredentialsInClear: where TLS is wanted and the address says http://, a CRM is
-// spoken to as ever, and gets no credentials, whichever way the node learnt of it.
+// TestCVE202015136CredentialsInClear: if TLS is configured but the address is http://, the CRM is
+// still called but gets no credentials, however the node learned of it.
 func TestCVE202015136CredentialsInClear(t *testing.T) {
 	t.Parallel()
 	var got atomic.Pointer[string]

@@ -16,8 +16,8 @@ func teamPackage(team string) string {
 	return "name: " + team + "\nclasses: [{key: Record}]\ndeployments: [{key: Record, class_key: Record, target_envs: [oaas-1]}]\n"
 }
 
-// Two packages with one key for a deployment do not take it from each other, and deleting what
-// one file describes ends only what belongs to it.
+// Two packages that use the same deployment key don't steal the deployment from each other.
+// Deleting a file's documents deletes only what belongs to that file.
 func TestDeploymentStaysWithItsPackage(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
@@ -136,7 +136,7 @@ func TestUndoGoesBackFurther(t *testing.T) {
 	cli(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
 }
 
-// Who changes the address of a cluster hears of the units that stay at the old one.
+// Changing a cluster's address warns about the units left at the old address.
 func TestMovedClusterLeavesUnits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
