@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestServiceNamespace looks up who is meant by a name that may be a Service of this Kubernetes,
-// or a host elsewhere.
+// TestServiceNamespace resolves a name that could be a Service in this Kubernetes cluster or an
+// external host.
 func TestServiceNamespace(t *testing.T) {
 	t.Parallel()
 	hosts := map[string]string{

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Whoever looks at the cluster reads what is missing, and which file to look at.
+// The cluster's status names what is missing and which file to check.
 func TestCredentialsReason(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

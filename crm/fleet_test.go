@@ -131,7 +131,7 @@ func TestFleetDefaultCluster(t *testing.T) {
 	}
 }
 
-// What is wrong with one cluster is that cluster's matter.
+// An unusable cluster does not affect the others.
 func TestFleetWithAClusterThatCannotBeUsed(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
@@ -269,8 +269,8 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-// What the leader registers makes the same client on a node without the
-// configuration, but for secrets and files; and it passes the rules of clusters.
+// A node without the configuration builds the same client from the registered document, except for
+// secrets and files. The document also passes validation.
 func TestLocalClusters(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()

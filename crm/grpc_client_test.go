@@ -169,7 +169,7 @@ func TestGRPCCodes(t *testing.T) {
 			if call.Cluster != "edge" || call.Call != CallStatus || !strings.HasPrefix(call.Reason, "answered ") && call.Reason != reasonLate {
 				t.Errorf("got %+v, want a status call to edge that was answered", call)
 			}
-			// What a proxy may have said in the CRM's place proves nothing.
+			// A response that may have come from a proxy proves nothing.
 			proxied := test.http == http.StatusGatewayTimeout || test.http == http.StatusServiceUnavailable
 			if got, want := MayArrive(err), proxied; got != want {
 				t.Errorf("may arrive: got %v, want %v", got, want)

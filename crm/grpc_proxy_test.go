@@ -22,8 +22,8 @@ func newH2CServer(t *testing.T, handler http.HandlerFunc) (baseURL string) {
 	return server.URL
 }
 
-// A page that something in front of the CRM answers to a call of gRPC is no
-// answer of the CRM: the library makes UNIMPLEMENTED of a 404.
+// An HTTP page from a proxy is not the CRM's response to a gRPC call, although the library turns a
+// 404 into UNIMPLEMENTED.
 func TestGRPCAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -82,9 +82,8 @@ func askAll(t *testing.T, client Client) map[string]error {
 	return errs
 }
 
-// A proxy that speaks gRPC says UNIMPLEMENTED where it knows no way. That neither
-// refuses a unit nor says that it is gone; it only means what it says of the calls
-// that a CRM need not have.
+// A gRPC proxy returns UNIMPLEMENTED when it has no route. That means neither that a unit was
+// refused nor that it is gone. The code is taken literally only for optional calls.
 func TestGRPCUnimplementedByCall(t *testing.T) {
 	t.Parallel()
 	recorder := &grpcRecorder{answer: always(nil, status.Error(codes.Unimplemented, ""))}

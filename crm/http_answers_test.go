@@ -22,8 +22,8 @@ func answering(t *testing.T, status int, body string) *HTTPClient {
 	})), nil)
 }
 
-// What stands in front of a CRM answers in its place: that is a cluster which
-// cannot be reached, whatever the call and the status.
+// If a proxy responds in place of the CRM, the cluster counts as unreachable, whatever the call and
+// the status.
 func TestAnswersOfOthersAreNoAnswersOfTheCRM(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -234,7 +234,7 @@ func TestClientSurvivesMisbehaviour(t *testing.T) {
 				w.WriteHeader(http.StatusBadRequest)
 				_, _ = io.WriteString(w, `{"error":"`+strings.Repeat("x", 1<<20)+`"}`)
 			},
-			// Whose words these are cannot be told.
+			// The sender of this response is unknown.
 			ClassRetryable, "answered 400 Bad Request, but not as a CRM does",
 		},
 		"hangs up": {
@@ -553,8 +553,8 @@ func TestSecretIsMasked(t *testing.T) {
 	}
 }
 
-// TestRefusalNamesTheTerm: what comes back under the name of the term is the newest that the CRM
-// has seen; what cannot be one is left out.
+// TestRefusalNamesTheTerm: the term in a refusal is the newest that the CRM has seen. Invalid
+// values are ignored.
 func TestRefusalNamesTheTerm(t *testing.T) {
 	t.Parallel()
 	for told, want := range map[string]uint64{

@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/testtls"
 )
 
-// TestHTTPClientRecognisesGRPC: a CRM that speaks gRPC only is known as such from any call, and
-// no call passes for done: a CRM in the field answers a deletion over HTTP with 200.
+// TestHTTPClientRecognisesGRPC: any call detects a gRPC-only CRM, and none counts as successful,
+// although a real CRM responds to an HTTP deletion with 200.
 func TestHTTPClientRecognisesGRPC(t *testing.T) {
 	t.Parallel()
 	serve := func(t *testing.T, cfg sim.Config) string {

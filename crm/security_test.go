@@ -203,8 +203,8 @@ func TestCVE202229153RedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-// TestErrorsHoldNoCredentials: a CRM that throws back what it got is quoted without it, whole
-// or cut off.
+// TestErrorsHoldNoCredentials: if a CRM echoes the credentials, in full or truncated, the error
+// omits them.
 func TestErrorsHoldNoCredentials(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("canary", 60)

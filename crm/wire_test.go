@@ -90,7 +90,7 @@ func TestWireBytes(t *testing.T) {
 	}
 }
 
-// Some written out by hand, so that the golden files are not their own witness.
+// Some messages are written out by hand, as an independent check of the golden files.
 func TestWireBytesByHand(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

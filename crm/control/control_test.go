@@ -253,7 +253,7 @@ func TestControlPlaneThatLostItsStateAdopts(t *testing.T) {
 	empty := newWorld(t, 0)
 	w.store = empty.store
 	w.cfg.Drift.OrphanPolicy = drift.OrphanAdopt
-	// On a busy machine the dispatcher may take that long to get to it.
+	// On a busy machine the dispatcher may take this long to reach it.
 	w.cfg.Drift.ConfirmDelay, w.cfg.Drift.Interval = 2*time.Second, 2*time.Second
 	deploy()
 	w.lead(2)

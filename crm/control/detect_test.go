@@ -31,9 +31,9 @@ func (w *world) protocols() map[string]model.ClusterProtocol {
 	return protocols
 }
 
-// TestProtocolIsFoundOut: a CRM that speaks gRPC is spoken to like that when nobody said how it
-// is, in the configuration or at run time, and that stays when the next leader registers the same
-// configuration. What somebody said is left alone.
+// TestProtocolIsFoundOut: if no protocol is set, in the configuration or at run time, gRPC is
+// detected. The result survives when the next leader registers the same configuration. An explicit
+// protocol is left alone.
 func TestProtocolIsFoundOut(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)

@@ -49,8 +49,8 @@ func (w *world) placement() map[string][]string {
 	return all
 }
 
-// madeBeforeBroken asserts that no cluster was told to delete what it should run: when
-// a unit of a deployment is deleted, as many others of it as it has places run.
+// madeBeforeBroken asserts that no needed unit was deleted: whenever a unit is deleted, its
+// deployment has as many other running units as it has placements.
 func (w *world) madeBeforeBroken() {
 	w.t.Helper()
 	want := map[string]int{}

@@ -80,7 +80,7 @@ func (w *world) besides() *world {
 	return other
 }
 
-// through puts something between us and a cluster, which may change what is asked and answered.
+// through puts a proxy in front of a cluster. The proxy can modify requests and responses.
 func (w *world) through(name string, ask func(*http.Request), answer func(*http.Response)) {
 	w.t.Helper()
 	behind, err := url.Parse(w.crmCfg.Clusters[name].BaseURL)
@@ -115,9 +115,9 @@ func namesTerm(*http.Response) {}
 
 func hidesTerm(r *http.Response) { r.Header.Del(headerTerm) }
 
-// TestNewControlPlaneTakesOver: one that was installed anew, and filled with what was exported,
-// is obeyed by the CRMs of the old one. That one goes on: it is refused from then on, also when it
-// elects a new leader, and says so.
+// TestNewControlPlaneTakesOver: the CRMs of an old control plane obey a new one that was filled
+// from an export. The old one keeps running, but is refused from then on, even after it elects a
+// new leader, and reports that.
 func TestNewControlPlaneTakesOver(t *testing.T) {
 	t.Parallel()
 	overHTTP := func(ask func(*http.Request), answer func(*http.Response)) func(*world) {
@@ -219,8 +219,8 @@ func TestCRMsWithoutTerms(t *testing.T) {
 	}
 }
 
-// TestTwoNamesOfOneCluster: who renames a cluster has both names for a while. They do not fence
-// each other off, whoever was there before.
+// TestTwoNamesOfOneCluster: during a rename, a cluster has two names. They do not fence each other
+// off, whichever came first.
 func TestTwoNamesOfOneCluster(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestFleetIsNeverSetBack: a leader run and the follower bring the fleet in step at
-// the same time, and neither with an older view than the other has used.
+// TestFleetIsNeverSetBack: a leader run and the follower sync the fleet concurrently, and neither
+// applies an older view than the other already has.
 func TestFleetIsNeverSetBack(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 0)

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestDrainIsToldFromBeginningToEnd: by the one who asks, the leader, and the next
-// one, each thing once.
+// TestDrainIsToldFromBeginningToEnd: the requester, the leader and the next leader together report
+// each step exactly once.
 func TestDrainIsToldFromBeginningToEnd(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3)

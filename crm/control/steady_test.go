@@ -63,7 +63,7 @@ func TestTroubleThatLastsWritesNothing(t *testing.T) {
 	looks := func(name string) uint64 { return w.sims[name].Counts()["health"] + w.sims[name].Counts()["records"] }
 	w.atRest(looks, []string{"deployment refused", "cluster " + flapping}, dead)
 
-	// Counted first: what was written of a try is not counted without it.
+	// Count the calls first, so that an attempt's write is never counted without its call.
 	calls := w.sims["c4"].Counts()["deploy"]
 	w.takeWritten()
 	begun := time.Now()
@@ -99,8 +99,8 @@ func (w *world) writes() map[string]int {
 	return by
 }
 
-// atRest waits until nothing is written, but about some subjects, while all clusters but those
-// that are dead are looked at: what has become so may be recorded some looks later.
+// atRest waits until only the excepted subjects cause writes while all live clusters are being
+// checked. A change may be recorded a few checks late.
 func (w *world) atRest(looks func(cluster string) uint64, except []string, dead ...string) {
 	w.t.Helper()
 	until(w.t, "there is nothing more to record", func() bool {

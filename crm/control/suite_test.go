@@ -12,11 +12,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// This suite has, for each protocol and each way in which a cluster can fail,
-// deployments of every placement strategy created, changed, moved away, deleted
-// and left alone while one of their clusters, c1, fails so. What does not depend
-// on c1 has to go on meanwhile; when c1 is well again everything has to be as if
-// nothing had happened.
+// This suite covers each protocol and each way in which a cluster can fail. While cluster c1 fails,
+// deployments of every placement strategy are created, changed, moved, deleted or left alone. Work
+// that does not depend on c1 must continue. Once c1 recovers, the result must be as if it had never
+// failed.
 
 // broken is the cluster that fails.
 const broken = "c1"
@@ -160,8 +159,8 @@ func newSuite(t *testing.T, protocol model.ClusterProtocol) *suite {
 	environments := map[string][]string{"c1": {"edge"}, "c2": {"core"}}
 	for _, name := range s.names {
 		cluster := s.crmCfg.Clusters[name]
-		// Calls that hang take that long. Where all calls take longer, since the machine is busy,
-		// c1 is lost as soon as it is found well and its units are asked for, without end.
+		// Hanging calls take this long. If a busy machine makes all calls slower than that, c1 is
+		// marked lost again each time it recovers and is asked for its units.
 		cluster.Labels, cluster.Environments, cluster.Timeout = labels[name], environments[name], 3*time.Second
 		s.crmCfg.Clusters[name] = cluster
 	}
@@ -222,8 +221,8 @@ func (s *suite) goesOn() {
 			if slices.Contains(placed[moved], broken) || len(placed[moved]) == 0 || !runsElsewhere(units[moved], len(placed[moved])) {
 				return false
 			}
-			// Found well for a moment, c1 may have its place back: who stood in then
-			// runs on until c1 does.
+			// If c1 looks healthy for a moment, it may get its placement back. The stand-in then
+			// runs until the unit in c1 does.
 			elsewhere := slices.DeleteFunc(slices.Clone(placed[created]), func(name string) bool { return name == broken })
 			if !runsElsewhere(units[created], len(elsewhere)) {
 				return false
@@ -238,9 +237,9 @@ func (s *suite) goesOn() {
 	}, s.history)
 }
 
-// returned waits until what was created while c1 failed uses it, and the clusters
-// hold exactly what is recorded. Whoever planned without a cluster that was lost
-// plans again when it is found well.
+// returned waits until the deployments created during the failure use c1, and the clusters match
+// the records exactly. A deployment that was planned without a lost cluster is replanned when it
+// recovers.
 func (s *suite) returned() {
 	s.t.Helper()
 	until(s.t, "everything is as if nothing had failed", func() bool {

@@ -29,8 +29,8 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// These tests wait more than they compute: more of them at once than there are
-	// cores, unless it was said how many.
+	// These tests mostly wait, so run more of them in parallel than there are cores, unless the
+	// number was set explicitly.
 	said := false
 	flag.Visit(func(f *flag.Flag) { said = said || f.Name == "test.parallel" })
 	if !said {
@@ -47,9 +47,8 @@ const patience = 2 * time.Minute
 // timeToRunning is how long units take to come up.
 const timeToRunning = 30 * time.Millisecond
 
-// until waits for a condition, looking often; less often at what takes long to look
-// at, for looking must not keep what it waits for from its work. state, if not nil,
-// tells what is there instead.
+// until polls a condition. It polls expensive conditions less often, so as not to starve the work
+// that it waits for. state, if not nil, describes the actual state.
 func until(t *testing.T, what string, condition func() bool, state func() string) {
 	t.Helper()
 	const pace = 5 * time.Millisecond
@@ -177,8 +176,8 @@ func (w *world) serveSim(name string, endpoints func(net.Listener) sim.Endpoints
 	return "http://" + listener.Addr().String()
 }
 
-// unhurried has probes wait so long for an answer, where no cluster hangs and what is recorded
-// of their health counts: on a busy machine one that is well may take some seconds.
+// unhurried sets the probe timeout for tests in which no cluster hangs and recorded health matters.
+// On a busy machine, a healthy cluster may take seconds to respond.
 func (w *world) unhurried(d time.Duration) { w.cfg.Health.Timeout, w.cfg.Health.SlowAfter = d, d }
 
 // lead runs a node that leads in term, until stop is called or the test ends.

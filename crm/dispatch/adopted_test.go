@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// found is cart as the field's package manager left it: a unit in each cluster, which the
-// control plane did not make.
+// found sets up cart as the legacy package manager left it: each cluster has a unit that the
+// control plane did not create.
 func (w *world) found(ids map[string]string, clusters ...string) {
 	w.t.Helper()
 	d := cart(clusters...)
@@ -93,8 +93,8 @@ func TestUnitsTakenOverGoOn(t *testing.T) {
 	}
 }
 
-// TestUnitsTakenOverWithoutAPlace: what the deployment does not want is not ended, and
-// what a cluster has lost comes back under an id of ours.
+// TestUnitsTakenOverWithoutAPlace: a unit that the deployment does not want keeps running, and a
+// unit that a cluster has lost is recreated under one of our ids.
 func TestUnitsTakenOverWithoutAPlace(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

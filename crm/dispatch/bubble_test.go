@@ -36,7 +36,7 @@ func (w *world) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// within is the way to simulated clusters in the same bubble.
+// within connects to the simulated clusters in the same bubble.
 type within struct{ w *world }
 
 func (f within) Client(name string) (crm.Client, bool) {

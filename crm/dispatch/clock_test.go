@@ -43,8 +43,8 @@ func (w *world) expectProgress(when string, phase model.RolloutPhase, updated ui
 
 var jumps = []time.Duration{time.Hour, -time.Hour}
 
-// TestDeadlineAndAWallClockThatJumps: neither is a rollout late sooner because
-// somebody set a clock, nor does it get more time.
+// TestDeadlineAndAWallClockThatJumps: setting the clock neither shortens nor extends a rollout's
+// deadline.
 func TestDeadlineAndAWallClockThatJumps(t *testing.T) {
 	t.Parallel()
 	for _, jump := range jumps {
@@ -225,7 +225,7 @@ func TestRolloutFinishesWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// TestSightingsAreForgotten: what is kept between runs is what is rolled out.
+// TestSightingsAreForgotten: only sightings of active rollouts are kept between runs.
 func TestSightingsAreForgotten(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

@@ -76,13 +76,13 @@ func (g *heldGrid) Objects(_ context.Context, _ kube.Shard, prefix string) (kube
 	return objects, nil
 }
 
-// TestCopiesAreForeseen: when data grids copy shows by what comes to the others, be it all at
-// first or a single write later.
+// TestCopiesAreForeseen: the time at which data grids copy is inferred from what arrives at the
+// others, whether the initial objects or a single later write.
 func TestCopiesAreForeseen(t *testing.T) {
 	t.Parallel()
 	const period = 5 * time.Second
 	for name, test := range map[string]struct {
-		// there: the others have all that was there before. written is when something is.
+		// there: the other grids have all earlier objects. written is the time of a write.
 		there   bool
 		written time.Duration
 		// first and next tell when copies are seen, by the first look and by the search for one.
@@ -147,8 +147,8 @@ func wantSeen(t *testing.T, what string, begin, copied time.Time, want time.Dura
 	}
 }
 
-// TestNextLeaderAimsAnew: a unit that is to go since others have its objects does not go at any
-// moment because the leader that had chosen one is gone.
+// TestNextLeaderAimsAnew: a unit whose objects were copied is deleted at a chosen moment. If the
+// leader that chose it is gone, the next leader chooses again.
 func TestNextLeaderAimsAnew(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

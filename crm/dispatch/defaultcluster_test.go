@@ -6,9 +6,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A new deployment that does not say where goes to the configured cluster and stays there,
-// whatever the next leader's configuration says. One that was placed before it was configured
-// stays as well, and who says where is heard.
+// A new deployment without targets goes to the default cluster and stays there, whatever the next
+// leader's configuration says. A deployment placed before the default was set stays too, and
+// explicit targets win.
 func TestDefaultCluster(t *testing.T) {
 	t.Parallel()
 	availability := 0.5

@@ -491,8 +491,8 @@ func TestFailedCallsAreCounted(t *testing.T) {
 	}
 }
 
-// What a call tells the circuit breaker: a refusal is an answer, a call that was
-// not made is none.
+// How calls count for the circuit breaker: a refusal counts as a response, and a call that was
+// never made does not.
 func TestCallsTellOfTheirCluster(t *testing.T) {
 	t.Parallel()
 	lost := &crm.CallError{Class: crm.ClassRetryable}

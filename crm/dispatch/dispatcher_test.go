@@ -161,7 +161,7 @@ func TestObservedConditionIsTaken(t *testing.T) {
 	}
 	w.sims["a"].SetFaults(sim.Faults{})
 	w.running()
-	// Who is asked about something unknown does nothing.
+	// A request for an unknown deployment does nothing.
 	before := w.store.Status().AppliedIndex
 	w.leader().Observe("a", Report{Unit: "nobody", Deployment: "cart", Lost: true})
 	w.leader().Observe("a", Report{Unit: "nobody", Deployment: "nobody", Lost: true})

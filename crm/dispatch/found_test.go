@@ -81,8 +81,8 @@ func TestRebuiltFromDocuments(t *testing.T) {
 	}
 }
 
-// TestFoundElsewhere: a unit that is found where its deployment is not placed, since its cluster
-// did not tell of it in time, gives its objects to the one that is.
+// TestFoundElsewhere: a cluster reports a unit too late, so its deployment is placed elsewhere. The
+// found unit hands its objects to the placed one.
 func TestFoundElsewhere(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

@@ -110,10 +110,10 @@ type world struct {
 	specs map[string]model.Cluster
 	// bubble: the world is in synthetic time, where there are no connections.
 	bubble bool
-	// unprobed: clusters come without anybody having looked at them.
+	// unprobed: clusters are registered without having been probed.
 	unprobed bool
-	// now is the wall clock of leaders, through where they find the store; nil:
-	// the real one, directly.
+	// now is the leaders' wall clock (nil: the real one). through is how they reach the store (nil:
+	// directly).
 	now     func() time.Time
 	through func(Store) Store
 

@@ -25,9 +25,8 @@ func TestAnyHistoryConverges(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			names := []string{"a", "b", "c", "d"}
-			// Long enough for a busy machine: a call that is given up may take its
-			// effect that much later, and no longer is promised. What is deleted then
-			// takes that long.
+			// Long enough for a busy machine: an abandoned call may take effect up to this much
+			// later, and nothing is guaranteed beyond that. Deleting such a unit takes this long.
 			w := newWorld(t, withClusters("c", "d"), withTimeout("a", "150ms"), withTimeout("b", "150ms"), withTimeout("c", "150ms"), withTimeout("d", "150ms"),
 				withConfig(func(c *Config) { c.UncertainPeriod = 2 * time.Second }))
 			f := &fuse{}
@@ -129,8 +128,8 @@ func (h *history) lose(cluster string) {
 	}
 }
 
-// heal ends all trouble. Whoever was given up is asked for again, so that there is
-// something to expect of everybody.
+// heal clears all faults. Deployments that were given up are requested again, so that each one has
+// an expected outcome.
 func (h *history) heal() {
 	w := h.w
 	for _, cluster := range h.clusters {
@@ -147,8 +146,8 @@ func (h *history) heal() {
 	}
 }
 
-// settled tells whether all deployments run where they should, after drift, whose
-// part is played here, has told what was lost and what changed.
+// settled plays the part of drift and reports lost and changed units. It then returns whether all
+// deployments run where they should.
 func (h *history) settled() bool {
 	w := h.w
 	done := true

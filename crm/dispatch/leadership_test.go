@@ -152,7 +152,7 @@ func TestDeposedLeaderIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.leadStale(1)
-	w.leader().PollUnits("a", true) // so that it goes on calling
+	w.leader().PollUnits("a", true) // so that it keeps calling
 	w.put(cart("a"))
 	w.running()
 	w.lead(2)
@@ -207,8 +207,8 @@ func (w *world) oneOfEach(clusters ...string) {
 	}
 }
 
-// TestRepeatedDeployOfEarlierLeaderMayArrive: as before, but of a unit that its cluster had
-// accepted, and that was to end and is wanted again.
+// TestRepeatedDeployOfEarlierLeaderMayArrive: the same for a unit that its cluster had accepted,
+// that was marked for deletion, and that is wanted again.
 func TestRepeatedDeployOfEarlierLeaderMayArrive(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withConfig(func(c *Config) { c.UncertainPeriod = 4 * time.Second }))

@@ -78,7 +78,7 @@ func TestEvictionMovesAndMakesBeforeItBreaks(t *testing.T) {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, withClusters("c"))
-			// It comes up when it was seen that the old one stays for so long.
+			// The new unit comes up only after the test has seen that the old one stays until then.
 			w.sims["c"].SetFaults(sim.Faults{Condition: "Deploying"})
 			w.lead(1)
 			w.put(optedIn())
@@ -280,8 +280,8 @@ func TestRecoveredClusterFillsAShortfall(t *testing.T) {
 	w.settledIn("a", "b")
 }
 
-// TestUnitsOfARemovedCluster: what is recorded there stays and is told of until
-// the cluster is removed by force, or comes back.
+// TestUnitsOfARemovedCluster: its unit records are kept and reported until the cluster is
+// force-removed or comes back.
 func TestUnitsOfARemovedCluster(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -334,8 +334,7 @@ func TestCircuitOpenMeansNoCalls(t *testing.T) {
 	}
 }
 
-// TestReturnedClusterIsCalledAtOnce: the delays that its failures have earned a
-// cluster are forgotten when it is back.
+// TestReturnedClusterIsCalledAtOnce: a cluster's backoff is reset when it recovers.
 func TestReturnedClusterIsCalledAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withConfig(func(c *Config) { c.BackoffMin, c.BackoffMax, c.BackoffLong = time.Hour, time.Hour, time.Hour }))

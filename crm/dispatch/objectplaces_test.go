@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestObjectPlacesAreThoseThatHoldThem: a place where no unit ever ran holds no objects, one
-// whose cluster is lost may not, and a change that waits because of objects ends none.
+// TestObjectPlacesAreThoseThatHoldThem: a place where no unit ever ran holds no objects, and one
+// whose cluster is lost may hold none. A change that waits because of objects removes no place.
 func TestObjectPlacesAreThoseThatHoldThem(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform

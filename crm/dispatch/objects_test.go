@@ -122,7 +122,8 @@ func TestNoDataGridEndsUnasked(t *testing.T) {
 	}
 }
 
-// TestWhatWasAllowedHoldsForThatPlan: the next change waits again.
+// TestWhatWasAllowedHoldsForThatPlan: permission to lose objects covers one plan, so the next
+// change waits again.
 func TestWhatWasAllowedHoldsForThatPlan(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, overGRPC)
@@ -168,7 +169,7 @@ func TestOwnContractIsChangedAndAnnounced(t *testing.T) {
 	w.madeBeforeBroken(t, "a", "a")
 }
 
-// TestDeletionAsksNobody: who deletes a deployment wants its objects gone.
+// TestDeletionAsksNobody: deleting a deployment needs no permission to lose its objects.
 func TestDeletionAsksNobody(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, overGRPC)

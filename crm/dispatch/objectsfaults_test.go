@@ -37,7 +37,8 @@ func nothingLost(t *testing.T, p *sim.Platform) {
 	}
 }
 
-// TestChangesInQuickSuccession: what comes of an earlier change is not taken for the next one.
+// TestChangesInQuickSuccession: the result of an earlier change is not mistaken for that of the
+// next one.
 func TestChangesInQuickSuccession(t *testing.T) {
 	t.Parallel()
 	w, p := objectsOnPlatform(t, true, "")
@@ -53,8 +54,8 @@ func TestChangesInQuickSuccession(t *testing.T) {
 	nothingLost(t, p)
 }
 
-// TestGivenUpWithObjects: when there is nothing to return to, what was given up goes, but not
-// a unit that ran and may hold objects.
+// TestGivenUpWithObjects: if there is nothing to roll back to, the abandoned units are deleted,
+// except one that ran and may hold objects.
 func TestGivenUpWithObjects(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -97,8 +98,8 @@ func TestObjectsOfAClassWithoutState(t *testing.T) {
 	nothingLost(t, p)
 }
 
-// TestWhatWasAllowedHoldsForUnitsOfThen: objects that were stored later, elsewhere, were not
-// allowed to be lost, though the plan is the same again.
+// TestWhatWasAllowedHoldsForUnitsOfThen: permission to lose objects does not cover objects stored
+// later and elsewhere, even if the plan is the same again.
 func TestWhatWasAllowedHoldsForUnitsOfThen(t *testing.T) {
 	t.Parallel()
 	w, p := objectsOnPlatform(t, false, "none")
@@ -133,7 +134,7 @@ func (w *world) unitInB() model.UnitStatus {
 	return units[len(units)-1]
 }
 
-// lookedAt waits until cart was looked at as everything is now.
+// lookedAt waits until cart has been reconciled against the current state.
 func (w *world) lookedAt() {
 	w.t.Helper()
 	looks := w.leader().metrics.reconciles.Get()
@@ -196,8 +197,8 @@ func TestLeavingIsNeverStuck(t *testing.T) {
 	}
 }
 
-// TestTakenOverAndChangedMeanwhile: a unit that was taken over gets what its package says by
-// the time it is known what it stands for.
+// TestTakenOverAndChangedMeanwhile: once an adopted unit is identified, it is updated to match its
+// current package.
 func TestTakenOverAndChangedMeanwhile(t *testing.T) {
 	t.Parallel()
 	var p *sim.Platform
@@ -228,7 +229,7 @@ func TestAnotherNumberOfPodsIsNoNews(t *testing.T) {
 	}
 }
 
-// beforeItEnds has something done right before it is recorded that a unit is to end.
+// beforeItEnds runs a function just before a unit is marked for deletion.
 type beforeItEnds struct {
 	Store
 	do func()

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
-// TestChangeThatWasTakenBackIsNotMade: a change in place waits for its turn while a user takes it
-// back. The cluster never gets it.
+// TestChangeThatWasTakenBackIsNotMade: a user reverts an in-place change while it is queued. The
+// cluster never receives it.
 func TestChangeThatWasTakenBackIsNotMade(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withSim("a", func(c *sim.Config) { c.InPlace = true }), withConcurrency("a", 1))

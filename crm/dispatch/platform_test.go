@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// onPlatform makes clusters a and b those of one platform, as it is in the field, in which
-// a second takes 10 ms. access: their Kubernetes can be reached.
+// onPlatform puts clusters a and b on one realistic platform, where a second takes 10 ms. If access
+// is set, their Kubernetes is reachable.
 func onPlatform(p **sim.Platform, access bool) option {
 	return func(w *world, sims map[string]*sim.Config) {
 		*p = sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond})
@@ -97,8 +97,8 @@ func TestImageChangesInPlace(t *testing.T) {
 	}
 }
 
-// TestOwnContractInPlace: a CRM that speaks HTTP is given a changed unit under its id when it
-// says that it takes it.
+// TestOwnContractInPlace: an HTTP CRM that declares support for it gets a changed unit under the
+// same id.
 func TestOwnContractInPlace(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withSim("a", func(c *sim.Config) { c.InPlace = true }))
@@ -185,7 +185,7 @@ func TestRollbackInPlace(t *testing.T) {
 	w.running()
 	w.fill("a", 20)
 	before := w.unitIn("a").ID
-	// It holds for the way back as well, which is quick, and not for the way here.
+	// The deadline must suffice for the rollback, which is quick, but not for the rollout.
 	deadline := model.Duration("2s")
 	d := cart("a", "b")
 	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: &deadline, OnFailure: model.OnFailureRollback}

@@ -202,7 +202,7 @@ func TestLaneBoundsAndKeepsOrderChangesFirst(t *testing.T) {
 	var mu sync.Mutex
 	var order []int
 	for i := range 50 {
-		// The looks come first, and have to wait all the same.
+		// The checks are queued first, but still have to wait.
 		look := i < 25
 		position := (i + 25) % 50
 		l.submit(t.Context(), look, func(context.Context) {

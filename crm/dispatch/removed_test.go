@@ -81,8 +81,9 @@ func TestRemovedTargetLeavesTheOthersAlone(t *testing.T) {
 	}
 }
 
-// TestForcedRemovalIsSeenAtOnce: what a cluster had that was removed by force is made elsewhere,
-// and what was to end there is forgotten, though nothing recorded leads to the deployments any more.
+// TestForcedRemovalIsSeenAtOnce: after a forced removal, the cluster's units are created elsewhere
+// and its pending deletions are dropped, even though no record points to their deployments any
+// more.
 func TestForcedRemovalIsSeenAtOnce(t *testing.T) {
 	t.Parallel()
 	one := uint32(1)

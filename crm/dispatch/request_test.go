@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestRequestIsTold: what came of a request bears its id: calls to clusters, events and the
-// revision; also when another leader does the work.
+// TestRequestIsTold: the calls, events and revision that result from a request carry its id, even
+// if another leader does the work.
 func TestRequestIsTold(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -58,8 +58,8 @@ func TestRequestIsTold(t *testing.T) {
 	}
 }
 
-// TestSenderIsTold: a revision and what comes of it at once name who changed the deployment or
-// its package; what happens later is nobody's doing.
+// TestSenderIsTold: a revision and its immediate effects name the user who changed the deployment
+// or its package. Later effects name no user.
 func TestSenderIsTold(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestWhatFailedIsNamed: what was given up is a revision, and people are told
-// whether it was their deployment or its package that made it.
+// TestWhatFailedIsNamed: the message names the revision that was given up, and says whether a
+// change of the deployment or of its package created it.
 func TestWhatFailedIsNamed(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -106,8 +106,8 @@ func TestFirstRevisionThatIsGivenUpIsNamed(t *testing.T) {
 	}, withConfig(func(cfg *Config) { cfg.RollbackOnPartial = true }))
 }
 
-// TestCauseOfARevision: only a rollback returns; what looks like an earlier revision
-// for another reason says that it is the same.
+// TestCauseOfARevision: only a rollback is reported as one. A revision that matches an earlier one
+// for another reason is reported as identical to it.
 func TestCauseOfARevision(t *testing.T) {
 	t.Parallel()
 	returned := func(d model.Deployment, to uint64) model.Deployment {

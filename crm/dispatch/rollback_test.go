@@ -330,15 +330,15 @@ func TestFirstGenerationIsGivenUp(t *testing.T) {
 	if got := w.allCalls(); got != calls || !empty() {
 		t.Errorf("calls: got %d, want still %d, and no units", got, calls)
 	}
-	// Another wish is another try.
+	// A new desired state starts a new attempt.
 	w.put(cartOf("img:2", "a", "b"))
 	w.phase(model.RolloutComplete)
 	w.settledIn("a", "b")
 }
 
-// TestGivenUpChangeLeavesWhatRan: no revision ever ran everywhere, so there is nothing to return
-// to when the next one is given up. But what runs in one cluster goes on, whether its units are
-// replaced or changed in place.
+// TestGivenUpChangeLeavesWhatRan: no revision ever ran everywhere, so there is nothing to roll back
+// to when the next one is given up. Units that run in one cluster keep running, whether the change
+// replaces them or is made in place.
 func TestGivenUpChangeLeavesWhatRan(t *testing.T) {
 	t.Parallel()
 	for name, inPlace := range map[string]bool{"replaced": false, "changed in place": true} {

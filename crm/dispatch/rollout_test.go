@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// placesFrom reads places such as "a:fresh b:stale c:moving d:empty e:refused".
-// One that ends in "!" serves, besides fresh and stale ones, which do unless they
-// end in "?"; one that ends in "~" cannot be reached. Fresh ones run since before.
+// placesFrom parses places such as "a:fresh b:stale c:moving d:empty e:refused". Fresh and stale
+// places serve unless they end in "?"; others serve only if they end in "!". A place that ends in
+// "~" is unreachable. Fresh places were already running.
 func placesFrom(text string) []place {
 	var places []place
 	for _, field := range strings.Fields(text) {

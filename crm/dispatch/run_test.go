@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestOwnChangesAreNoNews: a run looks again at what others changed, also where
-// that shares an index with its own command.
+// TestOwnChangesAreNoNews: a run reconciles changes made by others, even if they share an index
+// with its own command.
 func TestOwnChangesAreNoNews(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)

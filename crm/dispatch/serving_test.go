@@ -132,8 +132,8 @@ func TestVanishedClassIsNoOutage(t *testing.T) {
 	})
 }
 
-// TestUnplannedChangeIsNotRunning: what runs is not what the newest generation asks
-// for, so whoever waits for that must not take it for that.
+// TestUnplannedChangeIsNotRunning: the running units are not those of the latest generation, so a
+// client that waits for it must not see it as running.
 func TestUnplannedChangeIsNotRunning(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {
@@ -150,8 +150,8 @@ func TestUnplannedChangeIsNotRunning(t *testing.T) {
 	})
 }
 
-// TestStandInThatIsDown: the unit whose place it takes serves for it, unless that
-// is in an unreachable cluster.
+// TestStandInThatIsDown: the unit that it replaces keeps serving, unless that unit's cluster is
+// unreachable.
 func TestStandInThatIsDown(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {

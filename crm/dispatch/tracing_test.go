@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestCallsAreTraced: calls are part of the request's trace while that is new, and have traces of
-// their own later. Looks at units that run are in none, so that no trace grows for ever.
+// TestCallsAreTraced: calls join the request's trace while the request is recent, and get their own
+// traces later. Polls of running units are not traced, so no trace grows forever.
 func TestCallsAreTraced(t *testing.T) {
 	t.Parallel()
 	const trace, request = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"

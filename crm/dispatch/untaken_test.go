@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestUntakenChangeIsNotDone: a change that a lost cluster has not taken is told as one that
-// waits for it.
+// TestUntakenChangeIsNotDone: a change that a lost cluster has not accepted is reported as waiting
+// for that cluster.
 func TestUntakenChangeIsNotDone(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, withSim("b", func(c *sim.Config) { c.InPlace = true }))

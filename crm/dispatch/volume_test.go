@@ -346,7 +346,7 @@ func TestPersistentClassRunsInMemoryWithoutAVolume(t *testing.T) {
 			w.running()
 			w.fill("a", 2)
 			before := w.unitIn("a")
-			// The end of the cause changes nothing: there are objects in memory by now.
+			// Removing the cause changes nothing, because objects are in memory by now.
 			stop()
 			w.sims["a"].SetFaults(sim.Faults{})
 			w.lead(2)

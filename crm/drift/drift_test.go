@@ -256,8 +256,8 @@ func TestOrphanIsOfferedForAdoption(t *testing.T) {
 	}
 }
 
-// TestUnitsThatComeAndGoWhileAListIsMade: what is recorded on either side of the
-// list is neither lost nor orphan, however slow the list is.
+// TestUnitsThatComeAndGoWhileAListIsMade: a unit recorded just before or after the list counts as
+// neither lost nor orphaned, however slow the list is.
 func TestUnitsThatComeAndGoWhileAListIsMade(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -334,8 +334,7 @@ func TestCRMWithoutListing(t *testing.T) {
 	}
 }
 
-// TestBadListProvesNothing: whatever comes in place of a list, no unit is lost by
-// it and no orphan gone.
+// TestBadListProvesNothing: an invalid list never marks a unit as lost or an orphan as gone.
 func TestBadListProvesNothing(t *testing.T) {
 	t.Parallel()
 	for name, faults := range map[string]sim.Faults{

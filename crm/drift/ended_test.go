@@ -66,7 +66,8 @@ func TestUnitThatEndedForAMomentIsNotLost(t *testing.T) {
 	}
 }
 
-// TestWhatACRMSaysByNameCounts: of a unit that its list calls ended, or lacks.
+// TestWhatACRMSaysByNameCounts: if the list omits a unit or shows it as ended, the CRM's response
+// for that unit decides.
 func TestWhatACRMSaysByNameCounts(t *testing.T) {
 	t.Parallel()
 	lost, down := []string{"lost a cart " + unit(0)}, []string{"changed a cart " + unit(0) + " Down"}

@@ -15,9 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestOrphanThatSaysWhoseItIs: a unit of the platform whose note names a deployment here is
-// handed over as that deployment's, if orphans are to be adopted; one of a deployment that
-// is not here is told of.
+// TestOrphanThatSaysWhoseItIs: if adoption is on, a unit whose note names a known deployment is
+// handed to that deployment. A unit of an unknown deployment is reported.
 func TestOrphanThatSaysWhoseItIs(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[OrphanPolicy][]string{

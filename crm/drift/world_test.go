@@ -283,7 +283,7 @@ func (w *world) controller() *Controller {
 	return c
 }
 
-// lookout is one that the test has look.
+// lookout returns a lookout that the test drives by hand.
 func (w *world) lookout(cluster string, term uint64) *lookout {
 	w.t.Helper()
 	return newLookout(w.controller(), cluster, term)

@@ -70,8 +70,8 @@ func TestNextLeaderWithAnotherClock(t *testing.T) {
 	}
 }
 
-// TestNobodyLedForAWhile: what was recorded then has to be found again before
-// anybody is moved, in either direction, for it.
+// TestNobodyLedForAWhile: health recorded before the gap must be confirmed before any deployment
+// moves away or back because of it.
 func TestNobodyLedForAWhile(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
 		w.cfg.Relook = 30 * time.Second

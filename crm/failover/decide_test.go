@@ -292,8 +292,8 @@ func TestDrainAndBrake(t *testing.T) {
 	}
 }
 
-// TestConfirm: a leader acts on what it has itself found for long enough, however
-// long others have.
+// TestConfirm: a leader acts only on a state that it has observed itself for long enough, however
+// long earlier leaders observed it.
 func TestConfirm(t *testing.T) {
 	t.Parallel()
 	cfg := config()
@@ -443,8 +443,8 @@ func TestLongestLostLeavesFirst(t *testing.T) {
 	}
 }
 
-// TestNoFitMeansKeep: the dispatcher, who was asked and found no place, is asked
-// again later, after all those that were not asked for yet.
+// TestNoFitMeansKeep: if the dispatcher found no place for a deployment, it is asked again later,
+// after all deployments that have not been tried yet.
 func TestNoFitMeansKeep(t *testing.T) {
 	t.Parallel()
 	cfg := config()
@@ -523,7 +523,7 @@ func TestQueuedEvictionsAreDropped(t *testing.T) {
 	}
 }
 
-// TestReturnsShareTheBudget: what leaves goes before what returns.
+// TestReturnsShareTheBudget: evictions have priority over returns.
 func TestReturnsShareTheBudget(t *testing.T) {
 	t.Parallel()
 	cfg := config()

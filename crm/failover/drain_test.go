@@ -86,8 +86,8 @@ func TestDrainIsCompleteWhenNothingIsLeft(t *testing.T) {
 	})
 }
 
-// TestDrainTellsWhatStays: once, whoever leads, and once more when it has left
-// after all.
+// TestDrainTellsWhatStays: a stuck deployment is reported once across leaders, and once more if it
+// finally leaves.
 func TestDrainTellsWhatStays(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
 		for _, key := range named("d0", "d1") {
@@ -123,8 +123,8 @@ func TestDrainTellsWhatStays(t *testing.T) {
 	})
 }
 
-// TestDrainThatIsTakenBack: what was not done is told with the change, not as the
-// end of a failover.
+// TestDrainThatIsTakenBack: unfinished work is reported with the change that cancels the drain, not
+// as the end of a failover.
 func TestDrainThatIsTakenBack(t *testing.T) {
 	inBubble(t, func(_ *testing.T, w *world) {
 		w.deploy("d0", nil, "c0")

@@ -381,7 +381,7 @@ func TestLeaderChangeKeepsWhatIsRecorded(t *testing.T) {
 		})
 		held, over := step{o: good, want: "Unhealthy/Flapping/closed"}, step{o: good, want: healthy, event: EventRecovered}
 		play(t, cfg, seed(cfg, "a", recorded, noon), join(times(14, held), []step{over}))
-		// The calm under leaders before counts, or a cluster that is well would never be so.
+		// Stable time under earlier leaders counts. Otherwise a cluster might never become healthy.
 		successor := seed(cfg, "a", recorded, noon)
 		successor.recallCalm(noon.Add(10 * cfg.Interval))
 		play(t, cfg, successor, join(times(4, held), []step{over}))

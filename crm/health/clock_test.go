@@ -9,8 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestWallClockThatJumps: what is damped is damped as long as it is meant to be,
-// and what is recorded tells the time that people's clocks show.
+// TestWallClockThatJumps: damping lasts as long as configured, and records use wall-clock time.
 func TestWallClockThatJumps(t *testing.T) {
 	t.Parallel()
 	for _, jump := range []time.Duration{time.Hour, -time.Hour} {

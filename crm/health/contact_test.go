@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestNextLeaderAsksSoon: what it tells before is marked as stale, and is not for
-// long.
+// TestNextLeaderAsksSoon: until it has probed, a new leader marks its reports as stale, and it
+// probes soon.
 func TestNextLeaderAsksSoon(t *testing.T) {
 	t.Parallel()
 	const clusters = 200
@@ -68,7 +68,7 @@ func TestNextLeaderAsksSoon(t *testing.T) {
 	})
 }
 
-// TestClusterWithoutAStatusHasASince: since when nothing can be said of it.
+// TestClusterWithoutAStatusHasASince: it shows since when its status has been unknown.
 func TestClusterWithoutAStatusHasASince(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(w *world){

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// TestFlappingForADay: a cluster of which every other probe fails by chance is
-// seldom news.
+// TestFlappingForADay: a cluster that fails half of its probes at random is rarely reported.
 func TestFlappingForADay(t *testing.T) {
 	t.Parallel()
 	for seedOf := range uint64(5) {

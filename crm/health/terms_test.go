@@ -213,8 +213,8 @@ type clients func(name string) (crm.Client, bool)
 
 func (c clients) Client(name string) (crm.Client, bool) { return c(name) }
 
-// TestCallsWaitForTheFirstQuestion: no call may show a term before it is known which one, and
-// one that was raised is shown when it is recorded. It is asked once.
+// TestCallsWaitForTheFirstQuestion: no call carries a term before the right term is known, and a
+// raised term is sent only once it is recorded. The CRM is asked once.
 func TestCallsWaitForTheFirstQuestion(t *testing.T) {
 	t.Parallel()
 	inWorld(t, nil, 3, func(w *world) {
@@ -303,8 +303,8 @@ func TestRefusedTermIsRememberedByTheNextLeader(t *testing.T) {
 	})
 }
 
-// Two control planes that go above the same term, as when both were filled from one backup, do
-// not come to the same one: a CRM could not tell them apart.
+// Two control planes that outbid the same term, as when both were restored from one backup, choose
+// different terms. Otherwise a CRM could not tell them apart.
 func TestClaimsNeverMeet(t *testing.T) {
 	t.Parallel()
 	shown := map[uint64]string{}
@@ -319,8 +319,8 @@ func TestClaimsNeverMeet(t *testing.T) {
 	}
 }
 
-// A CRM that lets us look on before it was asked has not obeyed us: another control plane may
-// count just as far.
+// A CRM that accepts our reads before it was asked has not accepted our term: another control plane
+// may have the same one.
 func TestLooksDoNotAnswerTheQuestion(t *testing.T) {
 	t.Parallel()
 	s := state{obedience: obedience{asks: true}}

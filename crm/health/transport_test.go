@@ -111,7 +111,7 @@ func (r *real) until(want string) model.ClusterHealth {
 func TestFailuresOfRealCRMs(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []model.ClusterProtocol{model.ProtocolHTTP, model.ProtocolGRPC} {
-		// What hangs or is slow must be so on a busy machine only when it is to be.
+		// On a busy machine, only calls that are meant to hang or be slow may appear so.
 		for _, test := range []struct {
 			name    string
 			faults  sim.Faults

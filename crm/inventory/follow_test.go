@@ -26,8 +26,8 @@ import (
 // more, and can fail.
 type forgetfulStore struct {
 	Store
-	// forget cuts each watcher at its next look when it is ahead of what the
-	// watcher has seen.
+	// forget disconnects a watcher at its next read if the value is ahead of what the watcher has
+	// seen.
 	forget  atomic.Uint64
 	failing atomic.Int32
 	watches atomic.Int32

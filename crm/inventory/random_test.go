@@ -96,8 +96,7 @@ func (w *world) apply(c storage.Command) {
 	}
 }
 
-// truth is everything that an inventory can be asked for, worked out from a scan
-// of the store in the plainest way.
+// truth holds the answer to every inventory query, computed naively from a scan of the store.
 type truth struct {
 	Clusters    map[string]ClusterView
 	UnitsOn     map[string][]UnitRef

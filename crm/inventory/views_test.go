@@ -104,7 +104,7 @@ func TestPlanClusters(t *testing.T) {
 		Units: 2, Capacity: 9, CPU: 26, Memory: 100,
 	}
 	unprobed := "the cluster has not been probed yet"
-	unheard := plan.Manners{Platform: true} // whose CRM it is, nobody knows
+	unheard := plan.Manners{Platform: true} // the kind of CRM is unknown
 	b := plan.Cluster{Name: "b", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, Units: 3, CPU: -1, Memory: -1, Manners: unheard, Undetected: true}
 	c := plan.Cluster{Name: "c", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, CPU: -1, Memory: -1, Cordoned: true, Manners: unheard, Undetected: true}
 	if diff := cmp.Diff([]plan.Cluster{a, b, c}, w.inventory.PlanClusters("")); diff != "" {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestScaledDown: a pod makes way only for others of its set that stay.
+// TestScaledDown: a pod yields only to pods of its set that remain.
 func TestScaledDown(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

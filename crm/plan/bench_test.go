@@ -103,8 +103,8 @@ func TestPlanTime(t *testing.T) {
 	}
 }
 
-// TestPlanAllocations: what is worked out for each of a thousand clusters, and said
-// of them, is not an allocation each.
+// TestPlanAllocations: evaluating and explaining a thousand clusters does not allocate once per
+// cluster.
 func TestPlanAllocations(t *testing.T) {
 	in := constrained(fleet(1000))
 	in.Explain = true

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestKeepLongIDs: earlier releases made ids that the platform can name no data grid after. Such
-// units stay while they are as wanted, hold no objects, and have successors that can hold some.
+// TestKeepLongIDs: earlier releases created ids that are too long for a data grid's name. Such
+// units stay while they match the desired state. They hold no objects, but their successors can.
 func TestKeepLongIDs(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("long", 11) + "-abcdefghij234567" // 61 letters
@@ -51,7 +51,7 @@ func TestKeepLongIDs(t *testing.T) {
 	}
 }
 
-// TestWays: only ways on that lead on are named.
+// TestWays: only next steps that work are suggested.
 func TestWays(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "new", ClassKey: "Cart", TargetCluster: "a"}

@@ -224,8 +224,8 @@ func TestPlacesStayInWhateverHealth(t *testing.T) {
 				t.Errorf("unit of %s: got id %s, then %s", first.Units[i].TargetCluster, first.Units[i].ID, same.Units[i].ID)
 			}
 		}
-		// What lacked something may go on to get it, and who stands in for another
-		// may make room, when health changes. Everything else must not.
+		// When health changes, an incomplete plan may gain places and a stand-in may give up its
+		// place. Nothing else may change.
 		unsettled := first.Shortfall != "" || len(first.Stranded) > 0 || len(first.Placed) > len(first.Units) ||
 			first.Requirements.AchievedAvailability < first.Requirements.Availability
 		decided := in.Deployment.Placement != nil && in.Deployment.Placement.Clusters != nil

@@ -43,7 +43,7 @@ func TestPlacesAreKept(t *testing.T) {
 		if unit, moved := plan.SuccessorOf(home); !moved || unit.TargetCluster != place.Cluster {
 			t.Errorf("successor of %s: got %v in %s", home, moved, unit.TargetCluster)
 		}
-		// Nobody goes back by itself to what was not asked for by name.
+		// A deployment returns automatically only to a cluster that it names.
 		selects(t, mustMake(t, avoid(again(in, plan))), place.Cluster)
 	})
 	t.Run("no fit means keep", func(t *testing.T) {

@@ -323,8 +323,8 @@ func TestIdentityFollowsContent(t *testing.T) {
 	}
 }
 
-// TestTemplateIsThatOfTheResolvedWish: to return to a revision is to ask for its
-// document, with the functions as they were resolved.
+// TestTemplateIsThatOfTheResolvedWish: rolling back to a revision is the same as requesting its
+// document with the functions as they were resolved.
 func TestTemplateIsThatOfTheResolvedWish(t *testing.T) {
 	t.Parallel()
 	in := input(grid("oaas-1"), named("oaas-1")...)

@@ -128,8 +128,9 @@ var changes = map[string]func(w *wish){
 	"two partitions":    func(w *wish) { w.grid(func(g *model.ODGMDataSpec) { g.PartitionCount = ptr(uint32(2)) }) },
 }
 
-// The same wish in other words keeps its units, whatever release they are from; another wish
-// does not. An order of bindings with one function twice is only known since it is recorded.
+// An equivalent desired state keeps its units, whichever release created them; a different one does
+// not. If a function is bound twice, the order of the bindings is known only from releases that
+// record it.
 func TestSameWishKeepsUnits(t *testing.T) {
 	t.Parallel()
 	base := newWish()
@@ -164,8 +165,8 @@ func TestSameWishKeepsUnits(t *testing.T) {
 	}
 }
 
-// Wishes that are written anew again and again, with changes between, have other units after
-// the changes only, and what was planned says so to the next.
+// When a desired state is reworded repeatedly, with real changes in between, only the real changes
+// replace units. Each plan passes that on to the next.
 func TestWordingOverRevisions(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {
@@ -200,8 +201,8 @@ func TestWordingOverRevisions(t *testing.T) {
 	}
 }
 
-// What has not changed is planned as ever, also after a revision that has no order of bindings:
-// units that run keep their ids when a release with this begins to lead.
+// An unchanged deployment is planned as before, even after a revision without an order of bindings.
+// Running units keep their ids when a newer release becomes leader.
 func TestUnchangedWishIsNotReworded(t *testing.T) {
 	t.Parallel()
 	for _, order := range [][]string{{"add", "take", "put", "sum"}, {"take", "put", "sum", "add"}, {"add", "put", "take", "sum"}} {

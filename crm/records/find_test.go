@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A search that comes to nothing says who knows nothing and who was not heard.
+// A failed search reports which clusters don't know the unit and which didn't respond.
 func TestSearchThatFindsNothing(t *testing.T) {
 	t.Parallel()
 	down := func(cluster string) *crm.CallError {

@@ -303,7 +303,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 	})
 }
 
-// Who cannot even begin to ask is told so when its time is up.
+// A caller that is still queued when its deadline passes gets an error that says so.
 func TestListWaitsForItsTurnNoLongerThanItMay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -441,7 +441,7 @@ func TestSelects(t *testing.T) {
 	}
 }
 
-// A failure of the default cluster names it: who asked did not.
+// A failure of the default cluster names that cluster, because the caller did not.
 func TestFailureNamesTheDefaultCluster(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ asked, want string }{{"", "edge-1"}, {"edge-2", "edge-2"}} {

@@ -213,7 +213,7 @@ func TestFewWrites(t *testing.T) {
 	w.want("v", "RUNNING", model.RuntimeUnknown, model.RuntimeMetrics{CPUUsage: 0.01})
 }
 
-// TestHandwrittenStatesStay, under the id of a unit as well, whoever was first.
+// TestHandwrittenStatesStay: they are kept even under a unit's id, whichever was written first.
 func TestHandwrittenStatesStay(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestRefusingPortIsNobodyElses: whoever else was given it meanwhile would get the calls that are
-// meant for the cluster.
+// TestRefusingPortIsNobodyElses: the port stays reserved, because another listener on it would
+// receive the cluster's calls.
 func TestRefusingPortIsNobodyElses(t *testing.T) {
 	t.Parallel()
 	v, other := StartFor(t, Config{Name: "edge"}), StartFor(t, Config{Name: "other"})

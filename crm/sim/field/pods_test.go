@@ -35,7 +35,7 @@ func TestPodsSayWhyTheyWait(t *testing.T) {
 	}
 }
 
-// TestLongAbsence: what repeats is not caught up with for ever.
+// TestLongAbsence: catching up on periodic work is bounded.
 func TestLongAbsence(t *testing.T) {
 	l := newLab(t, Config{FSMOff: true})
 	c := l.cluster("a")
