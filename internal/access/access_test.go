@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Each role may all that the one before it may, and something more.
+// Each role has all rights of the previous one, and more.
 func TestRolesGrow(t *testing.T) {
 	t.Parallel()
 	var before Set
@@ -34,7 +34,7 @@ func givesNothing(t *testing.T, g model.Grant, principal string, groups ...strin
 	}
 }
 
-// Who has no grants may nothing.
+// A user without grants has no rights.
 func TestCVE20231299NoGrants(t *testing.T) {
 	t.Parallel()
 	if got := Holds(nil, "token:a", "corp:staff"); got != (Holder{}) || got.Rights.Has(Packages, Read) {
@@ -59,7 +59,7 @@ func TestCVE20233072AnotherProject(t *testing.T) {
 	givesNothing(t, admin("token:a", "", ""), "token:a")
 }
 
-// What a grant does not say is for nobody, and what it says of others neither.
+// An incomplete grant gives no rights, and neither does a grant for someone else.
 func TestCVE20231296GrantsThatMeanNobody(t *testing.T) {
 	t.Parallel()
 	givesNothing(t, admin("", "", "*"), "", "")
@@ -90,8 +90,8 @@ func TestMayGrant(t *testing.T) {
 	}
 }
 
-// TestRolesInProjects: a role in one project gives what it may there, and nobody gives more than
-// he has.
+// TestRolesInProjects: a role in a project gives its rights there, and users can't grant more than
+// they have.
 func TestRolesInProjects(t *testing.T) {
 	t.Parallel()
 	in := func(role model.Role) Set {

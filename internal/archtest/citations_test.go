@@ -32,9 +32,9 @@ func testFuncs(tr *tree) map[string][]testFunc {
 	return found
 }
 
-// checkCitations looks up every test that the documents name: package.TestX, or TestX
-// alone in a document beside the package or above it. Each stands in one place: what a test
-// shows is said there, and where it stands a second time the two soon differ.
+// checkCitations looks up every test that the documents name: package.TestX, or just TestX in a
+// document beside or above the package. Each test may be cited only once, because two descriptions
+// of it would soon diverge.
 func checkCitations(tr *tree, docs map[string]string) []string {
 	tests := testFuncs(tr)
 	var findings []string

@@ -172,7 +172,7 @@ func TestEveryDependencyHasARow(t *testing.T) {
 	}
 }
 
-// TestRoomsExist keeps the table free of rows that nothing stands behind.
+// TestRoomsExist rejects rows for packages that don't exist.
 func TestRoomsExist(t *testing.T) {
 	t.Parallel()
 	tr := workingCopy(t)

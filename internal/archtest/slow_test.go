@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestSlowTestsExist: make test leaves out by name what .ci/slow-tests lists, so that a name
-// which is no longer a test's must go.
+// TestSlowTestsExist: make test skips the tests named in .ci/slow-tests, so every name there must
+// still be a test.
 func TestSlowTestsExist(t *testing.T) {
 	t.Parallel()
 	list, err := os.ReadFile(filepath.Join(root(t), ".ci", "slow-tests"))

@@ -99,8 +99,8 @@ func ignoredDir(name string) bool {
 		name == "bin" || name == "data" || base == "node_modules"
 }
 
-// otherModule tells of a directory whose packages are not ours: what they need decides nothing
-// of what ships.
+// otherModule reports whether dir belongs to another module, whose dependencies don't affect what
+// ships.
 func otherModule(top fs.FS, dir string) bool {
 	_, err := fs.Stat(top, path.Join(dir, "go.mod"))
 	return err == nil

@@ -27,7 +27,7 @@ func play(args []string) int {
 		file, err := os.ReadFile(args[1])
 		in, err2 := io.ReadAll(os.Stdin)
 		nice, err3 := syscall.Getpriority(syscall.PRIO_PROCESS, 0)
-		// The system call tells 20 less than the priority is.
+		// The system call returns 20 minus the nice value.
 		fmt.Printf("%d bytes, %q, nice %d, %d variables %v", len(file), in, 20-nice, len(os.Environ()), errors.Join(err, err2, err3))
 		return 7
 	case "hold":
@@ -63,7 +63,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A process that wants too much ends alone.
+// A process that uses too much memory dies without affecting its parent.
 func TestMemoryIsBounded(t *testing.T) {
 	t.Parallel()
 	if result, err := Run(t.Context(), Job{Args: []string{"hold"}, Memory: 128 << 20}); !errors.Is(err, ErrMemory) {
@@ -71,7 +71,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Nobody waits for a process that nobody wants any more, and it is gone.
+// Canceling the context ends the process, and the caller does not wait for it.
 func TestEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	stop := errors.New("enough")

@@ -238,8 +238,8 @@ func (d *disk) fault(string) error {
 	return nil
 }
 
-// TestFullDiskContinues: a node whose record finds no room goes on, loses what is too much, and
-// says how much that was.
+// TestFullDiskContinues: if the audit disk is full, the node keeps running, drops the excess
+// entries, and reports how many.
 func TestFullDiskContinues(t *testing.T) {
 	t.Parallel()
 	var d disk
@@ -267,13 +267,13 @@ func TestFullDiskContinues(t *testing.T) {
 	}
 }
 
-// TestFullDiskRefuses: where no change may go unrecorded, what was noted until the disk was full
-// is written all the same, and no more is taken until there is room.
+// TestFullDiskRefuses: if every change must be audited, entries from before the disk filled up are
+// still written, and new ones are refused until there is space.
 func TestFullDiskRefuses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	var full atomic.Bool
-	// A full disk takes as much as was given up for it.
+	// A full disk accepts only as much as was freed for it.
 	room := func(path string) error {
 		_, err := os.Stat(filepath.Join(dir, reserveName))
 		if full.Load() && (err == nil || strings.HasSuffix(path, reserveName)) {

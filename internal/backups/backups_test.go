@@ -459,7 +459,7 @@ func TestSchedule(t *testing.T) {
 	})
 }
 
-// held keeps whoever writes to it until it is let go, as a store that does not answer.
+// held blocks writers until it is released, like a store that does not respond.
 type held struct {
 	Destination
 	writing, letGo chan struct{}
@@ -478,8 +478,9 @@ func (h *held) List(ctx context.Context) ([]File, error) {
 	return h.Destination.List(ctx)
 }
 
-// TestDeposedLeaderWaitsForNoBackup: the work of a leader ends with its term, also while somebody
-// else's backup goes to a slow destination. The node could not lead again before.
+// TestDeposedLeaderWaitsForNoBackup: a leader's work ends with its term, even while another
+// caller's backup goes to a slow destination. Otherwise the node could not lead again until that
+// finished.
 func TestDeposedLeaderWaitsForNoBackup(t *testing.T) {
 	t.Parallel()
 	ctx, depose := context.WithCancel(t.Context())
@@ -504,7 +505,7 @@ func TestDeposedLeaderWaitsForNoBackup(t *testing.T) {
 	done.Wait()
 }
 
-// refusing is a destination that takes nothing, and says what it has only if listed.
+// refusing is a destination that rejects all writes, and lists its contents only if listed is set.
 type refusing struct {
 	Destination
 	listed bool
@@ -549,8 +550,8 @@ func TestScheduleBesideADestinationThatFails(t *testing.T) {
 	}
 }
 
-// TestNewLeaderTellsThatBackupsAreMadeAgain: who was told by one leader that backups fail hears
-// from the next one that they do not any more.
+// TestNewLeaderTellsThatBackupsAreMadeAgain: if one leader reported that backups fail, the next one
+// reports that they work again.
 func TestNewLeaderTellsThatBackupsAreMadeAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -573,7 +574,8 @@ func TestNewLeaderTellsThatBackupsAreMadeAgain(t *testing.T) {
 	})
 }
 
-// TestScheduleAfterAClockThatWasAhead: a backup that bears a time to come keeps no other away.
+// TestScheduleAfterAClockThatWasAhead: a backup with a future timestamp does not prevent new
+// backups.
 func TestScheduleAfterAClockThatWasAhead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -623,7 +625,7 @@ func TestS3Refused(t *testing.T) {
 			t.Errorf("%s was accepted", name)
 		}
 	}
-	// Without the authority the server is nobody.
+	// Without the CA, the server is not trusted.
 	cfg := server.cfg
 	cfg.TLS.CACertPath = ""
 	d, err := NewS3(cfg)

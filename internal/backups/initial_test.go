@@ -48,7 +48,8 @@ func TestInitialRestoreSkipsDamage(t *testing.T) {
 	}
 }
 
-// TestInitialRestoreTakesAnyName: which backup is the newest the files say, and not their names.
+// TestInitialRestoreTakesAnyName: the contents of the files, not their names, determine the newest
+// backup.
 func TestInitialRestoreTakesAnyName(t *testing.T) {
 	t.Parallel()
 	eachDestination(t, func(t *testing.T, d Destination) {
@@ -99,8 +100,8 @@ func put(t testing.TB, d Destination, name string, data []byte) {
 	}
 }
 
-// TestInitialRestoreThoughANodeWasLost: what becomes of the nodes before the backup is there is no
-// reason to begin without it.
+// TestInitialRestoreThoughANodeWasLost: changes to the nodes before the backup is available don't
+// cancel the restore.
 func TestInitialRestoreThoughANodeWasLost(t *testing.T) {
 	t.Parallel()
 	d := NewDirectory(t.TempDir())
@@ -141,8 +142,8 @@ func TestInitialRestoreWaitsForTheRelease(t *testing.T) {
 	}
 }
 
-// TestInitialRestoreByWrongClocks takes what a cluster held last, though an earlier backup bears a
-// time to come, or this node's own clock is behind.
+// TestInitialRestoreByWrongClocks restores a cluster's latest state, even if an earlier backup has
+// a future timestamp or this node's clock is behind.
 func TestInitialRestoreByWrongClocks(t *testing.T) {
 	t.Parallel()
 	day := func(month time.Month) time.Time { return time.Date(2026, month, 1, 0, 0, 0, 0, time.UTC) }

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// lookedAt is a destination that looks at what the manager tells while it is used.
+// lookedAt is a destination that reads the manager's progress while it is in use.
 type lookedAt struct {
 	Destination
 	look func()

@@ -20,8 +20,8 @@ import (
 
 const customerKeyHeader = "X-Amz-Server-Side-Encryption-Customer-Key"
 
-// TestStoresOfOtherMakers makes a backup, reads it back and removes an old one, as each
-// kind of store wants to be spoken to.
+// TestStoresOfOtherMakers creates a backup, reads it back and removes an old one, in each vendor's
+// dialect of S3.
 func TestStoresOfOtherMakers(t *testing.T) {
 	t.Parallel()
 	type store struct {

@@ -109,8 +109,7 @@ func TestWritesAreRepeatedWithTheSameKey(t *testing.T) {
 	}
 }
 
-// What may have happened in one attempt stays possible, whatever the next ones
-// say.
+// If one attempt has an unknown outcome, it stays unknown, whatever later attempts return.
 func TestUnknownOutcomeIsNotForgotten(t *testing.T) {
 	t.Parallel()
 	for name, first := range map[string]func(http.ResponseWriter){
@@ -204,7 +203,7 @@ func TestServersAreTriedInTurn(t *testing.T) {
 	var busy, good int
 	leaderless := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		busy++
-		w.Header().Set("Retry-After", "240") // who heeds that here waits for half a minute at least
+		w.Header().Set("Retry-After", "240") // a client that obeyed this would wait at least half a minute
 		answer(w, 503, `{"error":"no leader","code":"unavailable"}`)
 	})
 	working := serve(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -401,8 +400,8 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-// What must not be carried out twice is sent once, also over a connection that served before and
-// breaks: the library would send it again by itself.
+// A request that must not run twice is sent once, even if a reused connection breaks, where the
+// library would retry on its own.
 func TestOrdersAreSentOnce(t *testing.T) {
 	t.Parallel()
 	for name, order := range map[string]Request{

@@ -174,8 +174,7 @@ func (b *notedBody) Read(p []byte) (int, error) { return len(p), nil }
 // Close implements io.Closer.
 func (b *notedBody) Close() error { b.closed.Store(true); return nil }
 
-// Nobody reads a body any more that was refused before all of it was sent: its file can be sent
-// again at once.
+// If an upload is refused partway, its body is no longer read, so the file can be resent at once.
 func TestRefusedUploadReadsNoMore(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -192,7 +191,7 @@ func TestRefusedUploadReadsNoMore(t *testing.T) {
 	}
 }
 
-// A long answer is asked of each server, however long one before was silent.
+// A streaming request tries every server, however long an earlier one stayed silent.
 func TestStreamLeavesSilentServer(t *testing.T) {
 	t.Parallel()
 	silent := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })

@@ -156,7 +156,7 @@ func TestWatchDelete(t *testing.T) {
 	}
 }
 
-// Who may see other projects than before must read everything again, and is told so.
+// If the set of visible projects changes, the client is told to read everything again.
 func TestWatchEndsWhenOtherThingsAreVisible(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -177,8 +177,8 @@ func TestWatchEndsWhenOtherThingsAreVisible(t *testing.T) {
 	}
 }
 
-// What one server does not keep any more another may: only when all have said so the changes are
-// gone.
+// One server may still have changes that another has dropped. They count as gone only when all
+// servers say so.
 func TestWatchAsksAllForOldChanges(t *testing.T) {
 	t.Parallel()
 	restarted := serve(t, func(w http.ResponseWriter, _ *http.Request) {

@@ -229,7 +229,7 @@ func TestSettingsInEveryEncoding(t *testing.T) {
 	}
 }
 
-// What says nothing leaves the default, wherever it stands.
+// An empty value leaves the default, wherever it appears.
 func TestNothingIsNothingForEverySetting(t *testing.T) {
 	t.Parallel()
 	for key, s := range declared() {

@@ -72,7 +72,7 @@ func TestReferenceFile(t *testing.T) {
 	}
 }
 
-// The examples of what has names are such when their marks are taken away.
+// The examples of named sections are valid when uncommented.
 func TestReferenceExampleIsValid(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile(referenceFile)

@@ -96,7 +96,7 @@ func TestFormsOfGrants(t *testing.T) {
 	}
 }
 
-// A value that YAML takes for a comment is told, and nobody's secret with it.
+// A value that YAML reads as a comment is reported, without revealing a secret.
 func TestCommentInPlaceOfAValue(t *testing.T) {
 	t.Parallel()
 	c, err := Load("settings", []byte("storage:\n  etcd:\n    password: #s3cret\n    username: # nobody\nserver:\n  max_conns: #12\n"), nil)

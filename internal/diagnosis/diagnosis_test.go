@@ -38,7 +38,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// One profile is made at a time; who does not wait any more ends it. Not parallel: the runtime
+// Only one profile runs at a time, and it ends when its caller cancels. Not parallel: the runtime
 // has one profile for the whole process.
 func TestProfile(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())

@@ -84,7 +84,8 @@ func TestReaderSeesWhatIsMissing(t *testing.T) {
 			t.Errorf("%s: got %+v, want cut %v and doubt %q", name, end, test.cut, test.doubt)
 		}
 	}
-	// Wherever a copy ends, it is not taken for the whole, and no half document for one.
+	// A truncated export is never mistaken for a complete one, nor a partial document for a whole
+	// one.
 	for n := range len(export) - len("s\n") {
 		_, end := readAll(t, export[:n])
 		if end.Doubt == "" {

@@ -100,8 +100,8 @@ func (w *world) find(token string, want error) {
 	}
 }
 
-// TestRotation: the secret before is good for a day, one before that for nothing, and the
-// token lives on as long as it did at first.
+// TestRotation: the previous secret stays valid for a day, older ones are invalid, and the token
+// gets its original lifetime again.
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -131,8 +131,8 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// TestStoredHashIsNoToken is a fault that rqlite v8.12.0 mended: what is stored was taken for
-// what it is made of.
+// TestStoredHashIsNoToken covers a bug fixed in rqlite v8.12.0: the stored hash was accepted as the
+// secret.
 func TestStoredHashIsNoToken(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

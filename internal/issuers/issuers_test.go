@@ -102,8 +102,7 @@ func (w *world) refused(what, token, says string) {
 	}
 }
 
-// TestTokensOfPrograms: what says who somebody is, and in which groups, is taken in each of the
-// algorithms.
+// TestTokensOfPrograms: identity and group claims are accepted with every algorithm.
 func TestTokensOfPrograms(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, nil)
@@ -176,9 +175,9 @@ func TestSignaturesThatAreRefused(t *testing.T) {
 	}
 }
 
-// TestRotationAndOutage: new keys are found at once, but strangers cannot make us ask all the
-// time; known keys are good for a day without their issuer, and then nobody is refused who may
-// be right.
+// TestRotationAndOutage: new keys are found at once, but unknown callers cannot force constant
+// refetches. Known keys stay valid for a day while the issuer is down. After that, a token that may
+// be valid is not rejected as invalid.
 func TestRotationAndOutage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, nil)
@@ -250,8 +249,8 @@ func TestRunFetchesKeys(t *testing.T) {
 	<-done
 }
 
-// TestKeysOfKubernetes: its API server has keys for who shows a token, and for nobody who wants
-// another type than its own.
+// TestKeysOfKubernetes: its API server serves keys only to callers that send a token and accept its
+// content type.
 func TestKeysOfKubernetes(t *testing.T) {
 	t.Parallel()
 	token := filepath.Join(t.TempDir(), "token")

@@ -136,7 +136,7 @@ func TestPipesAndDevicesAreWrittenInto(t *testing.T) {
 	}
 }
 
-// A file that must be new is written once, whoever is there first.
+// A file that must be new is written only once, by the first writer.
 func TestWriteNew(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -9,9 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/ownersocket"
 )
 
-// The socket is its owner's alone, wherever the directory is; one that was left behind is
-// replaced, one that is in use and what is no socket stay. Its path may be longer than any system
-// lets one be.
+// Only the owner can access the socket, wherever the directory is. A stale socket is replaced; a
+// socket in use and other files are kept. The path may exceed the system's limit for socket paths.
 func TestListen(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), strings.Repeat("long", 30))} {

@@ -81,7 +81,7 @@ func TestComplete(t *testing.T) {
 	complete(now.Add(AuthorityLife+25*time.Hour), hosts...)
 }
 
-// TestCompleteRefuses: what would leave nodes that do not believe each other.
+// TestCompleteRefuses covers inputs that would leave nodes unable to trust each other.
 func TestCompleteRefuses(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

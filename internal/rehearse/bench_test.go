@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// broughtUp is a state in which all that another one wishes for runs.
+// broughtUp returns a state in which all deployments of wishes are running.
 func broughtUp(t testing.TB, wishes *State) (up *State) {
 	t.Helper()
 	var err error

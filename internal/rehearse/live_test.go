@@ -70,8 +70,8 @@ func quick() control.Config {
 	return inOrder(cfg)
 }
 
-// inOrder has deployments looked at one after the other: of several that look for a place at
-// the same moment, it is by chance which gets the one that suits them equally well.
+// inOrder reconciles deployments one at a time. Otherwise chance decides which of several
+// concurrent deployments gets a place that suits them equally.
 func inOrder(cfg control.Config) control.Config {
 	cfg.Dispatch.Workers = 1
 	return cfg
@@ -257,7 +257,7 @@ func drawn(r *rand.Rand, n int) []model.Deployment {
 	return all
 }
 
-// What is foretold is what then happens, unit by unit; and the rehearsal touches neither the
+// The prediction matches what then happens, unit by unit, and the rehearsal touches neither the
 // store nor the clusters.
 func TestForetoldIsWhatHappens(t *testing.T) {
 	t.Parallel()

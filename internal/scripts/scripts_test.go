@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestCompile: what the compiler refuses is the source's fault, all else its own, which is tried
-// again.
+// TestCompile: if the compiler rejects the source, the source is at fault. Any other failure is the
+// compiler's, and is retried.
 func TestCompile(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -59,8 +59,8 @@ func TestAllAddressesChange(t *testing.T) {
 	}
 }
 
-// mustPut stores a package, as a client that retries does: a leader that gets no processor for half
-// a second is none any more, and of a write that it had begun nobody knows the outcome.
+// mustPut stores a package, with retries: a leader that gets no CPU for half a second loses
+// leadership, and the outcome of its pending writes is unknown.
 func mustPut(t *testing.T, c *Cluster, n *Node, name string) {
 	t.Helper()
 	mustSend(t, c, n, http.MethodPut, "/api/v1/packages/"+name, packageBody(name, "1"))

@@ -88,8 +88,7 @@ func TestControlPlaneCommands(t *testing.T) {
 	want(4, "last voter", "leave", at(c.Nodes[0]))
 	want(4, "last voter", "remove", "node-0", "--force", at(c.Nodes[0]))
 
-	// The one that died is the last that could be recovered; the log of the living
-	// one is ahead of it, and so it is refused.
+	// The dead node's log is behind that of the living one, so recovering from it is refused.
 	c.Nodes[0].Stop(t, 15*time.Second)
 	dead, alive := c.Nodes[2].DataDir, c.Nodes[0].DataDir
 	want(4, "was not compared", "recover", "--data-dir", dead)

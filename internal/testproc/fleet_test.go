@@ -93,7 +93,8 @@ func (f fleet) check(wanted map[string]bool) error {
 		case d.Condition != model.DeploymentRunning || d.ObservedGeneration != d.Generation:
 			return fmt.Errorf("deployment %s is %s at generation %d of %d", key, d.Condition, d.ObservedGeneration, d.Generation)
 		case d.RolloutStatus != nil && d.RolloutStatus.Phase == model.RolloutProgressing:
-			// It runs a moment before that is recorded as complete, and only to what is can it return.
+			// A deployment runs shortly before its rollout is recorded as complete, and it can only
+			// roll back to a complete one.
 			return fmt.Errorf("the rollout of deployment %s goes on: %s", key, d.RolloutStatus.Message)
 		case len(f.units[key]) == 0:
 			return fmt.Errorf("deployment %s has no units", key)

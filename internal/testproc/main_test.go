@@ -8,8 +8,8 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// These tests wait for processes more than they compute: more of them at once
-	// than there are cores, unless it was said how many.
+	// These tests mostly wait for processes, so run more of them in parallel than there are cores,
+	// unless the number was set explicitly.
 	if !given("test.parallel") {
 		if err := flag.Set("test.parallel", "6"); err != nil {
 			panic(err)

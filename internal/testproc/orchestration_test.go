@@ -18,7 +18,7 @@ const (
 	orchestratedDeployments = 200
 	orchestrators           = 8
 	leaderKillEvery         = 3 * time.Second
-	// So many changes, deletions and pauses a run must have to mean anything.
+	// A run needs at least this many updates, deletions and pauses to be meaningful.
 	leastUpdated, leastDeleted, leastPaused = 50, 20, 10
 	// convergeLimit is how long the clusters may take, after the last write and
 	// the last crash, to hold what is wanted.
@@ -116,7 +116,7 @@ func TestOrchestrationCrashes(t *testing.T) {
 	}
 	c.CheckConverged(t, 15*time.Second)
 
-	// What was checked can fail.
+	// Prove that the check can fail.
 	if err := sims[0].Inject(model.DeploymentUnit{ID: "foreign", DeploymentKey: "d-0-0"}); err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func killLeaders(ctx context.Context, t *testing.T, c *Cluster) (kills int) {
 		case <-ctx.Done():
 			return kills
 		case <-tick.C:
-			for _, n := range c.Nodes { // In the eyes of the first that knows one.
+			for _, n := range c.Nodes { // Use the first node that knows a leader.
 				if leader, err := c.leaderSeenBy(n); err == nil {
 					leader.Kill()
 					kills++

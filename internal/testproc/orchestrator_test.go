@@ -37,9 +37,9 @@ func newOrchestrator(c *Cluster, id int, seed uint64) *orchestrator {
 	return o
 }
 
-// run first creates all, then does anything to any of them until ctx ends, and on a slow machine
-// until it has done its part, or latest ends; the write under way is finished, and what is paused
-// is resumed.
+// run creates all deployments, then applies random operations until ctx ends. On a slow machine it
+// continues until it has done its share or latest ends. It finishes the current write and resumes
+// paused rollouts.
 func (o *orchestrator) run(ctx, latest context.Context) {
 	for _, key := range o.keys {
 		o.create(ctx, key)
@@ -66,13 +66,13 @@ func (o *orchestrator) run(ctx, latest context.Context) {
 	}
 }
 
-// didTooLittle: if all do no more, acknowledged finds that the run means nothing.
+// didTooLittle reports whether acknowledged would reject the run if every client did this little.
 func (o *orchestrator) didTooLittle() bool {
 	return o.updated < leastUpdated/orchestrators+1 || o.deleted < leastDeleted/orchestrators+1 || o.pauses < leastPaused/orchestrators+1
 }
 
-// wish is a deployment in one to three clusters, by name or not, with a setting
-// that makes another unit of it, and with any way of changing and of failing over.
+// wish returns a deployment for one to three clusters, named or not. It has a setting that changes
+// its units, and random rollout and failover policies.
 func (o *orchestrator) wish(key string) string {
 	wish := fields{
 		"key": key, "package_name": "shop", "class_key": "A",

@@ -33,8 +33,8 @@ func scaleArgs(t *testing.T) (args []string, soak time.Duration) {
 	return []string{"--config", path}, time.Second
 }
 
-// calmRaft keeps one leader, for tests that are about who leads: with the usual half a second, it is
-// another one as soon as its process gets no processor for that long.
+// calmRaft keeps the leader stable for tests that depend on who leads. By default, leadership
+// changes when the leader gets no CPU for half a second.
 const calmRaft = "raft: {heartbeat_timeout: 3s, election_timeout: 3s, leader_lease_timeout: 3s}\n"
 
 // load is a number of clients that write and read through all nodes, each

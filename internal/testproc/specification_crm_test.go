@@ -19,7 +19,7 @@ import (
 type specifiedCRM struct {
 	*httptest.Server
 	name string
-	// admits tells whether a caller has shown what he must; nil: anybody may call.
+	// admits reports whether a caller has the required credentials; nil admits everyone.
 	admits func(*http.Request) bool
 
 	mu    sync.Mutex // guards all below

@@ -23,7 +23,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/testtls"
 )
 
-// A place is something that the commands of the table ask, by a variable.
+// A place is an endpoint that the table's commands refer to by a variable.
 type place struct{ variable, value, about string }
 
 // places are everything that runs for the table, and the folder in which its commands are typed.
@@ -223,8 +223,8 @@ func etcdctl(client *clientv3.Client) func(context.Context, []string) error {
 	}
 }
 
-// closed wants to know who asks. An issuer vouches for Ann, who is an administrator, and for Ben,
-// who may read.
+// closed starts a node that requires authentication. An issuer vouches for Ann, an administrator,
+// and for Ben, who may only read.
 func (p *places) closed() {
 	p.t.Helper()
 	issuer := testissuer.New(p.t)

@@ -88,7 +88,7 @@ func newShell(t *testing.T, dir string) *shell {
 	return s
 }
 
-// run returns what a command prints. That it fails is for its output to say.
+// run returns a command's output. A failure shows only in that output.
 func (s *shell) run(ctx context.Context, command string) (string, error) {
 	file, err := syntax.NewParser().Parse(strings.NewReader(command), "")
 	if err != nil {

@@ -205,9 +205,9 @@ func (s *strategySuite) runFailure(t *testing.T, name, faults, schedule string) 
 	s.settled(t)
 }
 
-// returned waits until what was created while clusters failed uses them, and the
-// clusters hold exactly what is planned. Whoever planned without a cluster that was
-// lost plans again when it is found well.
+// returned waits until the deployments created during the failure use the failed clusters, and the
+// clusters match the plans exactly. A deployment that was planned without a lost cluster is
+// replanned when it recovers.
 func (s *strategySuite) returned(t *testing.T, failure string) {
 	t.Helper()
 	waitFor(t, strategyLimit, "everything is as if nothing had failed", func() error {
@@ -228,8 +228,7 @@ func (s *strategySuite) returned(t *testing.T, failure string) {
 	})
 }
 
-// goesOn tells what is not done of all that does not depend on the clusters that
-// fail.
+// goesOn reports unfinished work that does not depend on the failing clusters.
 func (f fleet) goesOn(failure string, before map[string][]string) (err error) {
 	each(func(strategy, protocol string, _, _ fields) {
 		for _, transition := range []string{"create", "move"} {

@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// checkTerms reads a journal from its beginning: once a cluster has heeded a
-// leader it heeds no older one, and changes are made in the name of a leader only.
-// Calls of fewer leaders than least show nothing.
+// checkTerms reads a whole journal: once a cluster has obeyed a leader it obeys no older one, and
+// only leaders make changes. The journal must show at least least leaders to be meaningful.
 func checkTerms(t *testing.T, s *Sim, least int) {
 	t.Helper()
 	calls, err := s.Calls(0)

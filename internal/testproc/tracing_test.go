@@ -86,7 +86,7 @@ func TestRequestIsOneTrace(t *testing.T) {
 				got = append(got, text)
 			}
 		}
-		// The request's own ends last, and may come with the next that its node sends.
+		// The request's own span ends last, and may arrive in its node's next batch.
 		root = slices.IndexFunc(spans, func(s testotlp.Span) bool { return s.Parent == span })
 		if slices.Sort(got); !slices.Equal(got, want) || root < 0 {
 			return fmt.Errorf("got %q, want %q and that of the request, which is at %d", got, want, root)

@@ -161,7 +161,7 @@ func (s *strategySuite) rollbackOnPartial(t *testing.T) {
 }
 
 func (s *strategySuite) pauseAndResume(t *testing.T) {
-	// The soak is the time in which it has to be seen that one has changed, and to be paused.
+	// The test must see the first cluster change, and pause the rollout, within the soak time.
 	wish := fields{"target_envs": []string{"home", "other", "backup"}, "rollout": fields{"wave": 1, "soak": "3s"}}
 	s.create(t, "waves", wish)
 	s.settled(t)
@@ -194,7 +194,7 @@ func (s *strategySuite) pauseAndResume(t *testing.T) {
 	s.settled(t)
 }
 
-// changed is a wish whose units are others.
+// changed returns a variant of wish that needs different units.
 func changed(wish fields) fields {
 	other := fields{"functions": []fields{{"function_key": "A.f", "config": fields{"V": "2"}}}}
 	for name, value := range wish {

@@ -59,8 +59,8 @@ func unitsStay(t *testing.T, base string, access bool) {
 	c.Start(t, 0)
 	c.WaitReady(t, 0, 30*time.Second)
 
-	// A deployment is looked at in the order in which there was a reason to: when a
-	// later one runs everywhere, the earlier ones had their calls.
+	// Deployments are reconciled in queue order, so once a later one runs everywhere, the earlier
+	// ones have made their calls.
 	c.runEverywhere(t, "after-start", sims)
 	before := c.recorded(t)
 	code, out := oprcPM(t, "apply", "--server", n.URL(""), "-f", base+".yml")

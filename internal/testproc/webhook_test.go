@@ -35,7 +35,7 @@ func (r *eventReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) 
 	r.sequences = append(r.sequences, event.Data.Sequence)
 }
 
-// firsts are the sequences as each came first.
+// firsts returns the sequence numbers in order of first arrival.
 func (r *eventReceiver) firsts() (firsts []uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

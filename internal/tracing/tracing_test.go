@@ -67,7 +67,7 @@ func count(set *metrics.Set, result string) uint64 {
 	return set.GetOrCreateCounter(`oprc_trace_spans_total{result="` + result + `"}`).Get()
 }
 
-// TestWhatIsTraced: the sender of a request decides, and the ratio where he says nothing.
+// TestWhatIsTraced: the sender of a request decides. If it doesn't, the sampling ratio does.
 func TestWhatIsTraced(t *testing.T) {
 	c := testotlp.New(t)
 	tracer, set := open(t, c.URL, 0, io.Discard)

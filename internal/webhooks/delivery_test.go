@@ -93,8 +93,8 @@ func (c knownConn) Close() error {
 	return c.Conn.Close()
 }
 
-// TestTakenBesideAnotherConnection: what a receiver takes counts as taken, also when there is a
-// second connection by then, as the attempt before was given up while its own was made.
+// TestTakenBesideAnotherConnection: an accepted event counts as delivered even if a second
+// connection exists, left by an earlier attempt that timed out while dialing.
 func TestTakenBesideAnotherConnection(t *testing.T) {
 	t.Parallel()
 	w, r := newWorld(t), newReceiver(t)
@@ -245,8 +245,8 @@ func TestTheSameEventHasOneID(t *testing.T) {
 	}
 }
 
-// TestLostEventsAreTold: what made room for newer events before the receiver came back is told of
-// in its place.
+// TestLostEventsAreTold: if events were dropped for newer ones while the receiver was down, it gets
+// a notice in their place.
 func TestLostEventsAreTold(t *testing.T) {
 	t.Parallel()
 	w, r := newWorld(t), newReceiver(t)
@@ -322,8 +322,8 @@ func (s *refusing) Apply(ctx context.Context, req storage.Request) (storage.Resu
 	return s.Store.Apply(ctx, req)
 }
 
-// TestNothingIsSentUnrecorded: a webhook begins once the next leader would go on with it, and
-// then with what came since.
+// TestNothingIsSentUnrecorded: a webhook starts only once its position is recorded for the next
+// leader, and then sends all events since.
 func TestNothingIsSentUnrecorded(t *testing.T) {
 	t.Parallel()
 	w, r := newWorld(t), newReceiver(t)

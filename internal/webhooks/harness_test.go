@@ -32,7 +32,8 @@ import (
 const (
 	// patience is how long a test waits for what has to happen.
 	patience = time.Minute
-	// requestTime is what webhooks of tests wait for an answer: by it the clock knows those pauses.
+	// requestTime is the request timeout of webhooks in tests. The clock recognizes those waits by
+	// this value.
 	requestTime = 11 * time.Second
 )
 
@@ -152,8 +153,8 @@ type receiver struct {
 	mu    sync.Mutex
 	// answer decides about a request; nil: it is taken.
 	answer func(w http.ResponseWriter, r *http.Request) (took bool)
-	// repeats: an event may come several times, and again after later ones: a request may be read
-	// long after who sent it has given up.
+	// repeats: an event may arrive several times, even after later ones, because a request may be
+	// read long after its sender gave up.
 	repeats bool
 }
 

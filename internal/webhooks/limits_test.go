@@ -82,7 +82,8 @@ func TestReceiverThatIsNotAllowed(t *testing.T) {
 	}
 }
 
-// TestOnlyWhoIsTrusted gets events over TLS: whose certificate is by an authority of the settings.
+// TestOnlyWhoIsTrusted: over TLS, a receiver gets events only if a configured CA signed its
+// certificate.
 func TestOnlyWhoIsTrusted(t *testing.T) {
 	t.Parallel()
 	w, r := newWorld(t), newReceiver(t)

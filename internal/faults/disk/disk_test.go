@@ -103,8 +103,7 @@ func TestFolderSync(t *testing.T) {
 	}
 }
 
-// TestPowerLoss keeps what was synced, always, and of everything else sometimes this and
-// sometimes that.
+// TestPowerLoss always keeps synced data, and keeps unsynced data at random.
 func TestPowerLoss(t *testing.T) {
 	d := open(t)
 	random := rand.New(rand.NewPCG(1, 1))
