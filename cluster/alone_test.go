@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/testcluster"
 )
 
-// One replica has the settings of several, and so seeds that lead to itself alone. It founds
-// a cluster; one whose seeds lead elsewhere waits, and so does a later replica.
+// A single replica has the same settings as several, so its seeds lead only to itself. It
+// bootstraps a cluster. A node whose seeds lead elsewhere waits, and so does a later replica.
 func TestOneNodeWithItselfAsSeed(t *testing.T) {
 	t.Parallel()
 	free := func() string {

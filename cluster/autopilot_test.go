@@ -92,7 +92,8 @@ func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
 // Expected: Alarm at once. Removed after the threshold, one at a time, never below the minimum.
 func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
 	t.Parallel()
-	// A voter that is only slow to answer is not to be alarmed, nor is another leader to alarm again.
+	// A voter that is merely slow must not raise an alarm, and a new leader must not repeat the
+	// alarm.
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
 	leader := c.Leader(t)
 	dead := others(c, leader)[0]
@@ -145,8 +146,8 @@ func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
 	})
 }
 
-// A dead server goes after the threshold; one that comes back within it stays
-// what it was, and one that comes back later is added again.
+// A dead server is removed after the threshold. If it returns before that, it keeps its role; if it
+// returns later, it is added again.
 func TestDeadServerIsRemoved(t *testing.T) {
 	t.Parallel()
 	const threshold = 3 * time.Second
@@ -186,13 +187,14 @@ func TestDeadServerIsRemoved(t *testing.T) {
 	}
 }
 
-// A server that was added and went before the present leader heard of it does not stay: while
-// it did, no other would go.
+// A server that was added and vanished before the current leader heard of it is removed. Otherwise
+// it would block the removal of all other servers.
 func TestUnknownServerIsRemoved(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
 	unknown := strings.Repeat("0", 32)
-	// Without an error it was there; the next look of the autopilot may have ended that already.
+	// No error means that it was added, although the autopilot's next run may already have removed
+	// it.
 	testcluster.Wait(t, "a server to be added", func() error { return c.Node(c.Leader(t)).AddUnknown(unknown) })
 	testcluster.Wait(t, "the unknown server to go", func() error {
 		if got := len(c.Node(c.Leader(t)).ConfiguredAddrs()); got != 3 {
@@ -255,8 +257,8 @@ func TestReplacedNodeTakesItsPlace(t *testing.T) {
 	}
 }
 
-// A node once had a namesake for a moment, which is gone. When it loses its disk, its new self takes
-// its place all the same.
+// Another node briefly had this node's name and is gone now. When this node loses its disk, its new
+// instance still replaces it.
 func TestReplacedNodeThatHadANamesake(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -300,8 +302,8 @@ func withNamesake(t *testing.T) (c *testcluster.Cluster, i int) {
 	return c, i
 }
 
-// Members that have one name, as earlier releases let them, are a mistake, and none of
-// them is removed, also when one is away for a while.
+// Earlier releases let members share a name. That is a mistake, but none of them is removed, even
+// if one is down for a while.
 func TestLivingNamesakeIsKept(t *testing.T) {
 	t.Parallel()
 	c, i := withNamesake(t)
@@ -325,8 +327,8 @@ func TestLivingNamesakeIsKept(t *testing.T) {
 	}
 }
 
-// The leader of a cluster without a majority answers for the health as long as it
-// leads, and whoever asks when nobody leads is told so in time.
+// A leader without a majority answers health requests as long as it leads. When there is no leader,
+// the caller learns that in time.
 func TestHealthWithoutLeader(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -347,7 +349,8 @@ func TestHealthWithoutLeader(t *testing.T) {
 	}
 }
 
-// TestPlannedStopIsAlarmedLate: only once the voter stays away for longer than a restart takes.
+// TestPlannedStopIsAlarmedLate: the alarm is raised only if the voter is down for longer than a
+// restart takes.
 func TestPlannedStopIsAlarmedLate(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))

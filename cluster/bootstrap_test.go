@@ -104,8 +104,8 @@ func TestFreshNodeJoinsLivingCluster(t *testing.T) {
 	}
 }
 
-// The one voter of a cluster of one must notice at once that it got company: its
-// reads no longer go without asking.
+// The only voter must notice at once that another server joined: it can no longer serve reads
+// without asking other servers.
 func TestGrowFromOne(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1)
@@ -172,7 +172,7 @@ func TestForeignClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1)
 	a := c.Node(0)
-	// A second founder that does not know of the first, then is told.
+	// A second founder starts without knowing of the first, and learns of it later.
 	i := c.Add(1)
 	c.StartAlone(i)
 	c.WaitReady()
@@ -238,8 +238,8 @@ func TestDataDirIsLocked(t *testing.T) {
 	t.Log(err)
 }
 
-// More fresh nodes than expected found one cluster all the same: the lowest ids
-// found it, and the others are added.
+// If there are more fresh nodes than expected, they still form one cluster: the lowest ids
+// bootstrap it, and the others are added.
 func TestMoreFreshNodesThanExpected(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 5, testcluster.WithExpect(3), testcluster.NotStarted())

@@ -26,8 +26,8 @@ func read(t *testing.T, r *countReader, size int) {
 	}
 }
 
-// What is kept for a server ends with its catching up, with an install that failed, when
-// there is no room, and when it makes no progress.
+// The log is no longer kept for a server when it has caught up, when an install fails, when there
+// is no room, or when it makes no progress.
 func TestCatchUpEnds(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultCatchUpConfig()

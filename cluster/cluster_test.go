@@ -78,7 +78,7 @@ func wantMembers(t *testing.T, c *testcluster.Cluster, size int) {
 	}
 }
 
-// checkMembers tells what a node sees other than so many alive voters with one leader.
+// checkMembers returns an error unless the node sees size live voters with one leader.
 func checkMembers(t *testing.T, n *cluster.Node, size int) error {
 	t.Helper()
 	members, err := n.Members(ctxFor(t, 5*time.Second))
@@ -221,7 +221,7 @@ func wantOnce(t *testing.T, n *cluster.Node, name string) {
 // Expected: It serves no linearizable read and acknowledges no write; the others go on.
 func TestPartitionedLeader(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 3, calm) // until it is cut off the leader is to lead
+	c := testcluster.New(t, 3, calm) // keep the same leader until it is cut off
 	old := c.Leader(t)
 	mustPut(t, c.Node(old), "p", "before")
 
@@ -293,8 +293,8 @@ func TestUnknownOutcome(t *testing.T) {
 // the old run has returned before the new one begins.
 func TestLeaderRunsDoNotOverlap(t *testing.T) {
 	t.Parallel()
-	// Nobody is elected for the silence of a leader that is only busy, and has not noticed yet
-	// that its lease is over.
+	// Avoid an election while the leader is merely busy and has not yet noticed that its lease
+	// expired.
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, time.Second
 	}))
@@ -349,7 +349,7 @@ func TestLeaderRunsDoNotOverlap(t *testing.T) {
 	wg.Wait()
 }
 
-// A node that has not heard of the present leader does not say that the former one leads.
+// A node that has not heard of the current leader does not report the previous one as leader.
 func TestTransferIsConfirmedByTheLeader(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)
@@ -546,8 +546,8 @@ func TestClosedNodeAnswersUnavailable(t *testing.T) {
 	}
 }
 
-// After a fault nothing is answered from state that cannot be trusted, the
-// program is told, and the others go on.
+// After a fault, the node serves nothing from its untrusted state and notifies the program. The
+// other nodes continue.
 func TestFaultStopsTheNode(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)

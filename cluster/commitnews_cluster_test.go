@@ -11,8 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// neverRepeats is a leader that does not repeat by itself, in the time of a test,
-// how far the log is committed.
+// neverRepeats configures a leader that does not resend its commit index on its own during a test.
 func neverRepeats(_ int, c *cluster.Config) { c.CommitTimeout = 10 * time.Minute }
 
 // waitEverywhere waits until all nodes have applied index; nothing else happens in
@@ -49,7 +48,7 @@ func TestFollowersLearnOfACommitAtOnce(t *testing.T) {
 	}
 }
 
-// While entries flow they carry the news: hardly a message is added.
+// Under load, entries carry the commit index, so almost no extra messages are sent.
 func TestCommitNewsAddsNothingUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.WithConfig(neverRepeats))

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Followers are told when they have what is committed, do not know it, and are sent
-// nothing else.
+// A follower is notified if it has the committed entries, does not know that they are committed,
+// and is sent nothing else.
 func TestProgress(t *testing.T) {
 	t.Parallel()
 	p := newProgress()

@@ -9,7 +9,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// staleNames is a network whose DNS leads to where nobody is.
+// staleNames is a network whose DNS returns an address where nothing listens.
 type staleNames struct{ Network }
 
 func (s staleNames) Dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -33,8 +33,8 @@ func (n nowhere) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return n.Network.Dial(ctx, addr)
 }
 
-// TestDialWhereGossipIs: a server is reached by its name before DNS knows that, and by DNS
-// where gossip is wrong.
+// TestDialWhereGossipIs: a server is reachable by name before DNS knows the name, and through DNS
+// if gossip is wrong.
 func TestDialWhereGossipIs(t *testing.T) {
 	t.Parallel()
 	to := newEndpoint(t, clusterA, nil)
@@ -87,7 +87,7 @@ func (s silentSeed) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return s.Network.Dial(ctx, addr)
 }
 
-// TestSilentSeed: a seed that does not answer keeps nobody from the others.
+// TestSilentSeed: a seed that does not answer does not keep a node from reaching the other seeds.
 func TestSilentSeed(t *testing.T) {
 	t.Parallel()
 	silent := silentSeed{newTCPNetwork(), "127.0.0.1:9", make(chan struct{})}

@@ -23,11 +23,10 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// testdata/datadirs holds data directories as releases left them, NAME.tar.gz, and
-// beside each what it must show, NAME.json, and backups, NAME.backup.
-// They are never changed; `make datadir NAME=…` makes others from what this program
-// writes. One with units that run has NAME.yml too, which was applied;
-// testproc.TestUnitsStayAcrossReleases gives it its clusters back.
+// testdata/datadirs holds data directories that releases wrote (NAME.tar.gz), the expected contents
+// of each (NAME.json), and backups (NAME.backup). These files never change; `make datadir NAME=…`
+// creates new ones with this program. A directory with running units also has the NAME.yml that was
+// applied; testproc.TestUnitsStayAcrossReleases gives it its clusters back.
 const (
 	dataDirs      = "testdata/datadirs"
 	makeDataDirOf = "OPRC_MAKE_DATADIR"
@@ -46,8 +45,8 @@ type pair struct {
 	Value []byte `json:"value"`
 }
 
-// TestDataDirs: every directory is found whole by the check, starts, shows exactly
-// what was recorded, and takes a write.
+// TestDataDirs: every directory passes the check, starts, shows exactly what was recorded, and
+// accepts a write.
 func TestDataDirs(t *testing.T) {
 	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(dataDirs, "*.tar.gz"))
@@ -138,8 +137,8 @@ func startsAsRecorded(t *testing.T, archive, record string) {
 	}
 }
 
-// TestMakeDataDir makes a data directory when it is told to, and else sees that
-// what it would make can be read.
+// TestMakeDataDir creates a data directory on request. Otherwise it checks that the directory it
+// would create is readable.
 func TestMakeDataDir(t *testing.T) {
 	t.Parallel()
 	names, target := []string{"new"}, t.TempDir()

@@ -120,7 +120,7 @@ func TestDiskFull(t *testing.T) {
 		}
 		return nil
 	})
-	d.set(0, 512<<20+1<<19) // the reserve that came back is no relief
+	d.set(0, 512<<20+1<<19) // the restored reserve does not count as relief
 	holdsFor(t, 50*time.Millisecond, func() error {
 		if err := put(t, node, "w"); model.CodeOf(err) != model.CodeDiskFull {
 			return fmt.Errorf("write: %w", err)
@@ -233,7 +233,7 @@ func TestStalledLeaderStepsDown(t *testing.T) {
 
 func testStalledLeader(t *testing.T, file string) {
 	disks := []*faultyDisk{{}, {}, {}}
-	c := testcluster.New(t, 3, calm, testcluster.WithLogStore(storeOf(file)), // or another leads before the disk is asked
+	c := testcluster.New(t, 3, calm, testcluster.WithLogStore(storeOf(file)), // otherwise another node leads before the disk is used
 		testcluster.WithDeps(func(i int, d *cluster.Deps) { d.DiskFault = disks[i].fault }),
 		testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.Disk.StallTimeout = 300 * time.Millisecond }))
 	mustPut(t, c.Node(0), "p", "1")
@@ -295,8 +295,8 @@ func testStalledLeader(t *testing.T, file string) {
 	c.WaitApplied(t, res.Index)
 }
 
-// TestWaitsEndWithAFaultyNode: where the disk has failed nothing is applied any more, and
-// whoever waits for that, as a writer does that went through a follower, is told at once.
+// TestWaitsEndWithAFaultyNode: a node whose disk failed applies nothing more. Callers that wait for
+// it to apply an entry, such as a writer that went through a follower, get an error at once.
 func TestWaitsEndWithAFaultyNode(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}

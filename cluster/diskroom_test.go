@@ -91,8 +91,8 @@ func TestFullDiskStopsOnlyWrites(t *testing.T) {
 	}
 }
 
-// TestFollowerWithoutRoomFollowsLater: the others go on, and a follower whose log has no
-// room at all takes what it missed once it has, without a restart.
+// TestFollowerWithoutRoomFollowsLater: if a follower has no room for its log, the other nodes
+// continue. Once it has room, it catches up without a restart.
 func TestFollowerWithoutRoomFollowsLater(t *testing.T) {
 	t.Parallel()
 	disk := &faultyDisk{}

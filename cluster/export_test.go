@@ -38,10 +38,10 @@ func (n *Node) ReadRounds() (rounds, waiters uint64) {
 	return n.metrics.readRounds.Get(), n.metrics.readWaiters.Get()
 }
 
-// Vouched counts the questions for a read index that needed no round.
+// Vouched counts the read index requests that needed no round.
 func (n *Node) Vouched() uint64 { return n.metrics.readVouched.Get() }
 
-// VouchedIndex is what a follower is answered that says to be in term.
+// VouchedIndex returns the answer to a follower that claims to be in term.
 func (n *Node) VouchedIndex(peer string, term uint64) (uint64, bool) {
 	return n.reads.vouched(peer, term)
 }
@@ -64,8 +64,8 @@ func (n *Node) CallStatus(ctx context.Context, id string) error {
 // FastReadIndex is the read index of the only voter.
 func (n *Node) FastReadIndex() (uint64, bool) { return n.reads.fast() }
 
-// ForwardTo sends a command to a server as if that were the leader, and returns
-// whom the refusal names instead.
+// ForwardTo sends a command to a server as if it were the leader, and returns the leader that its
+// refusal names.
 func (n *Node) ForwardTo(ctx context.Context, id string, c storage.Command) (hint string, err error) {
 	data, err := n.encode(storage.Request{Command: c})
 	if err != nil {

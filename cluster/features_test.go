@@ -13,10 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A command that one server could not decode is refused, wherever it is proposed,
-// and names that server: whether it votes or not, and also while it is down and
-// after the leader that knew it was restarted. Once it has a newer release, or is
-// removed, the command is taken.
+// If one server could not decode a command, every node refuses it and names that server. This holds
+// for voters and non-voters, while the server is down, and after the leader that knew it restarted.
+// Once the server is upgraded or removed, the command is accepted.
 func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 	t.Parallel()
 	const old = 2
@@ -64,7 +63,7 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 	})
 }
 
-// So does a server without a vote, and one that is removed does not count.
+// A non-voter must support the command too. A removed server does not count.
 func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(i int, c *cluster.Config) {
@@ -94,8 +93,8 @@ func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 	}
 }
 
-// While releases are mixed, deployments are stored as the earlier ones do it, at every node; then
-// they stay with their packages.
+// While releases are mixed, every node stores deployments as the earlier releases do. After that,
+// deployments stay with their packages.
 func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
 	t.Parallel()
 	const old = 2

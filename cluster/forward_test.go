@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Who waits for the answer of a leader that fell silent goes on when there is
-// another leader, and not only when the connection or the request times out.
+// A caller that waits for a silent leader continues as soon as there is a new leader, without
+// waiting for the connection or the request to time out.
 func TestForwardLeavesSilentLeader(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
@@ -64,8 +64,7 @@ func TestForwardLeavesSilentLeader(t *testing.T) {
 	}
 }
 
-// A leader that refuses a command for good does not undo that an earlier one may
-// have proposed it.
+// Even if a leader refuses a command permanently, an earlier leader may already have proposed it.
 func TestRefusalAfterProposalIsUnknown(t *testing.T) {
 	t.Parallel()
 	n := New(DefaultConfig(), Deps{})

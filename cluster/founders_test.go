@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// Of more fresh nodes than expected the lowest ids found the cluster, as every
-// one of them sees it; of fewer, and of nodes of another mind, none do.
+// If there are more fresh nodes than expected, all agree that the lowest ids bootstrap the cluster.
+// If there are fewer, or the nodes disagree, no node does.
 func TestFounders(t *testing.T) {
 	t.Parallel()
 	fresh := memberMeta{Expect: 3}

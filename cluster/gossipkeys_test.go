@@ -21,14 +21,14 @@ import (
 	"github.com/oprc/oprc-pm/internal/pki"
 )
 
-// How messages of gossip begin: encrypted streams with a mark, encrypted packets with their
-// version, others with what they are, which is compressed or has a checksum before it.
+// The first byte of a gossip message: a marker for an encrypted stream, a version for an encrypted
+// packet, and otherwise the message type (compressed, or preceded by a checksum).
 const (
 	compressedStream, encryptedStream = 9, 10
 	encryptedPacket, checkedPacket    = 1, 12
 )
 
-// gossipWire carries all that others send to a node, which tells them its address.
+// gossipWire relays all traffic to a node. The node advertises the relay's address.
 type gossipWire struct {
 	mu      sync.Mutex // guards the fields below
 	streams []byte     // the first byte of each direction of each stream
@@ -38,7 +38,7 @@ type gossipWire struct {
 	wg      sync.WaitGroup
 }
 
-// carry takes what comes to addr to the node at to.
+// carry forwards traffic from addr to the node at to.
 func (w *gossipWire) carry(t *testing.T, addr, to string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", addr)
@@ -189,7 +189,8 @@ func knows(a, b *gossip) error {
 	return nil
 }
 
-// Gossip of neighbouring steps understands itself, and from send on nothing leaves in plain.
+// Nodes at adjacent steps can gossip with each other, and from the step send onward nothing is sent
+// in plain text.
 func TestGossipSteps(t *testing.T) {
 	t.Parallel()
 	f := newPKI(t, "shop")
@@ -200,7 +201,7 @@ func TestGossipSteps(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s and %s", pair[0], pair[1]), func(t *testing.T) {
 			t.Parallel()
-			// Each is found at an address of the test's, from which all is carried on to it.
+			// Each node advertises an address of the test, which forwards all traffic to it.
 			w := &gossipWire{}
 			host := func(node int) string { return fmt.Sprintf("127.0.%d.%d", 100+i, 1+node) }
 			a := newGossip(t, secured(f, "shop", pair[0]), host(0))
@@ -234,7 +235,7 @@ func TestGossipSteps(t *testing.T) {
 	}
 }
 
-// Keys are changed by their file: added, moved to the top, removed. What is broken changes
+// Editing the key file adds a key, moves it to the top, or removes it. An invalid file changes
 // nothing.
 func TestGossipKeysAreReadAgain(t *testing.T) {
 	t.Parallel()

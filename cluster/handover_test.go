@@ -69,7 +69,7 @@ func transferToANodeThatHangs(t *testing.T, behind bool) {
 	}
 }
 
-// Without a wish the node that hangs is left out.
+// If no target is given, the transfer skips the hung node.
 func TestTransferFindsANodeThatAnswers(t *testing.T) {
 	t.Parallel()
 	h := newHangs()

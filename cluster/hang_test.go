@@ -12,8 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// hangs are nodes that hang, as the others see it: nothing comes from them any more, and
-// no connection ends.
+// hangs makes nodes appear hung to the others: they send nothing, and no connection closes.
 type hangs struct {
 	mu sync.Mutex // guards on
 	on map[int]chan struct{}

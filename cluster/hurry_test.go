@@ -14,12 +14,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/testcluster"
 )
 
-// patient is a leader that stays one on a busy machine.
+// patient configures a leader that keeps its leadership on a busy machine.
 func patient(_ int, c *cluster.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second
 }
 
-// elections counts those that the nodes began because a leader was gone.
+// elections counts the elections that the nodes started because a leader was gone.
 func elections(c *testcluster.Cluster) (n uint64) {
 	for _, i := range c.Up() {
 		n += c.Node(i).Elections()
@@ -27,8 +27,8 @@ func elections(c *testcluster.Cluster) (n uint64) {
 	return n
 }
 
-// The followers of a leader whose process has ended don't wait for the library's next look at its
-// timer. That look comes first now and then, so the test has several tries.
+// When the leader's process exits, the followers don't wait for the library's next timer check.
+// That check sometimes comes first, so the test tries several times.
 func TestGoneLeaderHurriesTheElection(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)
@@ -68,8 +68,8 @@ func (n *refusingNetwork) Dial(ctx context.Context, addr string) (net.Conn, erro
 	return n.Network.Dial(ctx, addr)
 }
 
-// A leader that lives stays: when all connections break, and when one follower
-// alone is refused.
+// A live leader keeps its leadership when all connections break, and when it refuses only one
+// follower.
 func TestLivingLeaderIsNotReplaced(t *testing.T) {
 	t.Parallel()
 	networks := make([]*refusingNetwork, 3)

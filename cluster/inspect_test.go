@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A question reaches the node that it is about, whichever is asked, and so do its answer and
-// its refusal; who does not wait any more ends the answering.
+// Any node forwards a query to the node that it is about, and returns that node's answer or
+// refusal. If the caller stops waiting, the query is canceled.
 func TestInspect(t *testing.T) {
 	t.Parallel()
 	asked, ended := make(chan struct{}), make(chan struct{})
@@ -50,7 +50,7 @@ func TestInspect(t *testing.T) {
 	other := (leader + 1) % 3
 	waiting, giveUp := context.WithTimeout(t.Context(), time.Minute)
 	defer giveUp()
-	go func() { // once the question is there: what was not asked does not end
+	go func() { // only once the query has arrived; before that there is nothing to cancel
 		select {
 		case <-asked:
 			giveUp()

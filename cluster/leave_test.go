@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// calm are timers with which a busy machine does not cost the leader its lease.
+// calm sets timers so that the leader keeps its lease on a busy machine.
 var calm = testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
 })
@@ -124,8 +124,7 @@ func TestLeaveAndReturn(t *testing.T) {
 	wantServers(t, c, 3)
 }
 
-// Nodes that are taken away by stopping them leave at the same time, and belong to the
-// cluster again when they are started.
+// Nodes that are stopped to scale down also leave the cluster, and rejoin it when they are started.
 func TestScaleDownAndUp(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 5, calm)
@@ -154,8 +153,8 @@ func TestScaleDownAndUp(t *testing.T) {
 	wantServers(t, c, 5)
 }
 
-// A node that gave up its vote and died before it was removed goes also when the leader that
-// knew it is not the leader any more.
+// A node that gave up its vote and died before its removal is still removed after the leader
+// changes.
 func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 4, calm)
@@ -175,8 +174,8 @@ func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
 	c.WaitVoters(t, 4)
 }
 
-// A node that is gone can be removed by name from any node, also by one that never met it,
-// and again when that has happened.
+// Any node can remove a vanished node by name, even if it never met that node. The removal can be
+// repeated.
 func TestRemoveGoneNode(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -193,7 +192,7 @@ func TestRemoveGoneNode(t *testing.T) {
 	wantServers(t, c, 3)
 }
 
-// A vote that is needed is not given up: of three voters one is dead.
+// A node does not give up a vote that is needed. Here one of three voters is dead.
 func TestLeaveOfNeededVoteIsRefused(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -302,7 +301,7 @@ func TestBusyNodeIsNotTakenForGone(t *testing.T) {
 	wantServers(t, c, 1)
 }
 
-// Join meets nodes that this one was not told of.
+// Join connects to nodes that this node was not configured with.
 func TestJoinAtRunTime(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)
@@ -319,7 +318,7 @@ func TestJoinAtRunTime(t *testing.T) {
 	c.WaitVoters(t, 4)
 }
 
-// A caller whose time is up is told so, and the node stays.
+// A caller whose deadline passes gets a timeout, and the node stays.
 func TestLeaveInTime(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)

@@ -17,8 +17,7 @@ import (
 // killEvery is the pause between two kills of the leader in the long form.
 const killEvery = 5 * time.Second
 
-// linearizing is a history that grows under clients at all nodes of a cluster that are
-// up.
+// linearizing records the history of clients that use all running nodes of a cluster.
 type linearizing struct {
 	*storagetest.Linearizability
 	cluster *testcluster.Cluster
@@ -103,8 +102,8 @@ func TestLinearizability(t *testing.T) {
 	l.Check(t, 5*time.Minute)
 }
 
-// The checker itself must find what it is for: with stale reads, at nodes cut off
-// from the leader, the same history is not linearizable.
+// The checker must detect violations: with stale reads at nodes cut off from the leader, the same
+// history is not linearizable.
 func TestLinearizabilityCheckerFindsStaleReads(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A peer is taken for silent when the last of its connections ends.
+// A peer counts as silent when its last connection closes.
 func TestListeners(t *testing.T) {
 	t.Parallel()
 	l := newListeners()

@@ -129,7 +129,7 @@ func wantEcho(t *testing.T, c net.Conn) {
 	}
 }
 
-// What was said to a server where it is not any more ends; the rest goes on.
+// Connections to a server's old address are closed; all others stay open.
 func TestConnectionsEndWhenTheServerMoves(t *testing.T) {
 	t.Parallel()
 	from, to, other := newEndpoint(t, clusterA, nil), newEndpoint(t, clusterA, nil), newEndpoint(t, clusterA, nil)
@@ -180,8 +180,8 @@ func TestConnectionsEndWhereNobodyGossipsAnyMore(t *testing.T) {
 	wantEcho(t, stays)
 }
 
-// A start that asks to be let in is answered, also when another start of its server is let
-// in while it waits.
+// A server instance that asks for admission gets an answer, even if another instance of that server
+// is admitted while it waits.
 func TestEveryStartIsAnswered(t *testing.T) {
 	t.Parallel()
 	to, first, second, third := newEndpoint(t, clusterA, nil), newEndpoint(t, clusterA, nil), newEndpoint(t, clusterA, nil), newEndpoint(t, clusterA, nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/datadir"
 )
 
-// newPromiser is a fresh node as far as promises need it.
+// newPromiser returns a fresh node with only the parts that promises need.
 func newPromiser(t *testing.T) *Node {
 	t.Helper()
 	e := newEndpoint(t, "", nil)
@@ -81,7 +81,7 @@ func TestPromiseSurvivesRestart(t *testing.T) {
 	}
 }
 
-// The promise of a founder stays on disk until node.json tells the same.
+// A founder's promise stays on disk until node.json holds the same information.
 func TestPromiseOutlivesUnsavedClusterID(t *testing.T) {
 	t.Parallel()
 	n := newPromiser(t)

@@ -11,10 +11,10 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// Who may be removed is a question to the state of all servers.
+// Which servers may be removed depends on the state of all servers.
 func TestFilterFailedServerRemovals(t *testing.T) {
 	t.Parallel()
-	// However long the cases wait for their turn, what is new then is not stable yet.
+	// Long enough that a new server is still not stable, however long the cases wait to run.
 	const stable = 24 * time.Hour
 	long := time.Now().Add(-2 * stable)
 	voter := func(healthy bool, since time.Time) *autopilot.ServerState {

@@ -183,8 +183,8 @@ func TestProposerClassifiesFailures(t *testing.T) {
 	}
 }
 
-// While an entry is under way, what comes shares the next: it goes when the first is decided,
-// when it is full, or when it has waited long enough.
+// While an entry is in flight, new proposals share the next entry. That entry is sent when the
+// first is decided, when it is full, or when it has waited long enough.
 func TestEntriesWaitForCompany(t *testing.T) {
 	t.Parallel()
 	for name, company := range map[string]time.Duration{"decided or full": time.Hour, "long enough": time.Millisecond} {
@@ -267,8 +267,8 @@ func TestProposalIsChecked(t *testing.T) {
 	}
 }
 
-// The queue is bounded in number and in bytes: who may not wait is told so at
-// once, who may waits until its context ends, and nothing was proposed.
+// The queue is limited in count and in bytes. A caller that may not wait is refused at once; other
+// callers wait until their context ends. In both cases nothing is proposed.
 func TestProposerBackpressure(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*Config){

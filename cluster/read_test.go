@@ -52,7 +52,7 @@ func TestSingleNodeReadsAlone(t *testing.T) {
 	if rounds, _ := c.Node(0).ReadRounds(); rounds != before {
 		t.Errorf("%d rounds for reads of the only voter, want none", rounds-before)
 	}
-	// So often that what the node does beside it counts for nothing.
+	// Enough runs that the node's background allocations don't count.
 	allocs := testing.AllocsPerRun(10_000, func() {
 		if _, ok := c.Node(0).FastReadIndex(); !ok {
 			t.Error("no fast read index")
@@ -91,7 +91,7 @@ func TestMinIndexWaits(t *testing.T) {
 // Expected: Refused, never relayed: one hop.
 func TestForwardingHasOneHop(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, 3, calm) // who leads is to stay
+	c := testcluster.New(t, 3, calm) // the leader must not change
 	leader := c.Leader(t)
 	rest := others(c, leader)
 	from, via := c.Node(rest[0]), c.Node(rest[1])

@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// What is done for a server that catches up, and when the disk is full, can change meanwhile.
+// The settings for servers that catch up and for a full disk can change at run time.
 func TestReconfigure(t *testing.T) {
 	t.Parallel()
 	settings := config.DefaultConfig()

@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestStartWithTheState: a node that is started again takes up its state,
-// and a server that comes later, and has nothing, is sent all of it.
+// TestStartWithTheState: a restarted node resumes with its state, and an empty server that joins
+// later receives all of it.
 func TestStartWithTheState(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {
@@ -68,14 +68,14 @@ func TestStartKeepsTheConfiguration(t *testing.T) {
 	c.WaitApplied(t, mustPut(t, c.Node(1), "p", "10").Index)
 }
 
-// TestSnapshotOfAnotherIsSentOnce: a leader whose log begins behind a snapshot that it
-// was sent knows the term at its end from the snapshot alone. It still does after it was
-// started again: otherwise it would send the snapshot for ever.
+// TestSnapshotOfAnotherIsSentOnce: if a leader's log begins after a snapshot that it received, only
+// the snapshot holds the term of its last entry. The leader must still know that term after a
+// restart, or it would resend the snapshot forever.
 func TestSnapshotOfAnotherIsSentOnce(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) {
-			// Of two voters either is needed: one that is late must not cost the other its lease.
+			// Both of the two voters are needed, so a slow one must not cost the other its lease.
 			c := testcluster.New(t, 1, calm, testcluster.WithConfig(func(i int, cfg *cluster.Config) {
 				cfg.LogStore, cfg.TrailingLogs = store, 1
 				if i == 0 {

@@ -34,9 +34,9 @@ func laterBackup(t *testing.T, n *cluster.Node) []byte {
 	return file.Bytes()
 }
 
-// raiseAlone begins a restore that raises the index, and crashes the leader when it holds
-// the raised index and nobody else does: the others are still being sent the state. It
-// returns what the restore ended with.
+// raiseAlone starts a restore that raises the index. It crashes the leader when only the leader has
+// the raised index and the other nodes are still receiving the state. It returns the result of the
+// restore.
 func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byte) (leader int, err error) {
 	t.Helper()
 	leader = c.Leader(t)
@@ -78,7 +78,7 @@ func TestRaiseSurvivesTheLeader(t *testing.T) {
 	file := laterBackup(t, node)
 	mustPut(t, node, "p", "kept")
 	var last storage.Result
-	for i := range 64 { // what takes long to travel
+	for i := range 64 { // data that is slow to transfer
 		if err := putState(t.Context(), node, fmt.Sprint("s", i), incompressible(i, 32<<10)); err != nil {
 			t.Fatal(err)
 		}

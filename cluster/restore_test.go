@@ -178,7 +178,7 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 	t.Run("save", func(t *testing.T) {
 		source := testcluster.New(t, 1)
 		for i := range 40 {
-			// What does not compress makes several parts.
+			// Incompressible data results in several parts.
 			if err := putState(t.Context(), source.Node(0), fmt.Sprint("s", i), incompressible(i, 60<<10)); err != nil {
 				t.Fatal(err)
 			}
@@ -199,8 +199,8 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 	}})
 	crashed.Wait()
 	if err != nil && model.CodeOf(err) == model.CodeUnavailable {
-		// The index cannot be raised while a voter is away: that is said, and nothing is
-		// changed.
+		// The index cannot be raised while a voter is down. The error reports that, and nothing
+		// changes.
 		c.Restart(leader)
 		c.WaitReady()
 		_, result, err = backup.Restore(t.Context(), node, bytes.NewReader(file), backup.RestoreOptions{})

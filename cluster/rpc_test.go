@@ -160,7 +160,7 @@ func TestRPCSilentPeer(t *testing.T) {
 // answer to the next call takes a while.
 func TestRPCSlowAnswerAfterIdling(t *testing.T) {
 	t.Parallel()
-	const timeout = 2 * time.Second // four tenths of it are for a busy machine
+	const timeout = 2 * time.Second // 40% of it is slack for a busy machine
 	slow := &rpcServer{limit: 1 << 16, timeout: timeout, metrics: newNodeMetrics(metrics.NewSet()),
 		logger: slog.New(slog.DiscardHandler), ctx: context.Background()}
 	slow.handlers = map[frameType]handler{

@@ -99,7 +99,8 @@ func (c *wireConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Each step understands its neighbours, and what is to be encrypted is, or nothing is said.
+// Each step works with the adjacent steps. Traffic that must be encrypted is either encrypted or
+// not sent.
 func TestSecuritySteps(t *testing.T) {
 	t.Parallel()
 	f := newPKI(t, "shop")
@@ -127,7 +128,7 @@ func TestSecuritySteps(t *testing.T) {
 					t.Errorf("%q does not name the setting", err)
 				}
 				for _, text := range []string{a.id.serverID, b.id.serverID, clusterA, preambleMagic, "hello"} {
-					// What does not know encryption answers in plain text, and says only who it is.
+					// A node without encryption answers in plain text, and sends only its identity.
 					if plain := w.sends(text); sends && (plain || understood && w.hears(text)) {
 						t.Errorf("%q went over the wire", text)
 					} else if !plain && !sends && understood {
@@ -139,7 +140,7 @@ func TestSecuritySteps(t *testing.T) {
 	}
 }
 
-// A node that is refused is told why, as far as that says nothing of this cluster.
+// A refused node learns the reason, unless that would reveal something about this cluster.
 func TestPlainIsRefusedWithoutAWord(t *testing.T) {
 	t.Parallel()
 	f := newPKI(t, "shop")
@@ -206,9 +207,9 @@ func (l *lockedLog) want(t *testing.T, parts ...string) {
 	}
 }
 
-// TestCVE202137219AndCVE202137218CertificatesOfOthers: what an authority vouches for beside nodes of this
-// cluster does not open the port, nor does what another one vouches for. Both sides see to it,
-// and say so.
+// TestCVE202137219AndCVE202137218CertificatesOfOthers: the port refuses certificates that the
+// authority issued to anything but this cluster's nodes, and certificates of other authorities.
+// Both sides check this and report it.
 func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 	t.Parallel()
 	ours, strangers := newPKI(t, "shop"), newPKI(t, "shop")
@@ -219,7 +220,7 @@ func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 	for name, tt := range map[string]struct {
 		subject pki.Subject
 		foreign bool
-		// What is said of it as a caller, and as the one that is called.
+		// What is reported about it as a client, and as a server.
 		caller, called string
 	}{
 		"another authority": {foreign: true, caller: "unknown authority", called: "unknown authority"},
@@ -247,7 +248,7 @@ func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 			node := newEndpoint(t, clusterA, func(m *mux) {
 				m.logger, m.security = log.logger(), mustSecure(t, secured(ours, "shop", config.SecurityRequire))
 			})
-			// As a caller: it believes whom it calls, and is refused.
+			// As a client: it trusts the server, and is refused.
 			c, err := tls.Dial("tcp", node.addr, &tls.Config{Certificates: []tls.Certificate{cert}, InsecureSkipVerify: true, MinVersion: tls.VersionTLS13})
 			if err == nil {
 				_ = c.SetDeadline(time.Now().Add(time.Minute))
@@ -259,7 +260,7 @@ func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 			}
 			log.want(t, "connection refused", "127.0.0.1", tt.caller)
 
-			// As the one that is called: nothing is said to it.
+			// As a server: nothing is sent to it.
 			listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13})
 			if err != nil {
 				t.Fatal(err)
@@ -287,8 +288,8 @@ func TestCVE202137219AndCVE202137218CertificatesOfOthers(t *testing.T) {
 	}
 }
 
-// TestCVE20231782CallsWithoutACertificate: a node believes what others forward to it, so
-// nobody gets as far as saying something who shows no certificate.
+// TestCVE20231782CallsWithoutACertificate: a node trusts forwarded requests, so a caller without a
+// certificate must not be able to send any.
 func TestCVE20231782CallsWithoutACertificate(t *testing.T) {
 	t.Parallel()
 	node := newEndpoint(t, clusterA, func(m *mux) {
@@ -319,7 +320,7 @@ func mustRead(t *testing.T, parts ...string) []byte {
 	return data
 }
 
-// A certificate that the others would refuse does not start, and says why.
+// A node does not start with a certificate that the other nodes would refuse, and it reports why.
 func TestOwnCertificateIsChecked(t *testing.T) {
 	t.Parallel()
 	f := newPKI(t, "shop")

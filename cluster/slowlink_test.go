@@ -11,16 +11,16 @@ import (
 	"github.com/oprc/oprc-pm/internal/testcluster"
 )
 
-// slowLink is the way to some nodes, over which so many bytes pass in a second, to all
-// of them together. Until it is made slow it is as fast as any.
+// slowLink is a link to some nodes, with a limit in bytes per second that they share. It has no
+// limit until it is made slow.
 type slowLink struct {
 	nodes []int
 
 	mu    sync.Mutex // guards the fields below
 	addrs map[string]bool
 	rate  int64     // bytes per second; 0: no limit
-	free  time.Time // when what was let in will have passed
-	// hold, if not nil, keeps everything back once so many bytes more have passed.
+	free  time.Time // when the accepted bytes will have passed
+	// hold, if not nil, blocks all traffic after a given number of further bytes.
 	hold *linkHold
 }
 
@@ -30,8 +30,8 @@ type linkHold struct {
 	held, release chan struct{}
 }
 
-// holdAfter lets size bytes more pass, and then none before the hold is released, but
-// for what is as small as the heartbeats beside a snapshot.
+// holdAfter lets size more bytes pass and then blocks until the hold is released. Writes as small
+// as the heartbeats sent during a snapshot still pass.
 func (l *slowLink) holdAfter(size int) *linkHold {
 	h := &linkHold{after: size, held: make(chan struct{}), release: make(chan struct{})}
 	l.mu.Lock()

@@ -62,7 +62,7 @@ func newLagging(t *testing.T, scale installScale, change func(*cluster.Config), 
 		// A busy machine must not cost the leader its lease.
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
 		if scale == fullInstall {
-			// Three nodes with a state of 1 GiB share this machine: who leads is to stay.
+			// Three nodes with a state of 1 GiB share this machine; the leader must not change.
 			cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = 4*time.Second, 4*time.Second, 3*time.Second
 		}
 		change(cfg)
@@ -101,7 +101,7 @@ func (l *lagging) comeBack(t *testing.T, writers, size int) {
 	l.leader = l.Leader(t)
 }
 
-// wait is testcluster.Wait with the patience of the scale.
+// wait is testcluster.Wait with the timeout of the scale.
 func (l *lagging) wait(t *testing.T, what string, check func() error) {
 	t.Helper()
 	ctx := ctxFor(t, l.patience)
@@ -147,7 +147,7 @@ func (l *lagging) stop() {
 	l.load.Wait()
 }
 
-// behind is how many entries the node is behind that was away.
+// behind returns by how many entries the returning node lags.
 func (l *lagging) behind() uint64 {
 	newest := uint64(0)
 	for _, i := range l.Up() {
@@ -177,8 +177,7 @@ func (l *lagging) joined(t *testing.T) {
 	t.Logf("caught up with %d snapshots in %s, beside %d writes", l.sent(), time.Since(began), l.written.Load()-written)
 }
 
-// hold keeps the snapshot back that a node is being sent, half of it passed, as long as
-// it takes do to end.
+// hold pauses a snapshot transfer at the halfway point until do returns.
 func (l *lagging) hold(t *testing.T, do func()) {
 	t.Helper()
 	half := l.link.holdAfter(l.documents * l.size / 2)
@@ -218,12 +217,12 @@ func (l *lagging) compactions(more int) func() bool {
 	}
 }
 
-// A node whose snapshot travels for longer than the log reaches back, because the others
-// go on writing, joins with that snapshot. Without the guard it needs another one, and
-// so on as long as they write.
+// The other nodes keep writing, so a snapshot transfer takes longer than the log reaches back. The
+// node still joins with that snapshot. Without the guard it would need one snapshot after another
+// as long as the writes continue.
 //
-// The log store is bbolt: raft-wal goes on serving what was deleted of the segment (64
-// MiB) that it writes to.
+// The log store is bbolt, because raft-wal keeps serving deleted entries from the segment (64 MiB)
+// that it writes to.
 func TestSnapshotInstallLoop(t *testing.T) {
 	t.Parallel()
 	t.Run("without", func(t *testing.T) {

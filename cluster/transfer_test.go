@@ -32,8 +32,7 @@ func openSingle(t *testing.T) *Node {
 	}
 }
 
-// A transfer that comes too late is refused: the library takes it and never
-// answers.
+// A transfer that comes too late is refused, because the library would accept it and never answer.
 func TestTransferAfterCloseReturns(t *testing.T) {
 	t.Parallel()
 	n := openSingle(t)

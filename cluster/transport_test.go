@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// A node that starts again listens to no candidate while a leader that it heard
-// before may hold a lease.
+// A restarted node ignores candidates while its previous leader may still hold a lease.
 func TestRestartedVoterWaitsOutLeases(t *testing.T) {
 	t.Parallel()
 	n := openSingle(t)

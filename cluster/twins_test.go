@@ -65,7 +65,7 @@ func twinOf(t *testing.T, c *testcluster.Cluster, i int) int {
 	return k
 }
 
-// wantRefused checks that a node did not start, as another one is who it is at addr.
+// wantRefused checks that a node did not start because a node with the same identity runs at addr.
 func wantRefused(t *testing.T, err error, addr string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "copy") || strings.Count(err.Error(), "127.0.0.1:") < 2 {
@@ -298,8 +298,8 @@ func snapshotOf(t *testing.T, dir string) string {
 	return to
 }
 
-// A leader acknowledges to nobody, and still is one of the majority that has an entry. So it may
-// vote no more than a follower when it gets back a volume from before.
+// A leader sends no acknowledgments, but is still part of the majority that has an entry. So, like
+// a follower, it must not vote after its volume is rolled back.
 func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, calm)
@@ -319,7 +319,7 @@ func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 	c.Crash(leader)
 	putBack(t, dir, yesterday)
 
-	c.Config(leader).DefaultTimeout = time.Second // for so long it waits for others that lead
+	c.Config(leader).DefaultTimeout = time.Second // how long it waits for another leader
 	if err := c.TryStart(leader); err == nil || !strings.Contains(err.Error(), "older than") {
 		t.Fatalf("start: %v, want it refused: with its vote the third could lead, which lacks what was acknowledged", err)
 	}

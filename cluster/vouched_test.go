@@ -9,8 +9,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// Of three voters the leader and the follower that asks are a majority, so the leader asks nobody.
-// Of five they are not; and a leader of an earlier release is asked as it understands.
+// With three voters, the leader and the requesting follower are a majority, so the leader asks no
+// other node. With five they are not. A leader of an earlier release gets the request in a form
+// that it understands.
 func TestFollowersVouchForTheLeader(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -53,7 +54,7 @@ func TestFollowersVouchForTheLeader(t *testing.T) {
 	}
 }
 
-// A follower of another term, and one that does not vote, say nothing for the leader.
+// A follower in another term, or a non-voter, does not vouch for the leader.
 func TestOnlyVotersOfTheTermVouch(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3)

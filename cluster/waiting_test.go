@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/liblog"
 )
 
-// heardPipe is a connection from a peer, of whose message the first byte has come.
+// heardPipe returns a connection from a peer on which the first byte of a message has arrived.
 func heardPipe(t *testing.T, l *listeners, stuck time.Duration) (from, at net.Conn) {
 	t.Helper()
 	from, to := net.Pipe()
@@ -52,7 +52,8 @@ func TestSilencePartwayEndsAConnection(t *testing.T) {
 	}
 }
 
-// A peer that is heard beside its message is only slow, until that is stuck.
+// A peer that is still heard from on other connections counts as merely slow, until its message
+// stalls.
 func TestSlowMessageIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	l := newListeners()

@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// errnoOf is what disks answer to an operation: no room for more, or an error where
-// nobody expects one.
+// errnoOf returns the disk error to simulate for an operation: no space, or an error in an
+// unexpected place.
 func errnoOf(op string) error {
 	if op == "create" || op == "write" {
 		return syscall.ENOSPC
@@ -27,8 +27,8 @@ func errnoOf(op string) error {
 	return syscall.EIO
 }
 
-// wantDiskError checks an error that people read: what the disk said, of which file,
-// and what to do. It is no damage, and must not be told to be any.
+// wantDiskError checks that an error for users names the disk's error, the file, and what to do. It
+// must not report damage, because there is none.
 func wantDiskError(t *testing.T, err, errno error, path string) {
 	t.Helper()
 	remedy := "mend or replace the disk"
@@ -194,8 +194,8 @@ func compaction(t *testing.T, c *testcluster.Cluster, arm func()) {
 	}
 }
 
-// installation makes the first node take the state from a snapshot: it was cut off
-// while the others went on without the entries that it lacks.
+// installation makes the first node install a snapshot: while it is cut off, the other nodes drop
+// the entries that it lacks.
 func installation(t *testing.T, c *testcluster.Cluster, arm func()) {
 	t.Helper()
 	c.Partition(0)
@@ -236,7 +236,7 @@ func TestWriteFaultsAtTheStart(t *testing.T) {
 	whole := testcluster.StoppedNode(t, c)
 	for _, site := range []struct {
 		op, path string
-		// without is what is not there before.
+		// without is what is missing beforehand.
 		without string
 	}{
 		{op: "create", path: "/node", without: "/"},
@@ -285,7 +285,7 @@ func TestWriteFaultsAtTheStart(t *testing.T) {
 	}
 }
 
-// wantNoRest looks for files that somebody began and nobody finished.
+// wantNoRest checks that no half-written files are left.
 func wantNoRest(t *testing.T, dir string) {
 	t.Helper()
 	for _, pattern := range []string{"*.tmp", "*/*.new", "*/*.restore", "*/*.compact"} {
@@ -362,7 +362,7 @@ func TestWriteFaultsWhileFounding(t *testing.T) {
 		op, path string
 		// from is the first time that it fails.
 		from int64
-		// stops: the node ends itself, and founds when it is started again.
+		// stops: the node stops itself, and bootstraps the cluster after a restart.
 		stops bool
 	}{
 		{op: "create", path: "promise.json.tmp"},
@@ -414,8 +414,8 @@ func since(n int64, match func(string, string) bool) func(string, string) bool {
 	return func(op, path string) bool { return match(op, path) && seen.Add(1) >= n }
 }
 
-// TestWriteFaultsOfAPromise: a founder that cannot keep its promise gives none, and a
-// node that cannot keep its cluster's id joins none, until they can.
+// TestWriteFaultsOfAPromise: a founder gives no promise until it can store it, and a node joins no
+// cluster until it can store the cluster's id.
 func TestWriteFaultsOfAPromise(t *testing.T) {
 	t.Parallel()
 	for _, site := range []struct {
