@@ -57,8 +57,8 @@ func unchanged(t *testing.T, dir string, before map[string]string) {
 	}
 }
 
-// A whole directory has no problem, the report says what is in it, and checking
-// changes nothing. A directory in use is not checked.
+// For an intact directory, the check finds no problem, reports the contents, and changes nothing. A
+// directory in use is not checked.
 func TestCheckWholeDirectory(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) {
@@ -86,9 +86,8 @@ func TestCheckWholeDirectory(t *testing.T) {
 	}
 }
 
-// damage is one thing that can happen to a directory: do makes it happen, file is
-// what must be named by the check and by the node that refuses to start, and by
-// what it is mended.
+// damage is one way to damage a directory. do causes it. The check, and the node that refuses to
+// start, must name file and remedy.
 type damage struct {
 	name   string
 	do     func(t *testing.T, dir string)
@@ -158,7 +157,7 @@ func edited(change func(map[string]any)) func(*testing.T, string) {
 	}
 }
 
-// inBolt changes a bbolt file with bbolt: its pages stay whole.
+// inBolt changes a bbolt file through bbolt, so its pages stay intact.
 func inBolt(file, bucket string, change func(*bbolt.Bucket) error) func(*testing.T, string) {
 	return func(t *testing.T, dir string) {
 		t.Helper()
@@ -260,8 +259,8 @@ func truncatedSnapshot(t *testing.T, dir string) {
 	}
 }
 
-// TestDamage: every damage is found offline and named with the command that mends
-// it; the node does not start with it, says the same, and leaves every byte alone.
+// TestDamage: the offline check finds every kind of damage and names the command that repairs it.
+// The node refuses to start, reports the same, and changes no byte.
 func TestDamage(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testDamage(t, store) })
@@ -296,7 +295,7 @@ func testDamage(t *testing.T, store string) {
 			if !strings.HasPrefix(damage.File, filepath.Join(dir, d.file)) || !strings.Contains(damage.Remedy, d.remedy) {
 				t.Errorf("start: %v, want it to name %s and %q", err, d.file, d.remedy)
 			}
-			// Opening a whole file may begin a page of it; what was wrong is as it was.
+			// Opening an intact file may start a new page in it; the damaged data is unchanged.
 			after := contents(t, dir)
 			for path := range before {
 				if after[path] == "" {
@@ -368,8 +367,8 @@ func testFlippedBytes(t *testing.T, store string) {
 	}
 }
 
-// flipThrough changes a byte, asks, and puts it back, at offsets all over what is
-// in use of a file.
+// flipThrough changes a byte, runs the check, and restores the byte, at offsets throughout the used
+// part of a file.
 func flipThrough(t *testing.T, path string, ask func(at int64) bool) (found, unseen int) {
 	t.Helper()
 	whole, err := os.ReadFile(path)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// heard is a logger's handler that tells of each message.
+// heard is a log handler that reports each message.
 type heard struct {
 	slog.Handler
 	messages chan string
@@ -25,8 +25,8 @@ func (h heard) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// A successor waits for the process before it, says so, and has the directory as soon as
-// that is gone.
+// A new process waits for its predecessor, logs that, and gets the directory as soon as the
+// predecessor is gone.
 func TestOpenWaitsForTheProcessBefore(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "node")
@@ -61,7 +61,7 @@ func TestOpenWaitsForTheProcessBefore(t *testing.T) {
 	if r.err != nil {
 		t.Fatal(r.err)
 	}
-	if took := time.Since(free); took > 30*time.Second { // half of its patience
+	if took := time.Since(free); took > 30*time.Second { // half of its timeout
 		t.Errorf("it took %v to see that the directory was free", took)
 	}
 	if r.dir.ServerID() != before.ServerID() {
@@ -73,8 +73,8 @@ func TestOpenWaitsForTheProcessBefore(t *testing.T) {
 	}
 }
 
-// A second node that was started by mistake is told, and one that is to stop while it
-// waits does.
+// A second node that was started by mistake gets an error. A node that is told to stop while it
+// waits stops.
 func TestOpenGivesUp(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "node")

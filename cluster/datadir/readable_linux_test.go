@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// TestFilesOfAnotherUser: a node that may not read one of its files says so, with the file. It
-// does not take it for missing, nor the directory for damaged.
+// TestFilesOfAnotherUser: a node that may not read one of its files reports that and names the
+// file. It does not treat the file as missing or the directory as damaged.
 func TestFilesOfAnotherUser(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{snapshotMeta, snapshotSum, "state.bin", "."} {
@@ -48,8 +48,8 @@ func TestFilesOfAnotherUser(t *testing.T) {
 	}
 }
 
-// asNobody runs do on a thread to which root's right to read everything does not apply, and
-// which owns all that is in dir.
+// asNobody runs do on a thread that lacks root's right to read everything and that owns all files
+// in dir.
 func asNobody(t *testing.T, dir string, do func() error) error {
 	t.Helper()
 	const nobody = 65534

@@ -95,8 +95,7 @@ func testRecoverLostQuorum(t *testing.T, store string) {
 	testcluster.HoldsFor(t, 500*time.Millisecond, three)
 }
 
-// Logs that differ are told apart, whichever is ahead; equal ones are no
-// objection.
+// Differing logs are detected, whichever is ahead. Equal logs are accepted.
 func TestRecoverComparesLogs(t *testing.T) {
 	c := testcluster.New(t, 2)
 	position := func(i int) datadir.Position {

@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// A node whose log is torn says so, is moved aside by the command that it names,
-// and comes back empty; it votes again under its name and has everything.
+// A node with a torn log reports it and names a command that moves its data aside. The node then
+// starts empty, votes again under its name, and gets all data back.
 func TestRejoinAfterDamage(t *testing.T) {
 	for _, store := range []string{datadir.LogStoreBolt, datadir.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) { testRejoinAfterDamage(t, store) })
@@ -110,7 +110,7 @@ func TestRejoinIsFinishedByTheNextStart(t *testing.T) {
 	}{
 		"at node.json":  {[]string{"node.json"}, true},
 		"at peers.json": {[]string{"node.json", "peers.json"}, true},
-		"at the log":    {[]string{"node.json", "peers.json", "raft"}, false}, // is whole
+		"at the log":    {[]string{"node.json", "peers.json", "raft"}, false}, // is intact
 		"done":          {nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -179,8 +179,8 @@ func testRebuild(t *testing.T, store string) {
 	}
 }
 
-// The state is read once after the start: what the disk changed inside a value
-// stops the node before it does harm, and says what to do.
+// The state is read once after the start. A value that the disk corrupted stops the node before it
+// does harm, and the error says what to do.
 func TestChangedStateIsFoundAfterTheStart(t *testing.T) {
 	c := testcluster.New(t, 1)
 	dir := testcluster.StoppedNode(t, c)
@@ -199,7 +199,7 @@ func TestChangedStateIsFoundAfterTheStart(t *testing.T) {
 	c.Forget(0)
 }
 
-// flipInState changes a byte of a value in the state file, whose pages stay whole.
+// flipInState changes a byte of a value in the state file and leaves its pages intact.
 func flipInState(t *testing.T, dir string) {
 	t.Helper()
 	inBolt("fsm/state.db", "data", func(b *bbolt.Bucket) error {

@@ -25,8 +25,8 @@ func openInner(t *testing.T) *raftboltdb.BoltStore {
 	return inner
 }
 
-// Entries of releases that sealed nothing are read, sealed ones too, by this release
-// and by those; what the disk changed is not. The caller's entries stay as they are.
+// This release reads unsealed entries of earlier releases, and both read sealed entries. Entries
+// that the disk corrupted are not read. The caller's entries are not modified.
 func TestSealedLog(t *testing.T) {
 	t.Parallel()
 	inner := openInner(t)
@@ -134,9 +134,9 @@ func wantStable(t *testing.T, s raft.StableStore, term uint64, vote string) {
 	}
 }
 
-// TestTermIsWrittenAgain: the library sets a term from several goroutines, so what one
-// set last says nothing of what is stored. Only its first setting of what it found is
-// left out, and the second one of a founding.
+// TestTermIsWrittenAgain: the library sets the term from several goroutines, so the last value set
+// need not be the stored one. Only two writes are skipped: the first, which sets the term that the
+// library found, and the second during a bootstrap.
 func TestTermIsWrittenAgain(t *testing.T) {
 	t.Parallel()
 	inner := openInner(t)

@@ -10,9 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestSnapshotWithOtherMembers: a disk that changes the members of the newest snapshot costs
-// that snapshot. The one before it counts, and nobody takes a server for a member that never
-// was.
+// TestSnapshotWithOtherMembers: if the disk corrupts the member list of the newest snapshot, the
+// previous snapshot is used instead. A server that never was a member is not treated as one.
 func TestSnapshotWithOtherMembers(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "node")
@@ -56,7 +55,7 @@ func TestSnapshotWithOtherMembers(t *testing.T) {
 	if _, _, err := s.Snaps.Open(list[0].ID); !errors.Is(err, errSeal) {
 		t.Errorf("open the damaged one: got %v, want %v", err, errSeal)
 	}
-	// A release that kept no sum leaves snapshots that are as good.
+	// Snapshots of a release that kept no checksum are still valid.
 	if err := errors.Join(os.WriteFile(path, text, 0o600), os.Remove(filepath.Join(filepath.Dir(path), snapshotSum))); err != nil {
 		t.Fatal(err)
 	}

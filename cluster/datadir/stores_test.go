@@ -138,9 +138,8 @@ func TestInterruptedInstallLeavesNoGap(t *testing.T) {
 	}
 }
 
-// Entries under the newest snapshot may be missing: bbolt keeps what was there when
-// a snapshot was installed, and goes on behind it. One that is missing behind the
-// snapshot is damage.
+// Entries that the newest snapshot covers may be missing: when a snapshot is installed, bbolt keeps
+// the old entries and continues after the snapshot. A missing entry after the snapshot is damage.
 func TestGapUnderTheSnapshotIsNoDamage(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "node")

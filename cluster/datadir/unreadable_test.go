@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// filledLog are stores whose log has more entries than one goroutine checks, and
-// more than the cache of the log keeps.
+// filledLog returns stores whose log has more entries than one goroutine checks, and more than the
+// log's cache holds.
 func filledLog(t *testing.T) (*Dir, *Stores) {
 	t.Helper()
 	d, err := Open(t.Context(), filepath.Join(t.TempDir(), "node"), Options{LogStore: LogStoreBolt})
@@ -34,8 +34,8 @@ func filledLog(t *testing.T) (*Dir, *Stores) {
 	return d, s
 }
 
-// cutOff makes all pages of a mapped file but the first two unreadable, as those are
-// that the disk cannot give: whoever touches them gets a fault and not an error.
+// cutOff makes all but the first two pages of a mapped file unreadable, like pages that the disk
+// cannot read: accessing them causes a fault, not an error.
 func cutOff(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Truncate(path, 2*int64(os.Getpagesize())); err != nil {

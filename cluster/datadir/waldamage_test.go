@@ -84,7 +84,7 @@ func cutInEntry(data []byte, frames []walFrame) []byte {
 	return data[:nth(frames, entryFrame, 2).at+20]
 }
 
-// flipped changes a byte of a frame, some bytes behind its beginning.
+// flipped changes the byte at a given offset in a frame.
 func flipped(kind byte, n, behind int) func(*testing.T, string) {
 	return inSegment(func(data []byte, frames []walFrame) []byte {
 		data[nth(frames, kind, n).at+behind] ^= 0x10
@@ -111,8 +111,8 @@ func segmentRemoved(t *testing.T, dir string) {
 	}
 }
 
-// walDamages are those of a log in segments. raft-wal itself opens most of them and
-// says nothing.
+// walDamages are the kinds of damage to a segmented log. raft-wal itself opens most such logs
+// without an error.
 var walDamages = []damage{
 	{name: "segment cut in an entry", do: inSegment(cutInEntry), file: "raft/wal/0", says: "end is missing", remedy: byRejoin},
 	{name: "segment of no bytes", do: inSegment(func([]byte, []walFrame) []byte { return nil }), file: "raft/wal", says: "its end was lost", remedy: byRejoin},

@@ -25,11 +25,11 @@ const (
 	killedEntry  = 900
 )
 
-// killed is what a process left that was killed then.
+// killed is what a process would have left if it had been killed at that point.
 type killed struct {
 	at, dir string
-	// last is the last entry that was acknowledged and not to be deleted; terms are those
-	// of all up to there.
+	// last is the last acknowledged entry that is not due for deletion; terms are the terms of all
+	// entries up to it.
 	last  uint64
 	terms map[uint64]uint64
 }
@@ -48,8 +48,8 @@ type killing struct {
 	before string
 }
 
-// fault is asked before each operation. raft-wal does one at a time, but for what goes on
-// in the background, which touches other files.
+// fault is called before each operation. raft-wal runs one operation at a time, except for
+// background work, which touches other files.
 func (k *killing) fault(op, path string) error {
 	name := filepath.Base(path)
 	if strings.HasPrefix(name, spareName) || op == "remove" {
@@ -98,8 +98,8 @@ func ignoreGone(err error) error {
 	return err
 }
 
-// tear adds what a write leaves that was cut short: its beginning, all but its end, or, as
-// after a loss of power, its end alone.
+// tear adds what an interrupted write may leave: its beginning, all but its end, or (after a power
+// loss) only its end.
 func (k *killing) tear(before, after, name string) {
 	path := filepath.Join(walDir, name)
 	old, oerr := os.ReadFile(filepath.Join(before, path))

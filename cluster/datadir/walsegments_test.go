@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// crashedWAL is the directory of a node that ended without closing anything, with
-// entries to the last, each synced by itself.
+// crashedWAL returns the directory of a node that exited without closing anything. It has entries
+// up to last, each synced separately.
 func crashedWAL(t *testing.T, last uint64) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "node")
@@ -73,8 +73,8 @@ func onSegment(t *testing.T, dir string, change func(data []byte, used int) []by
 	}
 }
 
-// A write that a crash cut short is no damage: nobody was told that it was there. The
-// node starts, without it, and goes on.
+// A write that a crash interrupted is not damage, because it was never acknowledged. The node
+// starts without it and continues.
 func TestTornAppendIsNoDamage(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func([]byte, int) []byte{
@@ -100,8 +100,8 @@ func TestTornAppendIsNoDamage(t *testing.T) {
 	}
 }
 
-// After a crash, too, damage before the end is found, and a log that ends before the
-// first entries that were synced.
+// Even after a crash, the check finds damage before the end of the log, and a log that ends before
+// the first synced entries.
 func TestDamageAfterACrash(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
@@ -130,7 +130,7 @@ func TestDamageAfterACrash(t *testing.T) {
 	}
 }
 
-// The mark follows what is deleted from the end, and never stands behind it.
+// The mark follows deletions from the end of the log, and never points past the end.
 func TestHeldMarkFollowsDeletions(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "node")
@@ -178,7 +178,7 @@ func TestHeldMarkFollowsDeletions(t *testing.T) {
 	}
 }
 
-// A segment that was filled is missing, cut, or its header is another's.
+// A filled segment is missing, is truncated, or has the header of another segment.
 func TestFilledSegments(t *testing.T) {
 	t.Parallel()
 	for name, do := range map[string]func(path string) error{
@@ -272,7 +272,7 @@ func TestShortSegmentIsRead(t *testing.T) {
 	}
 }
 
-// forgetWhole makes a directory one of a release that did not know the length of its
+// forgetWhole makes a directory look like that of a release that did not record the length of its
 // segments.
 func forgetWhole(t *testing.T, dir string) {
 	t.Helper()
@@ -286,8 +286,7 @@ func forgetWhole(t *testing.T, dir string) {
 	}
 }
 
-// A segment that was made and found no room, and of which the list knows nothing, is in
-// nobody's way.
+// A segment that was created on a full disk and is not in the list does no harm.
 func TestSegmentWithoutEntriesIsNoDamage(t *testing.T) {
 	t.Parallel()
 	dir := crashedWAL(t, 20)
@@ -303,8 +302,7 @@ func TestSegmentWithoutEntriesIsNoDamage(t *testing.T) {
 	}
 }
 
-// A full disk is no damage, whoever meets it: moving files aside would throw the only copy
-// away.
+// A full disk never counts as damage: moving files aside would discard the only copy.
 func TestFullDiskIsNoDamage(t *testing.T) {
 	t.Parallel()
 	d := &Dir{Path: t.TempDir()}
