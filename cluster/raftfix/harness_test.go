@@ -14,7 +14,7 @@ type store interface {
 	raft.StableStore
 }
 
-// follower is a real Raft to which the test is every other server.
+// follower is a real Raft instance. The test plays all other servers.
 type follower struct {
 	*testing.T
 	raft  *raft.Raft

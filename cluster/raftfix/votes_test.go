@@ -33,7 +33,7 @@ func TestVoteIsForAServerNotForAnAddress(t *testing.T) {
 	})
 }
 
-// crashingStore forgets, as after a crash, what is written after so many more writes.
+// crashingStore simulates a crash: it drops all writes after a given number.
 type crashingStore struct {
 	*raft.InmemStore
 	left atomic.Int64
@@ -90,7 +90,8 @@ func TestOwnVoteIsForTheServer(t *testing.T) {
 	})
 }
 
-// A follower hears a candidate that is its leader, and not another one at the leader's address.
+// A follower listens to a candidate that is its leader, but not to another server at the leader's
+// address.
 func TestCandidateIsTheLeaderById(t *testing.T) {
 	t.Parallel()
 	onlyTheLibrary(t, func(fixed bool) bool {
