@@ -55,7 +55,7 @@ func TestEachAlertHasItsHeading(t *testing.T) {
 	}
 }
 
-// TestFilesAreMade: what is made of the tables is what lies there.
+// TestFilesAreMade: the checked-in files match what the tables generate.
 func TestFilesAreMade(t *testing.T) {
 	t.Parallel()
 	files, err := made()

@@ -53,8 +53,8 @@ oprc_http_panics_total{instance="b"} 0x180
 oprc_inventory_unreadable_documents_total{instance="b"} 0x180
 `), `{instance=`, `{job="pm",instance=`), "\n")
 
-// faults are series in place of healthy ones, and the alerts that come of them. Their first is
-// the one that the fault is named after; with none, all has to stay silent.
+// faults lists series that replace healthy ones, and the alerts that they cause. A fault is named
+// after its first alert. If it lists none, no alert may fire.
 var faults = []struct {
 	name   string
 	series []string
@@ -182,8 +182,8 @@ func (r *recorded) describe(t *testing.T, line string, start time.Time) {
 	}
 }
 
-// firstAlert is when a rule begins to fire whose expression gave matrix: when it has held for so
-// long at every step.
+// firstAlert returns when a rule starts to fire, given the matrix of its expression: once the
+// expression has held at every step for hold.
 func firstAlert(matrix promql.Matrix, hold, step time.Duration) (time.Time, *promql.Sample) {
 	var first time.Time
 	var firing *promql.Sample

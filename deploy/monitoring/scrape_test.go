@@ -143,13 +143,13 @@ func panelsHaveData(t *testing.T, data *recorded, begin time.Time) error {
 	return errors.Join(missing...)
 }
 
-// noAlertIsNear: no alert's condition holds, whatever time it would have to hold for.
+// noAlertIsNear checks that no alert's condition holds, even briefly.
 func noAlertIsNear(t *testing.T, data *recorded) {
 	t.Helper()
 	now := time.Now()
 	for _, rule := range alerts(t) {
 		if rule.Alert == "OprcSlowWrites" {
-			continue // It would tell how busy this machine is. TestFaults has it.
+			continue // This alert would only show how busy this machine is. TestFaults covers it.
 		}
 		if got, err := data.ask(t.Context(), rule.Expr, now, now, time.Second); err != nil || len(got) > 0 {
 			t.Errorf("%s would fire on nodes that are well: %v, %v", rule.Alert, got, err)
