@@ -132,7 +132,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// checkPod holds whatever the values are.
+// checkPod checks what must hold for any values.
 func checkPod(t *testing.T, pod core.PodSpec) {
 	t.Helper()
 	mounted := map[string]bool{"data": true} // of the claim
@@ -213,8 +213,8 @@ func TestScalingRestartsNothing(t *testing.T) {
 	}
 }
 
-// TestRefusedValues: what is misspelt, what would be open without being asked for, and an image
-// that nobody has.
+// TestRefusedValues: the chart refuses misspelled values, unrequested open access, and an image
+// that does not exist.
 func TestRefusedValues(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
