@@ -111,7 +111,7 @@ func TestMistakesInTheText(t *testing.T) {
 	}
 }
 
-// TestReadersDoNotApply: who may only read sees what he lacks.
+// TestReadersDoNotApply: a read-only user sees which right is missing.
 func TestReadersDoNotApply(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)

@@ -91,7 +91,7 @@ func TestControlPlane(t *testing.T) {
 	b.wait(next+" leads", leader+`.innerText.includes(`+quoted(next)+`) && !document.querySelector("dialog")`)
 }
 
-// TestDownloadWithToken: who has to show a token gets the file, and the token is in no address.
+// TestDownloadWithToken: a user who needs a token gets the file, and the token appears in no URL.
 func TestDownloadWithToken(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)

@@ -192,7 +192,7 @@ func TestFinding(t *testing.T) {
 	b.asked("where is X?", 0)
 }
 
-// TestNodeDiesAndReturns: the page keeps what it has, says that it is old, and is true again
+// TestNodeDiesAndReturns: the page keeps its data, marks it as stale, and is up to date again
 // afterwards.
 func TestNodeDiesAndReturns(t *testing.T) {
 	t.Parallel()

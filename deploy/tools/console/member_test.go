@@ -25,8 +25,8 @@ func (p *platform) addProject(name string) {
 	}
 }
 
-// TestMemberOfATeam: who has a role in one project sees every page as far as it is his, and what
-// takes more is said to do so.
+// TestMemberOfATeam: a user with a role in one project sees that project's part of every page. The
+// console says where more rights are required.
 func TestMemberOfATeam(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)

@@ -90,7 +90,8 @@ type controlPlane struct {
 	*program
 	nodes []*node
 	sim   string
-	// turn is whose turn it is at the load balancer, unless the first that can has it each time.
+	// turn selects the load balancer's next node, unless the first available node gets every
+	// request.
 	turn   atomic.Int64
 	inTurn bool
 	// page is the node that the page comes from.

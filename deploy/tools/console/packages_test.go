@@ -51,7 +51,7 @@ func TestManyPackages(t *testing.T) {
 	b.see("It has no classes")
 }
 
-// TestDeleting: what goes along is told, and has to be confirmed by name.
+// TestDeleting: the console shows what else is deleted, and the user must confirm by name.
 func TestDeleting(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)

@@ -21,8 +21,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// platform is the API over a state that was made up: pages can be looked at that take a long
-// time to come to by themselves.
+// platform is the API over a made-up state, so that tests can show pages that would take long to
+// reach otherwise.
 type platform struct {
 	testing.TB
 	url      string
@@ -300,7 +300,7 @@ func (k knownClusters) Refresh(context.Context, string) (model.ClusterHealth, er
 	return model.ClusterHealth{}, errors.New("nobody asks the clusters of this test")
 }
 
-// threeServers is a control plane that is well, but for who is lost.
+// threeServers is a control plane that is healthy, except for the lost server.
 type threeServers struct {
 	httpapi.ClusterAdmin
 	platform *platform

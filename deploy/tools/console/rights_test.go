@@ -30,7 +30,7 @@ func (p *platform) revokeTokens() {
 	p.apply(revoked, err)
 }
 
-// complaints keeps what the browser has to say against the page.
+// complaints records the browser's complaints about the page.
 const complaints = `window.complaints = [];
 	addEventListener("error", e => complaints.push(e.message));
 	addEventListener("unhandledrejection", e => complaints.push(String(e.reason)));
@@ -38,16 +38,15 @@ const complaints = `window.complaints = [];
 	console.error = (...all) => complaints.push(all.join(" "));
 	performance.setResourceTimingBufferSize(10000) ?? ""`
 
-// refused are the answers to what the page asked for that were no success, but for what is not
-// there and was asked for by name.
+// refused lists the page's failed requests, except those for a named object that does not exist.
 const refused = `performance.getEntriesByType("resource").filter(r => r.responseStatus >= 400 && !r.name.includes("/deployments/none")).map(r => r.responseStatus + " " + r.name).concat(complaints)`
 
 // changing are the buttons that change something, as far as they can be clicked.
 const changing = `[...document.querySelectorAll(".actions button, .buttons button, .revision button, td.act button")]
 	.filter(b => !b.disabled && b.innerText !== "More" && b.innerText !== "Diff").map(b => b.innerText)`
 
-// TestReader: who may only read sees every page, and what he lacks for each change. When his
-// token ends he is asked for another one, and is back where he was.
+// TestReader: a read-only user sees every page, and which right each change requires. When the
+// token is no longer valid, the console asks for a new one and returns to the same page.
 func TestReader(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)

@@ -22,8 +22,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestSignOn: somebody opens a page, signs in with his company's account, and is on that page as
-// himself, until he signs out. No script can read what says who he is.
+// TestSignOn: a user opens a page, signs in with a company account, and stays signed in on that
+// page until signing out. No script can read the user's credentials.
 func TestSignOn(t *testing.T) {
 	t.Parallel()
 	provider := testissuer.New(t)

@@ -7,8 +7,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// equalsAPI waits until the list of deployments on the page is what the API answers, to who
-// shows a token, if one is given.
+// equalsAPI waits until the page's list of deployments matches the API's response. It uses the
+// token, if one is given.
 func (b *tab) equalsAPI(token ...string) {
 	b.Helper()
 	headers := "{}"
@@ -76,7 +76,7 @@ func TestRollingUpgrade(t *testing.T) {
 	b.click("Resume")
 	b.wait("it goes on", `!document.querySelector(".note")`)
 
-	// A look at what something would do must not do it, whichever node is asked.
+	// A dry run must not change anything, whichever node gets it.
 	look := func(at string) {
 		t.Helper()
 		b.click(at)
