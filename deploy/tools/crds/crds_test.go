@@ -125,7 +125,7 @@ func TestOwnExample(t *testing.T) {
 		if err := programReads(resource["kind"].(string), resource["spec"]); err != nil {
 			t.Error(err)
 		}
-		// Who waits for a resource must see that nobody has looked at it yet.
+		// A client that waits for a resource must see that it has not been reconciled yet.
 		if status, err := json.Marshal(resource["status"]); err != nil || string(status) != `{"observedGeneration":-1}` {
 			t.Errorf("a new resource has the status %s (%v)", status, err)
 		}
@@ -182,7 +182,7 @@ func TestRefused(t *testing.T) {
 	})
 }
 
-// TestNamesStay: another name would be another document, and the old one nobody's.
+// TestNamesStay: a new name would mean a new document, and would orphan the old one.
 func TestNamesStay(t *testing.T) {
 	t.Parallel()
 	kinds := servers(t)
