@@ -159,7 +159,7 @@ func (c container) serve() (r report, err error) {
 	if err != nil {
 		return r, err
 	}
-	// The program gets none of the rights that made its surroundings. They are a thread's.
+	// The program gets none of the privileges that set up its container. Privileges are per thread.
 	runtime.LockOSThread()
 	if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
 		return r, fmt.Errorf("give rights up: %w", err)
@@ -217,7 +217,7 @@ func (c container) mounts() error {
 	if !c.ReadOnly {
 		return nil
 	}
-	// What the file system does not allow already must stay so.
+	// Keep the restrictions that the file system already has.
 	var fs unix.Statfs_t
 	if err := unix.Statfs(c.Root, &fs); err != nil {
 		return err

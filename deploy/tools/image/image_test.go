@@ -130,7 +130,7 @@ func TestDockersOwnFormat(t *testing.T) {
 	}
 }
 
-// TestDockerfiles: who builds with Docker gets containers that start the same.
+// TestDockerfiles: images built with Docker start the same way.
 func TestDockerfiles(t *testing.T) {
 	t.Parallel()
 	ours, field := settings(), settings()
