@@ -20,7 +20,8 @@ import (
 
 const top = "../../.."
 
-// Each version is one for its reader, and packages of what precedes a release are older than it.
+// Each version is valid for the tool that reads it, and prerelease packages sort before the
+// release.
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	for v, want := range map[version][3]string{
@@ -170,8 +171,8 @@ func TestRelease(t *testing.T) {
 	}
 }
 
-// checkArchive unpacks one as its reader does, and follows the links of the README. What the
-// commands there name is there, too.
+// checkArchive unpacks an archive as a user would, and follows the README's links. The files that
+// its commands name must exist too.
 func checkArchive(t *testing.T, archive string) {
 	t.Helper()
 	dir := t.TempDir()
