@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// recordingTx notes what changes, as a driver does that tells others by keys.
+// recordingTx records changes, like a driver that notifies other nodes of changed keys.
 type recordingTx struct {
 	storage.Tx
 	changes []storage.Change

@@ -53,7 +53,7 @@ func TestWaitEndsWithContext(t *testing.T) {
 		contexts = append(contexts, cancel)
 		done.Go(func() {
 			err := a.wait(ctx, uint64(10+i))
-			// Those that were reached before their context ended may say either.
+			// If the index was reached before the context ended, either result is valid.
 			if err != nil && !errors.Is(err, gone) {
 				t.Errorf("wait: got %v, want %v", err, gone)
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestAuditHashes: the cluster keeps the newest hashes of each node, in the order in which they
-// came, once it says who may do what; no hash takes the place of another.
+// TestAuditHashes: once access control is set up, the cluster keeps each node's newest hashes in
+// arrival order. No hash overwrites another.
 func TestAuditHashes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// benchPackage is a package of about 2 KiB, whose versions differ in the description: what
-// packages are found by seldom changes.
+// benchPackage is a package of about 2 KiB whose versions differ in the description, because
+// indexed fields seldom change.
 func benchPackage(b *testing.B, name string, version int) storage.PutPackage {
 	b.Helper()
 	text := fmt.Sprint("version ", version, strings.Repeat(" about this package", 80))

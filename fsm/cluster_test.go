@@ -117,8 +117,7 @@ func TestDeleteClusterByForce(t *testing.T) {
 	})
 }
 
-// TestDeleteCrowdedClusterByForce: the events of a great deletion do not push out
-// everything else.
+// TestDeleteCrowdedClusterByForce: the events of a large deletion do not push out all other events.
 func TestDeleteCrowdedClusterByForce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -161,8 +160,7 @@ func TestRecordClusterHealth(t *testing.T) {
 	})
 }
 
-// TestHealthGoesWithItsCluster: a cluster that is made anew begins without a
-// past.
+// TestHealthGoesWithItsCluster: a recreated cluster starts without health history.
 func TestHealthGoesWithItsCluster(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

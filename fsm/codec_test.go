@@ -332,8 +332,7 @@ func TestEncodeRefusesWhatCannotBeStored(t *testing.T) {
 	}
 }
 
-// TestDecodeRefuses: what a newer release wrote, and what is damaged, is never
-// taken for something else.
+// TestDecodeRefuses: data of a newer release, and damaged data, is never decoded as something else.
 func TestDecodeRefuses(t *testing.T) {
 	t.Parallel()
 	encode := func(c storage.Command) []byte {

@@ -15,9 +15,8 @@ func storedDocument(user []byte) []byte {
 	return storage.BuildDocument(storage.Stamp{ResourceVersion: 1, Generation: 1, CreatedAt: noon, UpdatedAt: noon}, nil, user)
 }
 
-// TestTermsAreReadFromTheHead holds the reader of index terms against the order
-// in which model encodes documents: what it stops at must come after all that it
-// wants.
+// TestTermsAreReadFromTheHead checks the reader of index terms against the order in which model
+// encodes documents: the member that it stops at must come after all members that it needs.
 func TestTermsAreReadFromTheHead(t *testing.T) {
 	t.Parallel()
 	text := "text"
@@ -77,7 +76,7 @@ func TestCutDeletionMark(t *testing.T) {
 		{`"condition":"DOWN"`, `"condition":"DOWN"`, false},
 		{mark, "", true},
 		{mark + `,"condition":"DOWN"`, `"condition":"DOWN"`, true},
-		// Only as the first member is it the store's.
+		// It belongs to the store only if it is the first member.
 		{`"condition":"DOWN",` + mark, `"condition":"DOWN",` + mark, false},
 		{`"deletion_requested_at":"cut off`, `cut off`, true},
 	}
@@ -89,7 +88,7 @@ func TestCutDeletionMark(t *testing.T) {
 	}
 }
 
-// TestJoinMembersCopies: its arguments are parts of what the state file lends.
+// TestJoinMembersCopies: its arguments point into memory that is borrowed from the state file.
 func TestJoinMembersCopies(t *testing.T) {
 	t.Parallel()
 	whole := []byte(`"a":1,"b":2`)
@@ -146,7 +145,7 @@ func TestEventsKeepNoEntry(t *testing.T) {
 	}
 }
 
-// TestDeepDependencies is a chain as long as nobody has one.
+// TestDeepDependencies uses a chain that is longer than any real one.
 func TestDeepDependencies(t *testing.T) {
 	t.Parallel()
 	const n = 2000

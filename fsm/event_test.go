@@ -40,7 +40,7 @@ func TestEventRing(t *testing.T) {
 		for j := range perRound {
 			event := about(fmt.Sprintf("d%d", j))
 			event.Message = fmt.Sprint(i)
-			event.Sequence = 77 // It is the store's to give.
+			event.Sequence = 77 // The store assigns the sequence.
 			events = append(events, event)
 		}
 		w.must(storage.RecordEvents{Events: events})
@@ -66,7 +66,7 @@ func TestEventRing(t *testing.T) {
 	})
 }
 
-// TestEventsReachWatchers: what is kept is announced, and so is what makes room.
+// TestEventsReachWatchers: watchers see stored events, and the removal of old events.
 func TestEventsReachWatchers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

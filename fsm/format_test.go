@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// A state says in front of whatever it is written to that it became one that earlier
-// releases would take wrongly: they refuse any format but the first.
+// Once earlier releases would misread a state, everything that it is written to starts with a new
+// format. Those releases refuse any format but the first.
 func TestRaiseFormat(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

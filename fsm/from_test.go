@@ -37,8 +37,8 @@ func (s *sender) send(req storage.Request) storage.Result {
 	return results[0]
 }
 
-// TestRequestsAreNotedWithDeployments: the newest that changed one, whatever is recorded of it
-// meanwhile and whatever its id looks like.
+// TestRequestsAreNotedWithDeployments: a deployment records the last request that changed it,
+// regardless of later records about the deployment and of the form of the request id.
 func TestRequestsAreNotedWithDeployments(t *testing.T) {
 	t.Parallel()
 	s := newSender(t)
@@ -81,7 +81,7 @@ func TestCommandsOfOutdatedRights(t *testing.T) {
 		index uint64
 		want  model.Code
 	}{{seen, model.CodeUnavailable}, {seen + 1, ""}, {seen, ""}} {
-		// The last is a repetition of what was done, which is answered as ever.
+		// The last request repeats a completed one, and gets the usual answer.
 		got := s.send(storage.Request{ID: "r", Command: namedPackage(t, "app"), From: storage.From{AccessIndex: tt.index}})
 		if got.Code != tt.want {
 			t.Errorf("allowed at index %d: got %+v, want %q", tt.index, got, tt.want)
@@ -116,7 +116,7 @@ func TestProposalsOfEntry(t *testing.T) {
 	}
 }
 
-// TestEarlierReleasesAreToldNoRequest: the wrapper comes off, and the same command is left.
+// TestEarlierReleasesAreToldNoRequest: removing the wrapper leaves the same command.
 func TestEarlierReleasesAreToldNoRequest(t *testing.T) {
 	t.Parallel()
 	p := goldenProposals()["put_deployment_kept"]
@@ -137,8 +137,8 @@ func TestEarlierReleasesAreToldNoRequest(t *testing.T) {
 	}
 }
 
-// TestSendersAreNoted with whatever they changed, as long as that is what it says: who changed
-// it afterwards without a name takes theirs away.
+// TestSendersAreNoted: a changed object records its sender. A later change without a sender's name
+// clears that record.
 func TestSendersAreNoted(t *testing.T) {
 	t.Parallel()
 	s := newSender(t)
@@ -185,7 +185,8 @@ func TestSendersAreNoted(t *testing.T) {
 	expect("deleted", deployment, ana.By)
 }
 
-// TestSendersTravelWithTheirCommands, and come off for servers that do not know them.
+// TestSendersTravelWithTheirCommands: commands carry their sender, which is stripped for servers
+// that don't support senders.
 func TestSendersTravelWithTheirCommands(t *testing.T) {
 	t.Parallel()
 	p := goldenProposals()["from"]

@@ -377,7 +377,7 @@ func TestClose(t *testing.T) {
 	}
 }
 
-// TestWaitersFindTheEvents: who waited for an index finds its changes.
+// TestWaitersFindTheEvents: a caller that waited for an index sees its changes.
 func TestWaitersFindTheEvents(t *testing.T) {
 	t.Parallel()
 	f := openFSM(t, t.TempDir())

@@ -30,7 +30,7 @@ func bounded(t *testing.T, input []byte, fn func()) {
 	}
 }
 
-// TestDecodersAreBounded gives the decoders counts that their input cannot keep.
+// TestDecodersAreBounded gives the decoders counts that are too large for their input.
 func TestDecodersAreBounded(t *testing.T) {
 	const size = 1 << 20
 	noise := bytes.Repeat([]byte{0xff}, size)
@@ -148,13 +148,13 @@ func FuzzDecodeRequests(f *testing.F) {
 	})
 }
 
-// FuzzRestore hands over garbage, as it is and with a checksum that makes it look
-// sound: it is refused and the state stays, or it is a snapshot.
+// FuzzRestore restores garbage, both as is and with a valid checksum. Either it is refused and the
+// state is unchanged, or it is a valid snapshot.
 func FuzzRestore(f *testing.F) {
 	state := openFSM(f, f.TempDir())
 	apply(f, state, logEntry(f, 1, namedPackage(f, "p")), logEntry(f, 2, namedPackage(f, "q", "p")))
 	snapshot := snapshotOf(f, state)
-	// The head, which is what decides; the whole is too long to mutate well.
+	// Only the head, which is the decisive part; the full snapshot is too long to mutate well.
 	f.Add(snapshot[:snapshotHeader+256], false)
 	f.Add(snapshot[:len(snapshot)-sha256.Size], true)
 	f.Add([]byte{}, false)

@@ -22,7 +22,7 @@ type generator struct {
 	*rand.Rand
 	index, term uint64
 	sent        []storage.Request
-	// seen are indexes at which who may do what may have changed.
+	// seen holds the indexes at which access rights may have changed.
 	seen []uint64
 	// file is the backup that restores bring back; nil: there are none.
 	file []byte
@@ -150,7 +150,7 @@ func (g *generator) command() storage.Command {
 	}
 }
 
-// access draws a change of who may do what, mostly by somebody who saw the last one.
+// access draws a change of access rights, mostly from a sender that has seen the previous change.
 func (g *generator) access() storage.Command {
 	seen := uint64(0)
 	if n := len(g.seen); n > 0 && g.IntN(8) > 0 {
@@ -270,8 +270,8 @@ func (g *generator) together() storage.Command {
 	return all
 }
 
-// takeOver stores a deployment with units, whose names tell that they may be in clusters
-// which are not registered.
+// takeOver stores a deployment with units. Their names mark them as possibly being in unregistered
+// clusters.
 func (g *generator) takeOver() storage.Command {
 	d := g.putDeployment().(storage.PutDeployment)
 	c := storage.TakeOver{Deployment: d, Units: storage.RecordUnitStatus{Deployment: d.Key, Generation: 1, Events: g.someEvents(1)}}
@@ -290,7 +290,7 @@ func (g *generator) takeOver() storage.Command {
 	return c
 }
 
-// takenOver is what the names of units begin with that were taken over.
+// takenOver is the name prefix of units that were taken over.
 const takenOver = "taken"
 
 func (g *generator) record() storage.Command {
@@ -354,8 +354,8 @@ func (g *generator) proposal() storage.Proposal {
 	return p
 }
 
-// entry makes the next log entry. Indexes have gaps, as entries that Raft keeps
-// to itself make them.
+// entry creates the next log entry. Indexes have gaps, like those that Raft's internal entries
+// leave.
 func (g *generator) entry() *raft.Log {
 	g.index++
 	switch g.IntN(40) {

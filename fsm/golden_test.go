@@ -19,10 +19,9 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// The files in testdata pin every encoding that was ever shipped. With -update a
-// missing one is written; one that exists is never changed, because logs and
-// snapshots in the field hold what it holds. A new encoding gets a new version
-// and a new file, and the old file stays.
+// The files in testdata pin every encoding that was ever shipped. -update writes missing files but
+// never changes an existing one, because existing logs and snapshots use its encoding. A new
+// encoding gets a new version and a new file, and the old file stays.
 var updateGolden = flag.Bool("update", false, "write golden files that are missing")
 
 // golden compares got with a file of hexadecimal lines.

@@ -124,7 +124,7 @@ func TestPutPackage(t *testing.T) {
 	})
 }
 
-// TestVanishingClassesAreNamed: who refuses says what about, but not without end.
+// TestVanishingClassesAreNamed: the refusal names the classes, up to a limit.
 func TestVanishingClassesAreNamed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestServiceIsTold: one event for each change of service, and none for what is
-// put again or changes something else.
+// TestServiceIsTold: each change of service creates one event. A repeated put, or a change to
+// another field, creates none.
 func TestServiceIsTold(t *testing.T) {
 	t.Parallel()
 	drained := func(c *model.Cluster) { c.Draining = true }

@@ -50,8 +50,8 @@ func TestMovePackages(t *testing.T) {
 	})
 }
 
-// TestMoveTakesAllAlong: a moved package and what hangs on it are as they were, but for the project
-// and the version; what others have of the same names stays with them.
+// TestMoveTakesAllAlong: a moved package and its related objects change only their project and
+// version. Objects of other owners with the same names are not moved.
 func TestMoveTakesAllAlong(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)

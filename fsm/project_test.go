@@ -36,8 +36,8 @@ func withProjects(t *testing.T) *sender {
 	return s
 }
 
-// TestProjectsAreKeptApart: a request that is limited to projects changes nothing in others, and
-// hears nothing of them.
+// TestProjectsAreKeptApart: a request that is limited to some projects neither changes nor learns
+// anything in other projects.
 func TestProjectsAreKeptApart(t *testing.T) {
 	t.Parallel()
 	depending := func(name string, on ...string) storage.Command { return namedPackage(t, name, on...) }
@@ -83,7 +83,7 @@ func TestProjectsAreKeptApart(t *testing.T) {
 	}
 }
 
-// TestProjectsStay with what is in them, whoever changes it, and watchers learn them.
+// TestProjectsStay: an object keeps its project, whoever changes it, and watchers see the project.
 func TestProjectsStay(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)
@@ -124,8 +124,8 @@ func TestProjectsStay(t *testing.T) {
 	}
 }
 
-// TestPackagesAfterOthersOfTheirName: while a deployment ends that a package of the same name had in
-// another project, it stays there, and what becomes of the package is told in its own.
+// TestPackagesAfterOthersOfTheirName: a terminating deployment of an earlier package with the same
+// name stays in its old project. Changes to the new package are reported in that package's project.
 func TestPackagesAfterOthersOfTheirName(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)

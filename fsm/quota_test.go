@@ -133,8 +133,8 @@ func TestProjectsDoNotGrowBeyondTheirBounds(t *testing.T) {
 	}
 }
 
-// TestFullProjects: a bound below what is there takes nothing away, and one that is raised lets
-// the same request through.
+// TestFullProjects: a limit below the current usage removes nothing, and raising the limit lets the
+// same request through.
 func TestFullProjects(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)
@@ -182,8 +182,8 @@ func TestNothingIsCountedWithoutProjects(t *testing.T) {
 	checkUsage(t, s.tree)
 }
 
-// TestProjectsAreDeletedEmpty: not while somebody has something in them. Runtime states, which
-// cannot be deleted, go along.
+// TestProjectsAreDeletedEmpty: a project cannot be deleted while it has objects. Runtime states,
+// which users cannot delete, are deleted with it.
 func TestProjectsAreDeletedEmpty(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)
@@ -245,8 +245,8 @@ func TestProjectsAreDeletedEmpty(t *testing.T) {
 	checkUsage(t, s.tree)
 }
 
-// TestRestoreCountsWithoutProjects: after the last project was deleted, too, a restore leaves the
-// counts of what is there. A bound would be held by those of what was there before.
+// TestRestoreCountsWithoutProjects: a restore updates the usage counts even after the last project
+// was deleted. Otherwise limits would be checked against the old counts.
 func TestRestoreCountsWithoutProjects(t *testing.T) {
 	t.Parallel()
 	_, target, file := restoreWorlds(t)

@@ -132,7 +132,7 @@ func TestRejectionsTouchOnlyTheRequestTable(t *testing.T) {
 		g.index = w.index
 		changed := w.digest() != before
 		if results[0].Code == "" && !results[0].Duplicate {
-			silent := false // what changes something that watchers are not told of
+			silent := false // true for a change that watchers are not notified of
 			switch p.Command.(type) {
 			case storage.MintClusterID:
 				silent = true

@@ -18,10 +18,10 @@ import (
 // benchDocuments is how many documents a restore replaces.
 const benchDocuments = 100_000
 
-// BenchmarkCommitRestore applies one entry that replaces 100,000 documents of 2 KiB by
-// others: writes wait that long. Beside it somebody reads every millisecond; reads/max-ms is
-// how long the slowest read took, reads how many were made meanwhile, and cpu-s the time
-// of the processors, which a busy machine does not stretch.
+// BenchmarkCommitRestore applies one entry that replaces 100,000 documents of 2 KiB; writes wait
+// that long. Meanwhile a reader reads every millisecond. reads/max-ms is the duration of the
+// slowest read, reads is the number of reads, and cpu-s is the CPU time, which a busy machine does
+// not inflate.
 func BenchmarkCommitRestore(b *testing.B) {
 	file := benchBackup(b)
 	for b.Loop() {
@@ -56,7 +56,7 @@ func BenchmarkCommitRestore(b *testing.B) {
 	}
 }
 
-// cpuTime is what this process has used of the processors.
+// cpuTime returns the CPU time that this process has used.
 func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var used syscall.Rusage

@@ -21,8 +21,8 @@ func accessIndex(t testing.TB, f *FSM) (index uint64) {
 	return index
 }
 
-// TestSettledRights: whoever asks with a view open never hears of fewer changes than the view
-// shows, and hears of all once nothing changes: after writes, a snapshot and a new start.
+// TestSettledRights: a caller with an open view never sees fewer changes than the view shows, and
+// sees all of them once changes stop. This holds after writes, a snapshot and a restart.
 func TestSettledRights(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -64,7 +64,7 @@ func TestRuntimeReports(t *testing.T) {
 	remove(storage.Unchanged, "mine", "never")
 	want("mine", "", "by hand")
 
-	// Whoever writes the very same keeps it.
+	// A writer of an identical report keeps it.
 	same := reportCommand(t, "u", "d", "DOWN")
 	w.must(storage.UpdateRuntimeState{Key: "u", Document: same.Document})
 	put(storage.Unchanged, reportCommand(t, "u", "d", "RUNNING"))
@@ -75,8 +75,9 @@ func TestRuntimeReports(t *testing.T) {
 	want("v", "", "")
 }
 
-// TestRuntimeReportsAreInTheProjectOfTheirDeployment, so that no tenant reads of another's. They
-// do not count there, since nobody asked for them: also not when the project is another one.
+// TestRuntimeReportsAreInTheProjectOfTheirDeployment: this keeps tenants from reading each other's
+// reports. Reports don't count toward the project's usage, because no user requested them. That
+// also holds when the project changes.
 func TestRuntimeReportsAreInTheProjectOfTheirDeployment(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

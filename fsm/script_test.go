@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestScripts: a script comes, changes and goes, and belongs to who has its package.
+// TestScripts: a script is created, changed and deleted, and belongs to the owner of its package.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)
@@ -43,8 +43,9 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// TestScriptsGoWithTheirProject: a script whose package never came goes with its project, which
-// another team may make anew; one of a package that is elsewhere by now stays.
+// TestScriptsGoWithTheirProject: a script whose package was never created is deleted with its
+// project, because another team may recreate the project. A script whose package is now in another
+// project stays.
 func TestScriptsGoWithTheirProject(t *testing.T) {
 	t.Parallel()
 	s := withProjects(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestRecordSent: what a leader says of its webhooks counts, those of others stay, and there is
-// a bound on them that takes the ones that are furthest behind.
+// TestRecordSent: a leader's report updates its own webhooks and keeps the others. Above the limit,
+// the webhooks that are furthest behind are dropped.
 func TestRecordSent(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

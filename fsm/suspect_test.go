@@ -36,8 +36,8 @@ func TestStateIsRebuiltAfterFault(t *testing.T) {
 	}
 }
 
-// TestSuspectWithoutRoomForTheMark: a disk that is full takes no mark. The one that
-// says which boot it was must not stay then: what the disk refused would be trusted.
+// TestSuspectWithoutRoomForTheMark: no mark can be written to a full disk. The boot mark must then
+// be removed, or a state with failed writes would be trusted.
 func TestSuspectWithoutRoomForTheMark(t *testing.T) {
 	t.Parallel()
 	dir, full := t.TempDir(), false

@@ -40,8 +40,8 @@ func TestTakeOver(t *testing.T) {
 	})
 }
 
-// TestTakenOverAtOnce: what watchers see first of a deployment comes with its units, and
-// what is observed of one that was there stays.
+// TestTakenOverAtOnce: watchers see a deployment together with its units from the start, and an
+// existing deployment keeps its observed state.
 func TestTakenOverAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -39,8 +39,7 @@ func termsDocuments(t testing.TB) [][]byte {
 	return documents
 }
 
-// TestQuickTerms: what is found without decoding is what decoding finds, and common
-// documents are found so.
+// TestQuickTerms: the fast path finds the same terms as decoding, and it handles common documents.
 func TestQuickTerms(t *testing.T) {
 	t.Parallel()
 	for _, document := range termsDocuments(t) {
@@ -67,7 +66,7 @@ func checkQuickTerms(t *testing.T, document []byte) {
 	}
 	want, err := decodeTerms(document)
 	if err != nil {
-		return // stored documents are whole: nothing else is promised
+		return // only intact documents are stored, so nothing is promised for others
 	}
 	if diff := cmp.Diff(want, quick, cmp.AllowUnexported(indexTerms{}), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("%s: terms (-decoded +quick):\n%s", document, diff)

@@ -66,7 +66,7 @@ func TestDeploymentStaysWithItsPackage(t *testing.T) {
 	}
 }
 
-// Several changes are judged by what they lead to, and made as a whole or not at all.
+// A group of changes is validated by its final result, and applied completely or not at all.
 func TestTogether(t *testing.T) {
 	t.Parallel()
 	all := func(commands ...storage.Command) storage.Together { return storage.Together{Commands: commands} }
@@ -110,9 +110,9 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// What earlier releases take for a put that keeps the owner is a put, what they take for a
-// record that says when its deployment was made is a record, and all else but a
-// wrapper (TestEarlierReleasesAreToldNoRequest) has no earlier form.
+// For earlier releases, a put that keeps the owner becomes a plain put, and a record with its
+// deployment's creation time becomes a plain record. No other command has an earlier form, except a
+// wrapper (TestEarlierReleasesAreToldNoRequest).
 func TestEarlierForm(t *testing.T) {
 	t.Parallel()
 	for name, p := range goldenProposals() {
