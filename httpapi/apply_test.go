@@ -101,8 +101,8 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// What was changed since it was shown is not overwritten; what the control plane notes of it
-// does not count.
+// An object that changed since it was read is not overwritten. The control plane's own updates
+// don't count as changes.
 func TestApplyOverwritesNothing(t *testing.T) {
 	t.Parallel()
 	a := startPlanning(t)
@@ -177,7 +177,8 @@ func TestApplyRefuses(t *testing.T) {
 	a.must(a.do(call{"POST", applyPath + "?dry-run=true", `{"name":"x"}`, nil}), 400)
 }
 
-// What is too long to be stored at once is stored in parts, a package with what is deployed of it.
+// A text that is too long to store at once is stored in parts, each package together with its
+// deployments.
 func TestApplyOfALongText(t *testing.T) {
 	t.Parallel()
 	a := startPlanning(t)
@@ -208,7 +209,7 @@ func TestApplyOfALongText(t *testing.T) {
 	}
 }
 
-// While a node is left that knows no changes at once, they are made one by one.
+// While any node lacks support for atomic groups of changes, the changes are made one by one.
 func TestApplyDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) {
@@ -240,7 +241,7 @@ func TestApplyTellsWhatStaysRolledBack(t *testing.T) {
 	}
 }
 
-// What does not keep a text from being stored is told all the same.
+// Problems that don't prevent storing a text are still reported.
 func TestApplyTellsWhatHasNoEffect(t *testing.T) {
 	t.Parallel()
 	a := startPlanning(t)

@@ -9,7 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A text is refused for each kind that the caller may not change, by the role that this takes.
+// A text is refused for each kind that the caller may not change, based on the role that the kind
+// requires.
 func TestApplyTakesTheRoleOfEachKind(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)

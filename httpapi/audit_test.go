@@ -59,8 +59,8 @@ func openAudit(t *testing.T, change func(*audit.Config)) (l *audit.Log, records 
 	}
 }
 
-// TestAudit: every change, refusal and backup is a record that says who and what, and nothing
-// that was sent. Reads are, where that is asked for; probes never.
+// TestAudit: every change, refusal and backup creates a record of who did what, without the data
+// that was sent. Reads are recorded only if configured, and probes never.
 func TestAudit(t *testing.T) {
 	t.Parallel()
 	for _, reads := range []bool{false, true} {
@@ -113,7 +113,7 @@ func TestAudit(t *testing.T) {
 	}
 }
 
-// TestAuditRefuses: where no change may go unrecorded, a full disk ends changes and not reads.
+// TestAuditRefuses: if every change must be recorded, a full disk blocks changes but not reads.
 func TestAuditRefuses(t *testing.T) {
 	t.Parallel()
 	var full atomic.Bool

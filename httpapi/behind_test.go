@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// behindStore is that of a node which has not heard of the newest changes: what it has itself is
-// as it was.
+// behindStore is the store of a node that has not seen the newest changes: its local state is
+// stale.
 type behindStore struct {
 	storage.Store
 	before storage.Reader
@@ -64,8 +64,8 @@ func (w *wholeState) Restore(context.Context, io.ReadSeeker, backup.RestoreOptio
 	return backup.Header{}, storage.Result{}, nil
 }
 
-// TestNodeThatIsBehindGivesNoBackup: an admin who is none any more gets the whole state from no
-// node, and puts no other in its place, also where the node has not heard of it yet.
+// TestNodeThatIsBehindGivesNoBackup: a former admin can neither save nor restore a backup on any
+// node, even one that has not yet seen the revocation.
 func TestNodeThatIsBehindGivesNoBackup(t *testing.T) {
 	t.Parallel()
 	b, state := &behindStore{}, &wholeState{}

@@ -7,8 +7,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Each proxy appends whom it heard. Whoever is no trusted proxy may have written what stands
-// before it.
+// Each proxy appends the address of its peer. An untrusted hop may have forged the entries before
+// its own.
 func TestClientBehindProxies(t *testing.T) {
 	t.Parallel()
 	s := &Server{}

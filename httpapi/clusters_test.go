@@ -237,8 +237,8 @@ func TestClusterOfTheConfiguration(t *testing.T) {
 	}
 }
 
-// Also a cluster that is drained is kept while deployments name it: they would
-// lose what stands in for it.
+// Even a drained cluster is kept while deployments name it, because they would lose its
+// replacement.
 func TestDeleteClusterThatDeploymentsName(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -311,7 +311,7 @@ func TestRefresh(t *testing.T) {
 	if one := decode[model.Cluster](t, a.must(a.get(clusters+"/good?refresh=true"), 200).body); one.Health == nil || one.Health.Status != model.ClusterHealthy {
 		t.Errorf("fresh cluster: %+v", one.Health)
 	}
-	// Without being asked, nobody is asked.
+	// No CRM is probed unless the caller requests it.
 	if health := decode[model.ClusterHealth](t, a.must(a.get("/api/v1/envs/good/health"), 200).body); health.Status != model.ClusterUnknown {
 		t.Errorf("health from memory: %+v", health)
 	}

@@ -84,7 +84,7 @@ func TestUnitsAndMappings(t *testing.T) {
 	}
 	a.must(a.get(deps+"/none/units"), 404)
 
-	// deleted_envs are where units are, the targets notwithstanding.
+	// deleted_envs lists where the units are, regardless of the targets.
 	deleted := decode[struct {
 		Envs []string `json:"deleted_envs"`
 	}](t, a.must(a.do(call{"DELETE", deps + "/cart", "", nil}), 200).body)
@@ -146,8 +146,8 @@ func inPhase(phase model.RolloutPhase, condition model.DeploymentCondition) *mod
 	return o
 }
 
-// TestWaitSeesReturn: what runs after a return to an earlier revision is not what
-// was waited for.
+// TestWaitSeesReturn: the revision that runs after a rollback is not the one that the client waited
+// for.
 func TestWaitSeesReturn(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// undescribed tells what a request said that was heeded, and what its answer says, of which
-// openapi.yaml knows nothing.
+// undescribed returns the parts of a request that had an effect, and the parts of its response,
+// that openapi.yaml does not describe.
 func undescribed(operation node, c call, got answer) (problems []string) {
 	wrong := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	response, found := operation["responses"].(node)[fmt.Sprint(got.status)].(node)
@@ -92,6 +92,6 @@ func undescribedBody(operation node, c call) []string {
 	})
 }
 
-// lenient are what else is taken than what is described: a cluster's url for its base_url, and
-// deployments inside a package that do not repeat its name.
+// lenient lists what is accepted although it is not described: url in place of a cluster's
+// base_url, and deployments inside a package that omit the package's name.
 var lenient = []string{"body.url is not described", "body.base_url is missing", "].package_name is missing"}

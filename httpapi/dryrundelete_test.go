@@ -12,10 +12,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// noVersion is what a client says that may reach a node which takes a dry run for the real one.
+// noVersion is the header that a client sends if it may reach a node that would mistake a dry run
+// for a real deletion.
 const noVersion = `If-Match: "9223372036854775807"`
 
-// TestDeletionsAreRehearsed: what goes along is told, what would be refused is, and nothing is done.
+// TestDeletionsAreRehearsed: a dry run reports what else would be deleted and what would be
+// refused, and changes nothing.
 func TestDeletionsAreRehearsed(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

@@ -11,8 +11,8 @@ import (
 
 func fieldSwitch(c *httpapi.Config) { c.Field = true }
 
-// TestFilledDeployments: with the switch deployments say where they run and what, to who does
-// not ask for a view; without it, and with one, they are answered as they are stored.
+// TestFilledDeployments: with the switch on, deployments show where and what they run, unless the
+// caller requests a view. Otherwise they are returned as stored.
 func TestFilledDeployments(t *testing.T) {
 	t.Parallel()
 	for name, field := range map[string]bool{"on": true, "off": false} {
@@ -59,7 +59,7 @@ func TestFilledDeployments(t *testing.T) {
 	}
 }
 
-// TestNeverSeen: pages of the field would show the year 1.
+// TestNeverSeen: the platform's pages would show the year 1.
 func TestNeverSeen(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: fieldSwitch})

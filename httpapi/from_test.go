@@ -42,8 +42,8 @@ func TestRequestIsNoted(t *testing.T) {
 	}
 }
 
-// overtaken changes rights just before the first write after change is set: after they were
-// looked at.
+// overtaken changes rights just before the first write after change is set, which is after the
+// rights were checked.
 type overtaken struct {
 	storage.Store
 	mu     sync.Mutex
@@ -61,8 +61,8 @@ func (s *overtaken) Apply(ctx context.Context, req storage.Request) (storage.Res
 	return s.Store.Apply(ctx, req)
 }
 
-// TestWriteIsJudgedByRightsAtItsCommit: who lost his right on another node a moment ago
-// changes nothing, and others are not held up.
+// TestWriteIsJudgedByRightsAtItsCommit: a caller who just lost a right on another node cannot
+// change anything, and other callers are not delayed.
 func TestWriteIsJudgedByRightsAtItsCommit(t *testing.T) {
 	t.Parallel()
 	store := &overtaken{}
@@ -97,8 +97,8 @@ func grantRecord(t *testing.T, g model.Grant) storage.AccessRecord {
 	return record
 }
 
-// TestSenderIsNoted: documents and events name who changed something, and no longer than that is
-// what they say.
+// TestSenderIsNoted: documents and events name the user who made a change, but only as long as they
+// show that change.
 func TestSenderIsNoted(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.Auth = config.AuthObserve }})

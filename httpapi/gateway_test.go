@@ -28,8 +28,8 @@ func behind(t *testing.T, gateway http.HandlerFunc, more ...func(*httpapi.Config
 	}})
 }
 
-// TestGatewayPassesOn: method, path, query, body and answer go through as they are; what is
-// between the client and us does not.
+// TestGatewayPassesOn: method, path, query, body and response pass through unchanged; data that
+// concerns only the client and us does not.
 func TestGatewayPassesOn(t *testing.T) {
 	t.Parallel()
 	a := behind(t, func(w http.ResponseWriter, r *http.Request) {
@@ -103,8 +103,8 @@ func TestGatewayStreams(t *testing.T) {
 	}
 }
 
-// TestGatewayFails: one that is silent, gone or not named is told of, and an answer that
-// breaks off does not look whole.
+// TestGatewayFails: a silent, unreachable or unconfigured gateway is reported, and a truncated
+// response does not look complete.
 func TestGatewayFails(t *testing.T) {
 	t.Parallel()
 	silent := behind(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, func(c *httpapi.Config) { c.Gateway.Timeout = 20 * time.Millisecond })
@@ -130,7 +130,7 @@ func TestGatewayFails(t *testing.T) {
 	}
 }
 
-// TestFieldObjects: what the field's page of objects asks for is put right on the way.
+// TestFieldObjects: requests from the platform's objects page are corrected on the way.
 func TestFieldObjects(t *testing.T) {
 	t.Parallel()
 	for field, want := range map[bool]map[string]string{

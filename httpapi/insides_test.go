@@ -13,7 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What an admin asks reaches the node that it is about; what cannot be meant is refused.
+// An admin's query reaches the node that it is about; invalid queries are refused.
 func TestQuestionsAboutNodes(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)

@@ -41,8 +41,8 @@ func (g *guardedServer) grant(grant model.Grant) {
 	})
 }
 
-// TestProgramsWithTokensOfIssuers: a service account may what its grants say, by its name and by
-// its groups, from one request to the next; a bad token is 401 and never "anonymous".
+// TestProgramsWithTokensOfIssuers: a service account has the rights granted to its name and its
+// groups, checked on each request. A bad token gets 401 and is never treated as "anonymous".
 func TestProgramsWithTokensOfIssuers(t *testing.T) {
 	t.Parallel()
 	g, p := newBelieving(t, config.AuthEnforce)
@@ -82,7 +82,7 @@ func TestProgramsWithTokensOfIssuers(t *testing.T) {
 	status("GET", "/api/v1/packages", token, "", 200)
 }
 
-// TestIssuerThatIsDown: that somebody cannot be known is no reason to say that he is nobody.
+// TestIssuerThatIsDown: a caller whose identity cannot be checked is not reported as unknown.
 func TestIssuerThatIsDown(t *testing.T) {
 	t.Parallel()
 	g, p := newBelieving(t, config.AuthEnforce)

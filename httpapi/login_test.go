@@ -24,7 +24,7 @@ func idToken(t *testing.T, p *testissuer.Provider, more string) string {
 	return p.Sign(t, jose.RS256, `{"iss":"`+p.URL+`","sub":"ann","aud":"`+testissuer.ClientID+`","groups":["staff"],"exp":`+jsonTime(time.Now().Add(time.Minute))+more+`}`)
 }
 
-// login shows an issuer's word, and returns the status and the token that it gave.
+// login presents an issuer's token, and returns the status and the token that the server issued.
 func (g *guardedServer) login(word string) (status int, got tokenAnswer) {
 	g.Helper()
 	ctx := g.call("POST", loginPath, "", nearby, fmt.Sprintf(`{"id_token":%q}`, word))
@@ -44,8 +44,8 @@ func (g *guardedServer) status(method, path, token string) int {
 	return g.call(method, path, authorization, nearby, "").Response.StatusCode()
 }
 
-// TestLoginTokenStandsForThePerson: with his grants and those of his groups, without his issuer,
-// for half a day, and until he signs out.
+// TestLoginTokenStandsForThePerson: the token has the grants of the user and the user's groups,
+// works without the issuer, and is valid for half a day or until sign-out.
 func TestLoginTokenStandsForThePerson(t *testing.T) {
 	t.Parallel()
 	g, p := newBelieving(t, config.AuthEnforce)
@@ -79,14 +79,14 @@ func TestLoginTokenStandsForThePerson(t *testing.T) {
 	if list := g.call("GET", "/api/v1/access/grants", "Bearer "+admin, nearby, "").Response.Body(); !strings.Contains(string(list), own.ID()) {
 		t.Error("signing out took the person's roles")
 	}
-	// Who has no login has nothing to end.
+	// A caller without a login cannot sign out.
 	if got := g.status("DELETE", loginPath, admin); got != 200 || g.status("GET", "/api/v1/packages", admin) != 200 {
 		t.Errorf("sign out with a program's token: status %d, or it ended", got)
 	}
 }
 
-// TestWordsThatAreNoLogin: what an issuer says to others, or of programs, signs nobody in; and
-// what signs somebody in is no token for the API.
+// TestWordsThatAreNoLogin: an issuer's tokens for other audiences or for programs sign nobody in,
+// and a token for signing in is not valid for the API.
 func TestWordsThatAreNoLogin(t *testing.T) {
 	t.Parallel()
 	g, p := newBelieving(t, config.AuthEnforce)
@@ -130,7 +130,7 @@ func TestTenLogins(t *testing.T) {
 	g, p := newBelieving(t, config.AuthEnforce)
 	g.grant(model.Grant{Principal: "corp:bob", Role: model.RoleViewer})
 	_, other := g.login(idToken(t, p, `,"sub":"bob"`))
-	// Ann has rights in one project, and so may not see who may do what.
+	// Ann has rights in only one project, so she may not see access rights.
 	record, err := storage.NewGrantRecord(model.Grant{Group: "corp:staff", Role: model.RoleDeveloper, Project: model.DefaultProject})
 	if err != nil {
 		t.Fatal(err)
@@ -164,8 +164,8 @@ func TestTenLogins(t *testing.T) {
 	}
 }
 
-// TestLoginsAreNotInBackups: who takes one away is not signed in as others; programs' tokens are
-// in it.
+// TestLoginsAreNotInBackups: a stolen backup holds no user's login. It does hold the tokens of
+// programs.
 func TestLoginsAreNotInBackups(t *testing.T) {
 	t.Parallel()
 	g, p := newBelieving(t, config.AuthEnforce)

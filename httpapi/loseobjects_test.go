@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// What would end a data grid of the platform with its objects says so in the plan, and
-// waits until that very plan is allowed.
+// If a change would delete a platform data grid and its objects, the plan says so, and the change
+// waits until exactly that plan is approved.
 func TestLoseObjects(t *testing.T) {
 	t.Parallel()
 	a := startPlanning(t)
@@ -52,7 +52,7 @@ func TestLoseObjects(t *testing.T) {
 	if got := decode[waiting](t, a.must(a.get(deps+"/d/plan"), 200).body); got.Waits != "" {
 		t.Errorf("once it was allowed: got %q, want nothing to wait for", got.Waits)
 	}
-	// Another plan is another question.
+	// A different plan needs a new approval.
 	third := strings.Replace(a.document("d"), `"d"]`, `"d","e"]`, 1)
 	a.must(a.do(call{"PUT", deps + "/d", third, nil}), 200)
 	if got := decode[waiting](t, a.must(a.get(deps+"/d/plan"), 200).body); got.Waits == "" {

@@ -24,11 +24,11 @@ import (
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 
-// public is the place in leastRoles of what everybody may do.
+// public is the key in leastRoles for operations that are open to everyone.
 const public model.Role = "public"
 
-// leastRoles says of every operation who may do it: the least role. It is written beside the
-// route table and not made of it, so that a slip there shows.
+// leastRoles lists the minimum role of every operation. It is written by hand, not derived from the
+// route table, so that it catches mistakes there.
 var leastRoles = map[model.Role][]string{
 	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "ui", "console", "getArtifact"},
 	model.RoleViewer: {
@@ -168,7 +168,8 @@ func leastRole(t *testing.T, name string) model.Role {
 	return ""
 }
 
-// TestCVE202633413AndCVE202633343EveryRouteAndRole: others forgot operations. Every route is asked by nobody, with bad credentials and in each role.
+// TestCVE202633413AndCVE202633343EveryRouteAndRole: other projects forgot to guard some operations.
+// Every route is called without credentials, with bad credentials, and in each role.
 func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -191,7 +192,7 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 		"password": "Basic YWRtaW46YWRtaW4=", "no token": "Bearer", "hash": "Bearer " + identity.HashOf([]byte(admin)).String(),
 	}
 	for _, r := range routes {
-		g.shares = newShares() // nobody has shown anything wrong yet
+		g.shares = newShares() // forget earlier bad credentials
 		least := leastRole(t, r.name)
 		check := func(who, authorization string, from net.Addr, want ...int) {
 			t.Helper()
@@ -227,8 +228,8 @@ func TestCVE202633413AndCVE202633343EveryRouteAndRole(t *testing.T) {
 	}
 }
 
-// TestCVE20233300HiddenIsAsMissing: who may not read a document learns nothing of it, neither
-// where it is named nor from a list.
+// TestCVE20233300HiddenIsAsMissing: a caller who may not read a document learns nothing about it,
+// by name or from a list.
 func TestCVE20233300HiddenIsAsMissing(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -293,8 +294,8 @@ func TestRevocationHoldsEverywhere(t *testing.T) {
 	}
 }
 
-// TestModes: off looks at no credentials, observe answers what enforce would refuse, counts
-// it and tells it once; who may do what is guarded in all of them.
+// TestModes: off ignores credentials. observe serves what enforce would refuse, counts it, and
+// reports it once. Access control itself is guarded in all modes.
 func TestModes(t *testing.T) {
 	t.Parallel()
 	const grants = "/api/v1/access/grants"
@@ -327,8 +328,8 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestCVE20233299AndCVE20251296TokensAreNowhere: what a token says is in the answer to who
-// makes it, and in nothing else.
+// TestCVE20233299AndCVE20251296TokensAreNowhere: a token's secret appears only in the response that
+// creates it.
 func TestCVE20233299AndCVE20251296TokensAreNowhere(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -346,7 +347,7 @@ func TestCVE20233299AndCVE20251296TokensAreNowhere(t *testing.T) {
 	secrets = append(secrets, secret, identity.HashOf([]byte(secret)).String())
 	seen := map[string]string{}
 	for _, r := range routes {
-		if r.verb == 0 && r.name != "saveSnapshot" { // backups hold hashes, for who may do everything
+		if r.verb == 0 && r.name != "saveSnapshot" { // backups hold hashes, and only admins get them
 			ctx := g.ask(r, "Bearer "+admin, nearby)
 			seen[r.name] = ctx.Response.String()
 		}
@@ -364,7 +365,8 @@ func TestCVE20233299AndCVE20251296TokensAreNowhere(t *testing.T) {
 	}
 }
 
-// TestCVE202224685BodiesAreReadAfterTheDecision: nobody has something parsed who may not do it.
+// TestCVE202224685BodiesAreReadAfterTheDecision: the body of an unauthorized request is never
+// parsed.
 func TestCVE202224685BodiesAreReadAfterTheDecision(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -373,8 +375,8 @@ func TestCVE202224685BodiesAreReadAfterTheDecision(t *testing.T) {
 	}
 }
 
-// TestCVE20198336WhatIsShownIsNoToken: nothing that lists, answers or the state have in place
-// of a token is taken for one.
+// TestCVE20198336WhatIsShownIsNoToken: no value that stands in for a token in lists, responses or
+// the state is accepted as a token.
 func TestCVE20198336WhatIsShownIsNoToken(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -395,7 +397,8 @@ func TestCVE20198336WhatIsShownIsNoToken(t *testing.T) {
 	}
 }
 
-// TestCVE202410975WhoDidItIsNotInTheBody: who makes something is known by his credentials.
+// TestCVE202410975WhoDidItIsNotInTheBody: the creator of an object is identified by the
+// credentials.
 func TestCVE202410975WhoDidItIsNotInTheBody(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -415,7 +418,7 @@ func TestCVE202410975WhoDidItIsNotInTheBody(t *testing.T) {
 	}
 }
 
-// TestCVE202347108StrangersMakeNoMetrics: what callers choose is in no label.
+// TestCVE202347108StrangersMakeNoMetrics: no label contains a value that callers choose.
 func TestCVE202347108StrangersMakeNoMetrics(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []config.AuthMode{config.AuthObserve, config.AuthEnforce} {

@@ -32,7 +32,7 @@ func (s *recordingStore) Apply(ctx context.Context, r storage.Request) (storage.
 	return s.Store.Apply(ctx, r)
 }
 
-// lastKindWithoutProjects is the newest that releases know which have no projects.
+// lastKindWithoutProjects is the newest kind that releases without projects know.
 const lastKindWithoutProjects = 27
 
 // TestNothingNewWithoutProjects: as long as there are none, nothing is proposed or stored that a

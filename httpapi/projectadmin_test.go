@@ -19,8 +19,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// climber is an admin of the project almond who tries to get more. He keeps every token that an
-// answer ever told him.
+// climber is an admin of the project almond who tries to gain more rights. It keeps every token
+// that any response revealed.
 type climber struct {
 	*tenants
 	tokens []string
@@ -57,7 +57,7 @@ func (c *climber) try(who, method, path, body string) (int, string) {
 	return ctx.Response.StatusCode(), string(ctx.Response.Body())
 }
 
-// others is all that says who may do what outside the project almond.
+// others returns all access records outside the project almond.
 func (c *climber) others() map[string]string {
 	c.Helper()
 	records := map[string]string{}
@@ -75,7 +75,7 @@ func (c *climber) others() map[string]string {
 	return records
 }
 
-// gainedNothing asks with every token that he has for what an admin of the project must not see.
+// gainedNothing uses each of the climber's tokens to request what a project admin must not see.
 func (c *climber) gainedNothing(what string, before map[string]string) {
 	c.Helper()
 	if diff := cmp.Diff(before, c.others()); diff != "" {
@@ -100,7 +100,7 @@ func TestProjectAdminsGainNothing(t *testing.T) {
 	t.Parallel()
 	const grants, tokens = "/api/v1/access/grants", "/api/v1/access/tokens"
 	type step struct {
-		// as is "" for him, "last" with the token that he got last, or "platform".
+		// as is "" for the climber, "last" for the climber's newest token, or "platform".
 		as, method, path, body string
 		want                   int
 	}
@@ -181,7 +181,7 @@ func TestProjectAdminsGainNothingByChance(t *testing.T) {
 	for seed := range uint64(8) {
 		c, random := newClimber(t), rand.New(rand.NewPCG(seed, 18))
 		pick := func(from []string) string { return from[random.IntN(len(from))] }
-		delete(c.ids, "climber") // he does not end himself
+		delete(c.ids, "climber") // the climber does not revoke its own token
 		before, done := c.others(), 0
 		for range 150 {
 			who := "{" + pick(slices.Sorted(maps.Keys(c.ids))) + "}"
@@ -204,7 +204,8 @@ func TestProjectAdminsGainNothingByChance(t *testing.T) {
 	}
 }
 
-// TestProjectAdminsWhereOnlyWatched: who may do what is guarded in every mode, also of projects.
+// TestProjectAdminsWhereOnlyWatched: access control itself is guarded in every mode, for projects
+// too.
 func TestProjectAdminsWhereOnlyWatched(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthObserve)
@@ -238,8 +239,8 @@ func (b *beforeWrite) Apply(ctx context.Context, req storage.Request) (storage.R
 	return b.Store.Apply(ctx, req)
 }
 
-// TestGrantWhileTheNodesTakeOneBack: a role that the nodes' configuration gave as well, until just
-// then, is the admin's who gives it now. Otherwise the leader would take it back, too.
+// TestGrantWhileTheNodesTakeOneBack: if an admin grants a role that the nodes' configuration
+// granted until just now, the grant becomes the admin's. Otherwise the leader would revoke it too.
 func TestGrantWhileTheNodesTakeOneBack(t *testing.T) {
 	t.Parallel()
 	b := &beforeWrite{}

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// TestMovePackages: those who see the old project see a package go, those of the new one see it
-// come, with all that hangs on it. Over both kinds of stores, which learn of it in other ways.
+// TestMovePackages: watchers of the old project see a package disappear, and watchers of the new
+// one see it appear, with all related objects. It runs over both kinds of store, because they learn
+// of a move differently.
 func TestMovePackages(t *testing.T) {
 	overStores(t, func(t *testing.T, w *tenants) {
 		const path = "/api/v1/projects/" + foreignWord + "/packages"
@@ -57,8 +58,8 @@ func TestMovePackages(t *testing.T) {
 	})
 }
 
-// follow watches as somebody, and returns how to wait until a cluster named end came: with the
-// last change of each kind that was about what the own word names.
+// follow starts a watch as a user. It returns a function that waits for a cluster named end to
+// appear, and then returns the last change of each kind to the objects with the user's own word.
 func (w *tenants) follow(address, who string) (until func() map[string]string) {
 	w.Helper()
 	request, err := http.NewRequestWithContext(w.Context(), "GET", address+"/api/v1/watch", nil)

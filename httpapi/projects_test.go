@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestBoundsOfProjects: who makes a project grow beyond its bounds is told which, what is there
-// and who can help, and may go on changing what does not grow.
+// TestBoundsOfProjects: a caller who exceeds a project's limit is told the limit, the current usage
+// and who can help. Changes that don't grow the project still work.
 func TestBoundsOfProjects(t *testing.T) {
 	t.Parallel()
 	w := newTenants(t)

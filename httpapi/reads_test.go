@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestReadsPassOneFunction: handlers read through request.view, which shows a caller only what he
-// may read. Others are named here, with the reason.
+// TestReadsPassOneFunction: handlers read through request.view, which shows callers only what they
+// may read. The exceptions are listed here, with reasons.
 func TestReadsPassOneFunction(t *testing.T) {
 	t.Parallel()
 	reasons := map[string]string{

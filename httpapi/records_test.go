@@ -21,7 +21,7 @@ const (
 	statusPath   = "/api/v1/deployment-status"
 )
 
-// fieldRecord is a record as CRMs in the field write it.
+// fieldRecord is a record as the platform's CRMs write it.
 const fieldRecord = `{"id":"cart-k3x9a0bz","deployment_unit_id":"cart-k3x9a0bz","package_name":"shop","class_key":"shop.Cart",
  "target_environment":"oaas-ns","cluster_name":"oaas-ns",
  "status":{"condition":"Running","phase":"RUNNING","message":"Available","last_updated":"2026-01-02T03:04:05+00:00",
@@ -31,7 +31,7 @@ const fieldRecord = `{"id":"cart-k3x9a0bz","deployment_unit_id":"cart-k3x9a0bz",
  "resource_refs":[{"kind":"Service","name":"cart-k3x9a0bz","namespace":"oaas-ns","uid":null}],
  "created_at":"2026-01-02T03:00:00Z","updated_at":"2026-01-02T03:00:00Z"}`
 
-// fieldCRM answers as a CRM in the field does.
+// fieldCRM answers like a CRM of the platform.
 func fieldCRM(t testing.TB) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -163,7 +163,7 @@ func TestFailedCRMsHaveTheirOwnStatus(t *testing.T) {
 			}
 		}
 	}
-	// Nobody knows the unit, but not everybody could be asked: that is not 404.
+	// No cluster knows the unit, but some were unreachable, so this is not a 404.
 	if got := a.get(recordsPath + "/u-1"); got.status < 502 {
 		t.Errorf("a unit that nobody knows while some do not answer: %d %s", got.status, got.body)
 	}
@@ -187,8 +187,8 @@ func TestRecordsSkipOpenCircuits(t *testing.T) {
 	}
 }
 
-// The status of a deployment is answered by its key from what is recorded, and
-// that of a unit by its CRM, by either id.
+// The status of a deployment, requested by key, comes from the records. The status of a unit,
+// requested by either id, comes from its CRM.
 func TestDeploymentStatus(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

@@ -63,7 +63,7 @@ func TestRehearse(t *testing.T) {
 	a.must(start(t, options{}).do(call{"POST", rehearsePath + "?lose=x", "", nil}), 400)
 }
 
-// A rehearsal ends with whoever wants it, and with the server; there is one at a time.
+// A rehearsal stops when its client leaves or the server stops. Only one runs at a time.
 func TestRehearsalEndsWithItsClient(t *testing.T) {
 	t.Parallel()
 	begun, ended := make(chan struct{}), make(chan error, 1)

@@ -126,8 +126,8 @@ func TestCVE20250937WatchesEndWithTheirRight(t *testing.T) {
 	}
 }
 
-// A request that waits for what becomes of its change is answered when its sender may not
-// know that any more.
+// A request that waits for the outcome of its change returns as soon as its caller loses the right
+// to see that outcome.
 func TestWaitEndsWithTheRight(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.Auth = config.AuthEnforce }})
@@ -190,8 +190,8 @@ func TestListsEndWithTheirRight(t *testing.T) {
 	}
 }
 
-// What the gateway goes on to tell, as a stream of events does, is not passed to somebody whose
-// right was taken away meanwhile.
+// A long response from the gateway, such as an event stream, is no longer forwarded once the caller
+// loses the right to it.
 func TestPassedStreamsEndWithTheirRight(t *testing.T) {
 	t.Parallel()
 	var a *api
@@ -220,7 +220,7 @@ func (w *whileStaged) Restore(ctx context.Context, file io.ReadSeeker, opts back
 	return w.snapshots.Restore(ctx, file, opts)
 }
 
-// A restore that was begun by an admin is given up when he is none any more before it is committed.
+// A restore is aborted if its caller stops being an admin before the commit.
 func TestRestoreEndsWithTheRight(t *testing.T) {
 	t.Parallel()
 	w := &whileStaged{snapshots: &snapshots{}}

@@ -26,7 +26,7 @@ func (a *api) recordRevision(key string, number uint64, template string, good bo
 		Observed: &model.DeploymentObserved{ObservedGeneration: d.Generation, Condition: model.DeploymentRunning, Revision: number}})
 }
 
-// throughput makes a deployment whose wish is told apart by one number.
+// throughput returns a deployment whose desired state differs by one number.
 func throughput(key string, rps int) string {
 	return fmt.Sprintf(`{"key":%q,"package_name":"shop","class_key":"K","target_envs":["edge-1"],"nfr_requirements":{"min_throughput_rps":%d}}`, key, rps)
 }
@@ -144,15 +144,15 @@ func TestPauseAndResume(t *testing.T) {
 	}
 	a.must(a.do(call{"POST", deps + "/none/pause", "", nil}), 404)
 	a.must(a.do(call{"POST", deps + "/d/pause", "", []string{`If-Match: "1"`}}), 412)
-	// A change would take a delete back.
+	// A change would undo a delete.
 	a.apply(storage.RecordUnitStatus{Deployment: "d", Generation: 3, Put: []model.UnitStatus{{ID: "u", DeploymentKey: "d", Cluster: "edge-1", Phase: model.UnitRunning}}})
 	a.must(a.do(call{"DELETE", deps + "/d", "", nil}), 200)
 	a.must(a.do(call{"POST", deps + "/d/pause", "", nil}), 409)
 	a.must(a.do(call{"POST", deps + "/d/rollback", "", nil}), 409)
 }
 
-// A rollout that failed stays failed for its generation: to resume it makes
-// another one, with the same content.
+// A failed rollout stays failed for its generation. Resuming it creates a new generation with the
+// same content.
 func TestResumeTriesAFailedRolloutAgain(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -229,8 +229,8 @@ func TestDeleteFromOneCluster(t *testing.T) {
 	a.must(a.do(call{"DELETE", deps + "/d?cluster=a&env=b", "", nil}), 400)
 }
 
-// TestDeleteFromTheOnlyCluster deletes the deployment: clients that know no delete
-// without a cluster have no other way.
+// TestDeleteFromTheOnlyCluster deletes the deployment, because clients that always name a cluster
+// have no other way to do that.
 func TestDeleteFromTheOnlyCluster(t *testing.T) {
 	t.Parallel()
 	placed := func(clusters ...string) *model.DeploymentObserved {
@@ -345,9 +345,8 @@ func TestEvents(t *testing.T) {
 	a.must(a.get(clusters+"/never/events"), 404)
 }
 
-// A return to the revision that runs changes nothing but a pause: the functions
-// of a deployment that follows its package are not written into it. One that has
-// failed is tried again.
+// A rollback to the running revision changes nothing except a pause: it does not copy functions
+// into a deployment that follows its package. A failed revision is retried.
 func TestRollbackToWhatRuns(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

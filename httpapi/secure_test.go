@@ -118,7 +118,7 @@ func TestWatchOverTLSIsEncrypted(t *testing.T) {
 	}
 }
 
-// Whoever forgets the s is told so.
+// A client that uses http instead of https is told so.
 func TestPlainHTTPOnThePortOfHTTPS(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -163,8 +163,9 @@ func TestConnectionsOverTLSAreBounded(t *testing.T) {
 	}
 }
 
-// TestClientCertificateSaysWhoSomebodyIs: one of the authority for clients is enough to be known
-// by its name; a token says more, and a certificate of others nothing.
+// TestClientCertificateSaysWhoSomebodyIs: a certificate of the client authority identifies the
+// caller by its name. A token takes precedence, and certificates of other authorities count for
+// nothing.
 func TestClientCertificateSaysWhoSomebodyIs(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.Auth = config.AuthEnforce }})
@@ -194,7 +195,7 @@ func TestClientCertificateSaysWhoSomebodyIs(t *testing.T) {
 		{"somebody without a role", as("other"), "", 403},
 		{"ci with a bad token", as("ci"), "Bearer nonsense", 401},
 	} {
-		for range 2 { // the second time he is known
+		for range 2 { // the second time, the caller is already known
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+addr+"/api/v1/packages", http.NoBody)
 			if err != nil {
 				t.Fatal(err)

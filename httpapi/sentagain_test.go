@@ -22,7 +22,8 @@ func (a *api) again(c call, status int) answer {
 	return second
 }
 
-// What must be new is there when its request is sent again: that one made it.
+// When a create-only request is retried, the object already exists, because the first attempt
+// created it.
 func TestCreatedOnceThoughSentAgain(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -35,8 +36,8 @@ func TestCreatedOnceThoughSentAgain(t *testing.T) {
 	}
 }
 
-// What was stored as it was shown is told as stored when its request is sent again, and refused to
-// others who were shown the same.
+// A retried apply of a version that was read is reported as stored. Other callers who read the same
+// version are refused.
 func TestAppliedOnceThoughSentAgain(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
@@ -96,7 +97,7 @@ func TestClusterOfConfigPutThoughSentAgain(t *testing.T) {
 	}
 }
 
-// A request that is sent again does not take back what somebody else did since.
+// A retried request does not undo what another caller did in between.
 func TestCordonSentAgainAfterOthers(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

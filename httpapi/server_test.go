@@ -520,8 +520,8 @@ func TestMetricsAreBounded(t *testing.T) {
 	}
 }
 
-// Who sends much more than a request may have reads why it is refused, and no broken connection:
-// that he could take for a reason to send all of it again.
+// A client that sends a far too large body gets the reason for the refusal. After a broken
+// connection it might send the whole body again.
 func TestMuchTooLargeBody(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{config: func(c *httpapi.Config) { c.MaxBodyBytes = 1 << 10 }})

@@ -13,9 +13,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// BenchmarkGreedyCallerInTurns has eight callers read at half their rate, alone and beside one
-// that asks ten times what it may, in turns. It reports by how much their 99th percentile grows:
-// less than 2 is promised.
+// BenchmarkGreedyCallerInTurns has eight callers read at half their rate limit, alternately alone
+// and next to a caller that sends ten times its limit. It reports the factor by which their 99th
+// percentile grows; less than 2 is promised.
 func BenchmarkGreedyCallerInTurns(b *testing.B) {
 	const share, callers, turn = 200, 8, 2 * time.Second
 	g := newGuarded(b, config.AuthEnforce)

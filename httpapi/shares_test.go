@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Each caller has a second's worth of requests at once, reads and changes apart, and is told
-// what is left of it.
+// Each caller may burst one second's worth of requests, separately for reads and changes, and is
+// told how many remain.
 func TestRates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestRates(t *testing.T) {
 	})
 }
 
-// One caller has a quarter of the places at most, and the others have theirs.
+// One caller gets at most a quarter of the slots, so other callers still get theirs.
 func TestOneCallerHasOnePart(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)
@@ -112,7 +112,8 @@ func TestOneCallerHasOnePart(t *testing.T) {
 	g.watches.release(second)
 }
 
-// Whoever guesses is slowed down, and nobody whose credentials are known notices.
+// A caller that guesses credentials is slowed down, without affecting callers whose credentials are
+// known.
 func TestWrongCredentialsAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -142,7 +143,7 @@ func TestWrongCredentialsAreBounded(t *testing.T) {
 	})
 }
 
-// Callers without end take no memory without end, and those who do nothing are forgotten.
+// Memory stays bounded however many callers there are, and idle callers are forgotten.
 func TestSharesAreBounded(t *testing.T) {
 	t.Parallel()
 	s := newShares()

@@ -109,7 +109,7 @@ func TestSnapshotRefuses(t *testing.T) {
 	without.must(without.get("/api/v1/cluster/snapshots"), 412)
 }
 
-// TestSnapshotThatBreaks must not look whole.
+// TestSnapshotThatBreaks: a broken backup must not look complete.
 func TestSnapshotThatBreaks(t *testing.T) {
 	t.Parallel()
 	a, s := startWithSnapshots(t, nil)

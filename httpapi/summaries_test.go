@@ -166,7 +166,7 @@ func TestPlatformSummary(t *testing.T) {
 	}
 }
 
-// TestFailingBackupsAreTold, and by whoever made them.
+// TestFailingBackupsAreTold: the summary reports a failed backup, whichever node made it.
 func TestFailingBackupsAreTold(t *testing.T) {
 	t.Parallel()
 	a, _ := startWithSnapshots(t, nil)
@@ -187,7 +187,7 @@ func (silentPlace) List(ctx context.Context) ([]model.StoredBackup, error) {
 	return nil, ctx.Err()
 }
 
-// TestBackupsThatDoNotAnswer keep nobody from the rest.
+// TestBackupsThatDoNotAnswer: an unresponsive backup location does not block the rest.
 func TestBackupsThatDoNotAnswer(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{deps: func(d *httpapi.Deps) { d.Snapshots = silentPlace{&snapshots{}} }})
@@ -196,7 +196,7 @@ func TestBackupsThatDoNotAnswer(t *testing.T) {
 	}
 }
 
-// TestLargeListsAreCompressed for those who say that they take it, and only lists.
+// TestLargeListsAreCompressed: only lists are compressed, and only for clients that accept it.
 func TestLargeListsAreCompressed(t *testing.T) {
 	t.Parallel()
 	for name, chunk := range map[string]int{"whole": 4 << 20, "streamed": 1 << 10} {
@@ -243,7 +243,7 @@ func checkCompression(t *testing.T, a *api) {
 	}
 }
 
-// TestReturnIsRehearsed: what it would do is told, and not done.
+// TestReturnIsRehearsed: a dry run of a rollback reports what it would do, and changes nothing.
 func TestReturnIsRehearsed(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

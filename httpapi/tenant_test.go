@@ -18,8 +18,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// tenants has two teams on one platform: everything of each is named and described by a word that
-// the other must never read.
+// tenants has two teams on one platform. Each team's objects are named and described with a word
+// that the other team must never see.
 type tenants struct {
 	*guardedServer
 	admin string
@@ -83,7 +83,7 @@ func (w *tenants) fill(who, word string) {
 	}
 }
 
-// member makes somebody with a role in one project, and returns what he shows.
+// member creates a user with a role in one project, and returns the user's credentials.
 func (w *tenants) member(project string, role model.Role) string {
 	w.Helper()
 	made := w.do(w.admin, "POST", "/api/v1/access/tokens", fmt.Sprintf(`{"name":"%s","role":"%s","project":"%s"}`, project, role, project), 200)
@@ -114,8 +114,8 @@ func about(r route, word string) string {
 	return strings.NewReplacer("{name}", name, "{key}", name, "{id}", name, "{revision}", "1").Replace(r.path)
 }
 
-// TestTenantsSeeTheirProjectsOnly: every read of the route table, about what is one's own and what
-// is another tenant's: his words are in no answer.
+// TestTenantsSeeTheirProjectsOnly calls every read route on a tenant's own objects and on another
+// tenant's. No response contains the other tenant's words.
 func TestTenantsSeeTheirProjectsOnly(t *testing.T) { overStores(t, tenantsSeeTheirProjectsOnly) }
 
 func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
@@ -157,8 +157,8 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 	}
 }
 
-// TestTenantsChangeTheirProjectsOnly: what is hidden looks as if it were not there, a name that is
-// taken there is taken, and what may only be read is said to be so.
+// TestTenantsChangeTheirProjectsOnly: hidden objects appear not to exist, but their names are still
+// taken. Read-only objects are reported as read-only.
 func TestTenantsChangeTheirProjectsOnly(t *testing.T) { overStores(t, tenantsChangeTheirProjectsOnly) }
 
 func tenantsChangeTheirProjectsOnly(t *testing.T, w *tenants) {

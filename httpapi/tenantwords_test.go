@@ -19,9 +19,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestWhatATenantDoesTellsOfNoOther: he calls every operation about what is his, changes too. Not
-// even what is written about that, for others to read, has a word of another tenant; and metrics
-// have nobody's.
+// TestWhatATenantDoesTellsOfNoOther: a tenant calls every operation, including writes, on its own
+// objects. Nothing that is recorded about those calls mentions another tenant, and metrics mention
+// no tenant.
 func TestWhatATenantDoesTellsOfNoOther(t *testing.T) {
 	t.Parallel()
 	settings := audit.Config{Node: "n1", Audit: config.DefaultConfig().Audit}
@@ -81,8 +81,8 @@ func TestWhatATenantDoesTellsOfNoOther(t *testing.T) {
 	}
 }
 
-// TestAuditNamesWhoseRightsChange: the record says which token was made and ended, and who was
-// given which role, or lost it.
+// TestAuditNamesWhoseRightsChange: the record names the token that was created or revoked, and the
+// user who gained or lost a role.
 func TestAuditNamesWhoseRightsChange(t *testing.T) {
 	t.Parallel()
 	settings := audit.Config{Node: "n1", Audit: config.DefaultConfig().Audit}
@@ -141,8 +141,8 @@ func TestAuditNamesWhoseRightsChange(t *testing.T) {
 	}
 }
 
-// TestKeysLeadToNoOtherTenantsUnits: the key of a deployment stands for its unit where one is asked
-// about. That of another tenant stands for nothing, like one that nobody has.
+// TestKeysLeadToNoOtherTenantsUnits: in a request about a unit, a deployment's key stands for its
+// unit. Another tenant's key behaves like an unknown key.
 func TestKeysLeadToNoOtherTenantsUnits(t *testing.T) {
 	t.Parallel()
 	w := newTenants(t)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What no cluster can run is refused when it is new, and kept where it is stored already.
+// A value that no cluster can run is refused if it is new, and kept if it is already stored.
 func TestUnrunnableValuesAreRefusedWhenNew(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})

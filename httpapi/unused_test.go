@@ -162,7 +162,7 @@ func TestFieldsWithoutEffectAreNamed(t *testing.T) {
 		{"PUT", deps + "/d", `{"key":"d","package_name":"shop","class_key":"K","functions":[{"function_key":"f","provision_config":{"container_image":"f"},"qos_requirement":{"availability":1}}]}`,
 			"functions.qos_requirement" + without + ", nfr_requirements of the deployment has one"},
 		{"POST", deps, deploymentJSON("d", "shop"), ""},
-		// So is what is hardly meant so.
+		// So are values that are probably unintended.
 		{"PUT", pkgs + "/shop", `{"name":"shop","classes":[{"key":"K"}],"functions":[{"key":"f"},{"key":"g","provision_config":{"port":80}},{"key":"h","provision_config":{"container_image":"h"}}]}`,
 			"f, g: nothing to run, since container_image or wasm_module_url is missing"},
 		{"PUT", pkgs + "/shop", `{"name":"shop","clases":[],"classes":[{"key":"K"}],"functions":[{"key":"f","provision_config":{"container_image":"f"}}]}`, "unknown field clases, did you mean classes?"},
@@ -185,8 +185,8 @@ func TestFieldsWithoutEffectAreNamed(t *testing.T) {
 	}
 }
 
-// TestUnknownParametersOfWrites: those that are near a known one are refused, since a
-// dry run that is none is a change.
+// TestUnknownParametersOfWrites: a parameter that resembles a known one is refused, because a
+// misspelled dry run would be a real change.
 func TestUnknownParametersOfWrites(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

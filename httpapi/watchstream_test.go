@@ -163,8 +163,7 @@ func TestWatchCollects(t *testing.T) {
 	})
 }
 
-// A stream that all changes are of no interest to is not woken by each, and goes on
-// telling how far it is.
+// A stream is not woken by each change that it filters out, and keeps reporting its position.
 func TestWatchWokenForNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -289,8 +288,8 @@ func TestGatheredWrite(t *testing.T) {
 	})
 }
 
-// A stream that ends before it has sent what it saw does not say that all up to there came: a
-// client that goes on from what it says, with another token, would miss it.
+// A stream that ends with unsent changes does not report a position past them. Otherwise a client
+// that resumes there with another token would miss them.
 func TestWatchEndsWhereItSent(t *testing.T) {
 	t.Parallel()
 	store := memory.New(fsm.NewMachine())

@@ -13,7 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestLeaderIsAskedAboutWebhooks, whichever node is asked: it alone sends.
+// TestLeaderIsAskedAboutWebhooks: every node asks the leader, because only the leader sends
+// webhooks.
 func TestLeaderIsAskedAboutWebhooks(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, config.AuthEnforce)

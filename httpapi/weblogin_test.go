@@ -104,8 +104,8 @@ func (b *browser) cookie(name string) string {
 
 const sameOrigin = "Sec-Fetch-Site: same-origin"
 
-// TestWebLogin is the way of somebody who opens a page of the console: to the issuer and back to
-// that page, then as himself, and out again.
+// TestWebLogin follows a user who opens a console page, is sent to the issuer and back to that
+// page, works signed in, and signs out.
 func TestWebLogin(t *testing.T) {
 	t.Parallel()
 	b := openBrowser(t)
@@ -137,7 +137,7 @@ func TestWebLogin(t *testing.T) {
 		t.Errorf("the session: %s", text)
 	}
 	const pkg = `{"name":"shop","classes":[{"key":"K"}]}`
-	// Pages of others, also those of the same site, and what says nothing of where it is from.
+	// Other origins, even on the same site, and requests that name no origin.
 	for _, from := range []string{"Accept: */*", "Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site", "Sec-Fetch-Site: none", "Origin: https://evil.example.com", "Origin: null"} {
 		b.status(401, "GET", "/api/v1/packages", "", from)
 		if got, text := b.ask("POST", "/api/v1/packages", pkg, from); got.StatusCode != 401 && got.StatusCode != 403 {
@@ -152,7 +152,7 @@ func TestWebLogin(t *testing.T) {
 		t.Error("the cookie is left")
 	}
 	b.status(401, "GET", "/api/v1/packages", "", sameOrigin, "Authorization: Bearer "+token)
-	// A cookie that is good for nothing goes.
+	// An invalid cookie is deleted.
 	b.status(401, "GET", "/api/v1/packages", "", sameOrigin, "Cookie: "+loginCookie+"="+token)
 	got, _ := b.ask("GET", "/api/v1/packages", "", sameOrigin, "Cookie: "+loginCookie+"="+token)
 	if set := got.Header.Get("Set-Cookie"); !strings.HasPrefix(set, loginCookie+"=;") || !strings.Contains(set, "1970") && !strings.Contains(set, "2009") {
@@ -160,7 +160,7 @@ func TestWebLogin(t *testing.T) {
 	}
 }
 
-// TestWebLoginsThatFail: nobody is signed in by an answer that his browser did not ask for.
+// TestWebLoginsThatFail: a response that the browser did not request signs nobody in.
 func TestWebLoginsThatFail(t *testing.T) {
 	t.Parallel()
 	b := openBrowser(t)
@@ -207,7 +207,7 @@ func TestWebLoginsThatFail(t *testing.T) {
 	}
 }
 
-// Who takes too long begins again.
+// A user who takes too long must start again.
 func TestWebAttemptEnds(t *testing.T) {
 	t.Parallel()
 	b := openBrowser(t)
