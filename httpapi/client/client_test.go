@@ -136,7 +136,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// A caller who gives up finds his own reason, and whether a write may have been made.
+// A caller that cancels gets its own cause back, and learns whether a write may have happened.
 func TestCallerGivesUp(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -204,7 +204,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// Clusters that did not answer are told of after what the others have.
+// Clusters that did not answer are reported after the results of the others.
 func TestPartialList(t *testing.T) {
 	t.Parallel()
 	c := fake(t, client.Config{}, func(w http.ResponseWriter, _ *http.Request) {
@@ -243,7 +243,8 @@ func change(index int, kind, key, document string) string {
 	return fmt.Sprintf("id: %d\nevent: put\ndata: {\"index\":%d,\"type\":\"put\",\"kind\":%q,\"key\":%q,\"document\":%s}\n\n", index, index, kind, key, document)
 }
 
-// Who follows a deployment sees each state of it, also when the changes between are lost.
+// A caller that follows a deployment sees each of its states, even if the changes in between are
+// lost.
 func TestFollow(t *testing.T) {
 	t.Parallel()
 	reads := 0

@@ -27,8 +27,8 @@ func items[T any](list iter.Seq2[T, error]) (all []T, err error) {
 
 func anything[T any](value T, err error) (any, error) { return value, err }
 
-// TestAgainstNode has a real node answer what can be asked, at the socket of its owner: each
-// answer says something, and is understood.
+// TestAgainstNode sends the available requests to a real node, at its owner's socket. Each response
+// has content and can be decoded.
 func TestAgainstNode(t *testing.T) {
 	t.Parallel()
 	node, err := testproc.StartDev()

@@ -233,8 +233,8 @@ var operations = map[string]calls{
 	"openapi": {func(ctx context.Context, c pm) error { return only(c.Nodes.OpenAPI(ctx)) }},
 }
 
-// sameAs are operations that give what another one does; "": they are for browsers, or for what the
-// platform has.
+// sameAs maps operations to another one that returns the same; "" marks those for browsers or for
+// the platform's own software.
 var sameAs = map[string]string{
 	"postDeployment": "putDeployment", "getEnvMappings": "getClusterMappings",
 	"listEnvs": "listClusters", "listEnvHealth": "listClusters", "getEnvHealth": "getClusterHealth",

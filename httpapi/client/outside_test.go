@@ -61,7 +61,7 @@ func TestOutsideTheCheckout(t *testing.T) {
 	run(git, "git", "-C", top, "add", "--all")
 	run(git, "git", "commit", "--quiet", "--message=All")
 
-	// What others made comes from where the go command has it already, and is what go.sum says.
+	// Dependencies come from the go command's module cache, and must match go.sum.
 	settings := run(nil, "go", "env", "GOMODCACHE", "GOPROXY", "GOCACHE", "GOFLAGS")
 	lines := strings.Split(settings+"\n", "\n")
 	user := []string{
@@ -75,7 +75,7 @@ func TestOutsideTheCheckout(t *testing.T) {
 		t.Errorf("the program says %q, want %q", got, want)
 	}
 
-	// A program that uses the client is not made of the server's libraries.
+	// A program that uses the client does not depend on the server's libraries.
 	modules := map[string]bool{}
 	for _, module := range strings.Fields(run(user, "go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".")) {
 		modules[module] = true
