@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestKeepDetected replaces a cluster of which all was found out.
+// TestKeepDetected replaces a cluster whose properties were all detected.
 func TestKeepDetected(t *testing.T) {
 	t.Parallel()
 	const url = "http://crm.oaas:8088"

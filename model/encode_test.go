@@ -135,7 +135,7 @@ func TestEncodeRejectsWhatJSONCannotHold(t *testing.T) {
 	if line, err := model.EncodeRevision(model.Revision{Cause: "\xff"}); err == nil {
 		t.Errorf("got %s, want an error", line)
 	}
-	// An event tells what somebody else said, however it was said.
+	// An event can quote outside text in any form.
 	if line, err := model.EncodeEvent(model.Event{Message: "a\xffb"}); err != nil || !strings.Contains(string(line), "a\uFFFDb") {
 		t.Errorf("got %s and error %v, want the text with a sign for what is none", line, err)
 	}

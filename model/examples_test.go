@@ -102,8 +102,8 @@ func TestExampleForms(t *testing.T) {
 	}
 }
 
-// The example from the field, written as the JSON that the field's own client
-// makes of it, is the same package.
+// The platform's example gives the same package when it is written as the JSON that the platform's
+// client generates.
 func TestEchoAsJSON(t *testing.T) {
 	t.Parallel()
 	want, _, err := model.DecodePackage(readExample(t, "echo.yml"), model.YAML)

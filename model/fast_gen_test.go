@@ -12,7 +12,7 @@ import (
 // every form, and white space anywhere.
 type documentMaker struct {
 	random *rand.Rand
-	// faults is one in how many values and members something is odd about; 0: none.
+	// faults: one in this many values and members is odd; 0 means none.
 	faults int
 	b      strings.Builder
 }

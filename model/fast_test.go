@@ -18,8 +18,8 @@ import (
 // unchecked takes every value, so that what is bound is compared whatever it holds.
 func unchecked[T any](*checker, *T) {}
 
-// compareDecoders fails the test unless the fast path gives for data what the careful
-// one does, or leaves it alone. It tells whether the fast path took it.
+// compareDecoders fails the test unless the fast path either declines data or returns the same as
+// the careful path. It reports whether the fast path accepted data.
 func compareDecoders[T any](t *testing.T, data []byte, check func(*checker, *T)) bool {
 	t.Helper()
 	sent := bytes.Clone(data)
@@ -56,7 +56,7 @@ func sameError(a, b error) bool {
 	return x.Code == y.Code && x.Message == y.Message && slices.Equal(x.Problems, y.Problems)
 }
 
-// compareAll compares the decoders of all types and counts who took the data.
+// compareAll compares the decoders of all types and counts those that accepted the data.
 func compareAll(t *testing.T, data []byte) (taken int) {
 	t.Helper()
 	return btoi(compareDecoders(t, data, checkPackage)) +
@@ -85,7 +85,7 @@ func TestFastAgrees(t *testing.T) {
 	}
 }
 
-// What people write goes by the fast path, whole.
+// The fast path fully handles the documents that people write.
 func TestFastTakesExamples(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../deploy/examples/*.yml")
@@ -127,7 +127,7 @@ func wantTaken[T any](t *testing.T, line []byte, err error, check func(*checker,
 	}
 }
 
-// What is at a limit is taken or left, and never cut.
+// Input at a limit is accepted or declined, never truncated.
 func TestFastAtTheLimits(t *testing.T) {
 	t.Parallel()
 	list := func(count int, element string) string {

@@ -56,7 +56,7 @@ func TestFormsOfYAML(t *testing.T) {
 	}
 }
 
-// What would be misread is refused, with its place and the way out.
+// A form that would be misread is refused, with its position and a fix.
 func TestMisreadFormsAreRefused(t *testing.T) {
 	t.Parallel()
 	const noBreak = "a no-break space (U+00A0)"
@@ -108,7 +108,7 @@ func TestMisreadFormsAreRefused(t *testing.T) {
 	}
 }
 
-// Text that looks like JSON is judged as JSON, and as YAML where it is that.
+// Text that looks like JSON is parsed as JSON, or as YAML if it is YAML.
 func TestJSONInYAML(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{

@@ -6,8 +6,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// What nothing heeds is named once, however often it is written; what has an effect, or is a
-// default written out, is not.
+// A field without effect is reported once, however often it appears. Effective fields and explicit
+// defaults are not reported.
 func TestIneffective(t *testing.T) {
 	t.Parallel()
 	const tooMuch = "odgm.log at info, debug or trace makes a data grid stop taking writes under load, for good: leave it out, or use warn"

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// A misspelt field is told with the one that was meant, wherever it stands in whichever document.
+// The error for a misspelled field suggests the right name, anywhere in any kind of document.
 func TestFieldHint(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ body, path, want string }{

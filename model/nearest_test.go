@@ -44,7 +44,7 @@ func TestKnownNames(t *testing.T) {
 	}
 }
 
-// slips looks at few letters only. It must find what looking at all of them does.
+// slips compares only a few letters. It must find the same as a full comparison.
 func TestSlipsFindsEachShortWay(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -61,7 +61,7 @@ func TestPackageOrder(t *testing.T) {
 	}
 }
 
-// TestPackageOrderOfAChain is longer than anybody's, and so is its circle.
+// TestPackageOrderOfAChain uses a chain, and a cycle, longer than any real one.
 func TestPackageOrderOfAChain(t *testing.T) {
 	t.Parallel()
 	const n = 100_000

@@ -95,7 +95,7 @@ func TestUnrunnableDeployments(t *testing.T) {
 	}
 }
 
-// One fault that is no such value makes an error of the whole.
+// A single problem of another kind turns the whole result into an error.
 func TestUnrunnableIsAllOrNothing(t *testing.T) {
 	t.Parallel()
 	p, _, err := model.DecodePackage([]byte(`{"name":"a b","functions":[{"key":"f","provision_config":{"port":0}}]}`), model.JSON)
