@@ -40,7 +40,7 @@ func TestDocumentRoundTrip(t *testing.T) {
 				t.Errorf("resource version: got %d, want %d", got, want.ResourceVersion)
 			}
 			if name == "ok_tricky" {
-				return // Two members of one name are for no decoder.
+				return // No decoder has to handle duplicate members.
 			}
 			got, err := ReadStamp(doc)
 			if diff := cmp.Diff(want, got); err != nil || diff != "" {

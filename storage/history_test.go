@@ -125,7 +125,7 @@ func TestHistoryEvicts(t *testing.T) {
 		wantNext(t, mustWatch(t, h, WatchOptions{Since: 4}), 5, nil, slices.Repeat([]uint64{5}, 5)...)
 		_, err = h.Watch(WatchOptions{Since: 3})
 		wantCompacted(t, err, 3, 4)
-		// and more than that are as good as a new state.
+		// and more events than that count as a new state.
 		behind := mustWatch(t, h, WatchOptions{Since: 5})
 		h.Append(6, eventsOf(6, 6))
 		_, _, err = behind.Next(t.Context())
@@ -270,8 +270,8 @@ func TestWatchersBesideAppends(t *testing.T) {
 	done.Wait()
 }
 
-// TestWatchersShareBatches: what watchers of any kinds are shown is the same memory,
-// and what one keeps of it the others find.
+// TestWatchersShareBatches: watchers of all kinds see the same memory, and share what one of them
+// caches for it.
 func TestWatchersShareBatches(t *testing.T) {
 	t.Parallel()
 	h := NewHistory(100, 1<<20, 1)
@@ -342,8 +342,8 @@ func TestMemosAreBounded(t *testing.T) {
 	}
 }
 
-// TestWakesOnlyWhoWaits: changes that nobody waits for announce nothing, and a watcher
-// that finds nothing misses none of them.
+// TestWakesOnlyWhoWaits: a change sends no wake-up if no watcher waits, and a watcher that found
+// nothing misses no change.
 func TestWakesOnlyWhoWaits(t *testing.T) {
 	t.Parallel()
 	h := NewHistory(100, 1<<20, 0)
@@ -379,7 +379,7 @@ func TestWakesOnlyWhoWaits(t *testing.T) {
 	}
 }
 
-// TestLookHandsOutPieces: a look ends after so many bytes, too, and says that there is more.
+// TestLookHandsOutPieces: a read also stops at a byte limit, and reports that there is more.
 func TestLookHandsOutPieces(t *testing.T) {
 	t.Parallel()
 	h := NewHistory(1000, 1<<30, 0)

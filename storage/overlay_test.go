@@ -61,8 +61,7 @@ func scanned(t *testing.T, r Reader, start, end []byte, limit int) []string {
 	return got
 }
 
-// Whatever is written, an overlay reads as the same writes to the state itself
-// would, and the state stays as it is.
+// An overlay reads as if its writes had been made to the state itself, and the state is unchanged.
 func TestOverlayReadsAsIfWritten(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(3, 4))

@@ -60,8 +60,8 @@ func FuzzReadStamp(f *testing.F) {
 	})
 }
 
-// hasMemberTwice tells lines that say something about the stamp more than once, in
-// whatever case: no store writes those.
+// hasMemberTwice reports whether a line has a member of the stamp twice, ignoring case. No store
+// writes such lines.
 func hasMemberTwice(system []byte) bool {
 	var members map[string]json.RawMessage
 	decodable := json.Unmarshal([]byte("{"+string(system)+"}"), &members) == nil
