@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// A close whose time ends while the file is written to the disk does not go on with it:
-// the file is then as a killed process leaves it.
+// If Close times out while it writes the file, it stops writing. The file is then as a killed
+// process would leave it.
 func TestCloseWithin(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "state.db")

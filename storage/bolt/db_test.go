@@ -77,8 +77,8 @@ func TestMetaGoesWithTheData(t *testing.T) {
 	}
 }
 
-// TestConfiguredAtOfAnotherRelease: one that does not know of ConfiguredAt writes what
-// it knows, and leaves there an index that may be of an earlier configuration.
+// TestConfiguredAtOfAnotherRelease: a release that does not know ConfiguredAt leaves it unchanged,
+// so the index may belong to an earlier configuration.
 func TestConfiguredAtOfAnotherRelease(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "state.db")
@@ -111,8 +111,8 @@ func TestConfiguredAtOfAnotherRelease(t *testing.T) {
 	}
 }
 
-// TestCreationIsWholeOrNothing ends a process while it makes the file: the next finds none,
-// and not half of one, which it would take for damaged.
+// TestCreationIsWholeOrNothing stops a process while it creates the file. The next process finds no
+// file, rather than a partial one that it would report as damaged.
 func TestCreationIsWholeOrNothing(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "state.db")
@@ -274,7 +274,7 @@ func TestCloseWaitsForViews(t *testing.T) {
 			t.Errorf("close: %v", err)
 		}
 	})
-	// Who comes later is turned away at once, not after the open view.
+	// Later callers are refused at once, without waiting for the open view.
 	for {
 		err := db.View(func(storage.Reader, bolt.Meta) error { return nil })
 		if errors.Is(err, storage.ErrClosed) {

@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// TestDigestOfEarlierState: who asks is told the digest of the state that he found, also
-// when that of a later one was counted meanwhile, and with flushes between them.
+// TestDigestOfEarlierState: a caller gets the digest of the state that it saw, even if a later
+// state's digest was computed meanwhile, with flushes in between.
 func TestDigestOfEarlierState(t *testing.T) {
 	t.Parallel()
 	db, err := bolt.Open(bolt.Config{
@@ -37,8 +37,8 @@ func TestDigestOfEarlierState(t *testing.T) {
 	}
 }
 
-// BenchmarkDigest asks for the digest after changes of documents of 2 KiB that are in the
-// file: of as many different ones as gather there before a flush, and of one among them.
+// BenchmarkDigest computes the digest after changes to stored documents of 2 KiB: to as many
+// different documents as accumulate before a flush, and to just one of them.
 func BenchmarkDigest(b *testing.B) {
 	const documents = 7000
 	for _, changed := range []int{documents, 1} {

@@ -2,7 +2,7 @@ package bolt
 
 import "github.com/oprc/oprc-pm/storage"
 
-// HoldDigest returns what tells the digest of the present state later.
+// HoldDigest returns a function that later reports the digest of the current state.
 func (db *DB) HoldDigest() (tell func() (storage.Digest, error)) {
 	s := db.acquire()
 	return func() (storage.Digest, error) {

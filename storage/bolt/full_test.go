@@ -32,8 +32,8 @@ func (d *fullDisk) fault(op, _ string) error {
 	return syscall.ENOSPC
 }
 
-// While the disk is full everything can be read and written, and what gathered meanwhile
-// is in the file once there is room, without anybody's doing.
+// Reads and writes work while the disk is full. Once there is room, the accumulated changes are
+// flushed automatically.
 func TestFullDiskPostponesTheFlush(t *testing.T) {
 	t.Parallel()
 	disk := &fullDisk{refused: make(chan struct{})}
@@ -76,7 +76,7 @@ func TestFullDiskPostponesTheFlush(t *testing.T) {
 	}
 }
 
-// Memory takes some flushes, and no more.
+// Memory holds only a few flushes' worth of data.
 func TestFullDiskBoundsMemory(t *testing.T) {
 	t.Parallel()
 	disk := &fullDisk{refused: make(chan struct{})}

@@ -20,7 +20,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// modelled is a DB beside a map that is what the DB must be.
+// modelled pairs a DB with a map that holds its expected content.
 type modelled struct {
 	t      *testing.T
 	db     *bolt.DB
@@ -95,8 +95,8 @@ func (m *modelled) scan(r storage.Reader, want map[string]string) {
 	}
 }
 
-// TestLayers: whatever is flushed when, views and transactions see every change at
-// once and nothing else, beside compactions, snapshots and reopened files.
+// TestLayers: regardless of flushes, compactions, snapshots and reopened files, views and
+// transactions see every change at once, and nothing else.
 func TestLayers(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -182,8 +182,8 @@ func (m *modelled) checkSnapshot() {
 	}
 }
 
-// TestViewsAreWhole: many readers beside a writer and flushes that map the file anew
-// see states that the writer left, with the content that their digest says.
+// TestViewsAreWhole: while a writer runs and flushes remap the file, many readers see only states
+// that the writer committed, with content that matches the digest.
 func TestViewsAreWhole(t *testing.T) {
 	t.Parallel()
 	m := &modelled{t: t, random: rand.New(rand.NewPCG(7, 7)), want: map[string]string{}}
@@ -254,8 +254,8 @@ func TestFailedFlush(t *testing.T) {
 	}
 }
 
-// TestRewritesAreFlushedOnce: what replaces itself fills no memory and is written to the
-// file once, until there is so much of it that a killed process would apply it for long.
+// TestRewritesAreFlushedOnce: repeated writes to the same keys use no extra memory and are flushed
+// once, unless there are so many that replaying them after a kill would take long.
 func TestRewritesAreFlushedOnce(t *testing.T) {
 	t.Parallel()
 	const size, enough = 1000, 100

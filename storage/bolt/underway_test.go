@@ -11,8 +11,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 
-// TestWriteAge: a write that hangs is seen growing old, and no other: not the work of
-// the transaction before it, which may take as long as it needs, and not what failed.
+// TestWriteAge: only a hanging write has a growing age. The transaction's work before the write,
+// which may take any time, and failed writes do not count.
 func TestWriteAge(t *testing.T) {
 	t.Parallel()
 	for _, site := range []struct {

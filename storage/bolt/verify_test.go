@@ -50,8 +50,8 @@ func filled(t *testing.T, path string) bolt.FileMeta {
 	return m
 }
 
-// TestCheckFileFindsEveryDamage flips bytes all over a file: what is not found
-// must have changed nothing that anybody reads, and nothing may crash.
+// TestCheckFileFindsEveryDamage flips bytes throughout a file. An undetected flip must not change
+// any data that is read, and nothing may crash.
 func TestCheckFileFindsEveryDamage(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "state.db")
