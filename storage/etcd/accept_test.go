@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// accept takes etcd's content as it is, or looks what that would mean.
+// accept accepts etcd's content as it is, or does a dry run of that.
 func accept(t *testing.T, cfg etcd.Config, do bool) (etcd.Acceptance, error) {
 	t.Helper()
 	return etcd.Accept(within(t, patience), cfg, etcd.Deps{Machine: fsm.NewMachine()}, do)
@@ -38,8 +38,8 @@ func held(t *testing.T, client *clientv3.Client, prefix string) map[string]strin
 	return pairs
 }
 
-// tampered is what somebody does to keys of ours while no node runs, and what comes of
-// accepting it.
+// tampered describes an outside change to our keys while no node runs, and the result of accepting
+// it.
 type tampered struct {
 	puts    map[string]string
 	deletes []string
@@ -77,9 +77,8 @@ var tamperings = map[string]tampered{
 		names: []string{"deployments/cart was replaced by what cannot be taken over"}, there: []string{"rejected/deployments/cart"}},
 }
 
-// TestAccept changes keys of ours while no node runs. No node starts, and says which keys
-// they are; a look changes nothing; accepting makes a state of what is there that keeps
-// all rules, and of which nodes start.
+// TestAccept changes our keys while no node runs. Nodes refuse to start and name the keys. A dry
+// run changes nothing. Accepting turns the content into a valid state from which nodes start.
 func TestAccept(t *testing.T) {
 	t.Parallel()
 	for name, test := range tamperings {
@@ -134,8 +133,8 @@ func TestAccept(t *testing.T) {
 	}
 }
 
-// TestAcceptedDeletionEndsUnits accepts that a deployment is gone of which a unit still
-// runs: it ends as a deleted one does.
+// TestAcceptedDeletionEndsUnits accepts the removal of a deployment that still has a running unit.
+// The unit is stopped as after a normal deletion.
 func TestAcceptedDeletionEndsUnits(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -275,8 +274,8 @@ func TestLegacyWritesTakenOverAtOnce(t *testing.T) {
 	sameState(t, nodes...)
 }
 
-// TestRejectedDocumentIsPutAside spoils a document of ours while nodes run: it is put
-// back, so that no restart can lose it, and what was written there is kept.
+// TestRejectedDocumentIsPutAside corrupts one of our documents while nodes run. The document is
+// restored, so that no restart can lose it, and the corrupt value is kept aside.
 func TestRejectedDocumentIsPutAside(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

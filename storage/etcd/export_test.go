@@ -34,7 +34,7 @@ func (s *Store) Queued() int { return len(s.queue) }
 // Staged says whether the newest entry is still to be written to its keys.
 func (s *Store) Staged() bool { return s.current.Load().head.Staged != "" }
 
-// Followed is up to which revision the watch was followed.
+// Followed returns the revision that the watch has reached.
 func (s *Store) Followed() int64 { return s.followed.Load() }
 
 // Revision is that of the head.
@@ -49,7 +49,7 @@ func (s *Store) Rebuilt(machine Machine) ([]storage.Change, error) {
 	present := s.current.Load()
 	own := *present
 	v := &own
-	// A copy of the tree itself would write to it, beside the node that does.
+	// Copying the tree would write to it concurrently with the node.
 	v.tree = memory.NewTree()
 	if err := present.tree.Scan(nil, nil, func(key, value []byte) (bool, error) { return true, v.tree.Put(key, value) }); err != nil {
 		return nil, err
@@ -73,8 +73,8 @@ func (s StaleReads) View(ctx context.Context, opts storage.ReadOptions, fn func(
 	return s.Store.View(ctx, opts, fn)
 }
 
-// RepairAfter puts back a key that somebody removed, and does something between the look at the
-// key and the entry.
+// RepairAfter restores a removed key, and runs a callback between reading the key and writing the
+// entry.
 func (s *Store) RepairAfter(ctx context.Context, key string, meanwhile func()) error {
 	return s.repair(ctx, func(ctx context.Context, o *op) (storage.Result, error) {
 		meanwhile()
@@ -82,7 +82,7 @@ func (s *Store) RepairAfter(ctx context.Context, key string, meanwhile func()) e
 	}, key, nil)
 }
 
-// Logins are those of a node, and Login one that etcd answers as ask says.
+// Logins holds a node's logins. In Login, ask supplies etcd's answer.
 type Logins struct{ logins }
 
 // Login is what the client asks for with each stream. It returns the token.

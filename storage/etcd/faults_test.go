@@ -43,7 +43,7 @@ func TestEtcdRestarts(t *testing.T) {
 	sameState(t, nodes...)
 }
 
-// TestNobodyListens: a write that etcd never got is known not to have happened.
+// TestNobodyListens: a write that never reached etcd is known to have failed.
 func TestNobodyListens(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -179,8 +179,8 @@ func watch(t *testing.T, s storage.Store) storage.Watcher {
 	return w
 }
 
-// TestNoSpace fills etcd up. The write that takes the last space is carried out by etcd
-// and refused in one; the ones after it are only refused.
+// TestNoSpace fills etcd. etcd both applies and refuses the write that uses the last space; it only
+// refuses later writes.
 func TestNoSpace(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1, func(cfg *embed.Config) { cfg.QuotaBackendBytes = 4 << 20 })
@@ -222,8 +222,8 @@ func TestNoSpace(t *testing.T) {
 	sameState(t, nodes...)
 }
 
-// TestCarriedOutAndRefused gets the answer that etcd gives of the transaction which takes
-// the last space: it is carried out and refused.
+// TestCarriedOutAndRefused simulates etcd's answer to the transaction that uses the last space:
+// applied, but reported as refused.
 func TestCarriedOutAndRefused(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -244,7 +244,7 @@ func TestCarriedOutAndRefused(t *testing.T) {
 	sameState(t, node)
 }
 
-// TestLimitsBelowConfigured runs on an etcd that takes less than the nodes were told.
+// TestLimitsBelowConfigured runs on an etcd with lower limits than the nodes are configured for.
 func TestLimitsBelowConfigured(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1, func(cfg *embed.Config) { cfg.MaxTxnOps, cfg.MaxRequestBytes = 16, 200<<10 })

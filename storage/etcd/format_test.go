@@ -9,8 +9,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// TestRaiseFormatOverEtcd: not while a node is up that could not read the state then;
-// afterwards such a one refuses to start, since the head says so.
+// TestRaiseFormatOverEtcd: the format is not raised while a running node could not read it.
+// Afterwards such a node sees the format in the head and refuses to start.
 func TestRaiseFormatOverEtcd(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -52,8 +52,8 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	open(t, config(servers, "/format"), "second")
 }
 
-// TestProjectsOverEtcd: the same for the first project. A release without projects would take what
-// it changes out of them.
+// TestProjectsOverEtcd: the same holds for the first project. A release without projects would
+// remove the objects that it changes from their projects.
 func TestProjectsOverEtcd(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

@@ -140,8 +140,8 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// taken is how long do takes, by the pauses that another goroutine makes meanwhile. A busy machine
-// prolongs those as well, so what it does is not taken for a wait of the product.
+// taken measures how long do takes by counting the sleeps of another goroutine. A busy machine
+// stretches those too, so machine load is not mistaken for a wait in the product.
 func taken(do func()) time.Duration {
 	const pause = 10 * time.Millisecond
 	ctx, over := context.WithCancel(context.Background())

@@ -217,9 +217,9 @@ func TestLegacyWriterBesideUs(t *testing.T) {
 	sameState(t, open(t, cfg, "fresh"), nodes[0])
 }
 
-// TestRemovedMeanwhileIsNotPutBack: somebody removed a package of ours, and before that is
-// undone the package is deleted. Put back then, it would be there without an entry, and no node
-// could read the state any more.
+// TestRemovedMeanwhileIsNotPutBack: another program removes one of our packages, and the package is
+// deleted before that is undone. If it were restored then, it would exist without an entry, and no
+// node could read the state.
 func TestRemovedMeanwhileIsNotPutBack(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -319,8 +319,8 @@ func TestCopiedFunctionsAreLeftOut(t *testing.T) {
 	}
 }
 
-// TestPackageComesLater: a deployment that could not be taken over, since its package could not,
-// is as soon as that is corrected.
+// TestPackageComesLater: a deployment that could not be taken over because of its package is taken
+// over once the package is fixed.
 func TestPackageComesLater(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )
 
-// TestLegacyWriteWhileItIsTakenOver writes a document again while the leader is about
-// to take over what it held before: the newer one counts.
+// TestLegacyWriteWhileItIsTakenOver rewrites a document just before the leader takes over its
+// previous content. The newer content wins.
 func TestLegacyWriteWhileItIsTakenOver(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -54,8 +54,8 @@ func TestLegacyWriteWhileItIsTakenOver(t *testing.T) {
 	sameState(t, node, open(t, cfg, "fresh"))
 }
 
-// TestWrittenAgainWithoutAChange: a document that an earlier package manager writes again, with
-// nothing new in it, is in nobody's way while it gets our form.
+// TestWrittenAgainWithoutAChange: if the legacy package manager rewrites a document unchanged, the
+// document blocks nothing while it is converted to our form.
 func TestWrittenAgainWithoutAChange(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -89,8 +89,7 @@ func TestWrittenAgainWithoutAChange(t *testing.T) {
 	sameState(t, node, open(t, cfg, "fresh"))
 }
 
-// TestEmptyValues: what somebody emptied is not what somebody removed. It is put back, and in
-// nobody's way.
+// TestEmptyValues: an emptied value does not count as removed. It is restored, and blocks nothing.
 func TestEmptyValues(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -113,8 +112,8 @@ func TestEmptyValues(t *testing.T) {
 	sameState(t, node, open(t, cfg, "fresh"))
 }
 
-// TestWrittenBeforeAPutBackIsNeedless: a document that somebody removed was to be put back, and is
-// deleted meanwhile. What an earlier package manager makes in its place is not forgotten with that.
+// TestWrittenBeforeAPutBackIsNeedless: a removed document is due to be restored, but is deleted
+// first. A document that the legacy package manager creates in its place must not be lost.
 func TestWrittenBeforeAPutBackIsNeedless(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

@@ -56,8 +56,8 @@ func TestLinearizability(t *testing.T) {
 	sameState(t, nodes...)
 }
 
-// records waits until there are n operations more, as long as they go on: how long that takes is up
-// to the machine.
+// records waits for n more operations. It keeps waiting while they make progress, because their
+// speed depends on the machine.
 func records(t *testing.T, history *storagetest.Linearizability, n int64) {
 	t.Helper()
 	for at, end := history.Recorded(), history.Recorded()+n; at < end; {

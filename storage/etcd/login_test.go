@@ -15,8 +15,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// All nodes come back to an etcd that needs seconds of its only processor for a password, and
-// checks each that it was sent, also when nobody waits any more.
+// All nodes reconnect to an etcd that needs seconds of its only CPU per password, and that checks
+// every password even if the client has stopped waiting.
 func TestBusyEtcdLogsEverybodyIn(t *testing.T) {
 	const nodes, streams, work, enough = 10, 3, 5 * time.Second, 20 * time.Minute
 	var waiting atomic.Int64
@@ -88,7 +88,7 @@ func TestLoginAtMemberThatHangs(t *testing.T) {
 	})
 }
 
-// Once it was used, a token is not given out again: who asks may have found it refused.
+// A used token is not returned again, because the caller may be asking after etcd refused it.
 func TestEachLoginIsForThoseWhoWait(t *testing.T) {
 	logins := &etcd.Logins{}
 	for _, want := range []string{"first", "second"} {

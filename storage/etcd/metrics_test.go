@@ -21,8 +21,8 @@ func TestMetricsOfServers(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
 	cfg, set := config(servers, "/metrics"), metrics.NewSet()
-	cfg.Endpoints = append(cfg.Endpoints, cfg.Endpoints...) // who names one twice means one
-	cfg.SessionTTL = shortLease                             // twice in its time servers are looked at
+	cfg.Endpoints = append(cfg.Endpoints, cfg.Endpoints...) // a duplicate endpoint counts once
+	cfg.SessionTTL = shortLease                             // servers are checked twice per TTL
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	s, err := etcd.Open(ctx, cfg, etcd.Deps{Machine: fsm.NewMachine(), Logger: slog.New(slog.DiscardHandler), Metrics: set})

@@ -14,8 +14,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// stop closes all nodes, as when they are down. One that has no time to give its lease back
-// counts as running until the lease ends, which is waited for.
+// stop closes all nodes. A node that has no time to release its lease counts as running until the
+// lease expires, so stop waits for that.
 func stop(t *testing.T, client *clientv3.Client, nodes ...*etcd.Store) {
 	t.Helper()
 	for _, node := range nodes {
@@ -176,8 +176,8 @@ func TestLegacyWritesWhileNoNodeRan(t *testing.T) {
 	}
 }
 
-// TestOlderReleaseWroteTheHead starts nodes on what an older release left, whose head
-// tells less: only etcd's history can then say what an earlier package manager wrote over.
+// TestOlderReleaseWroteTheHead starts nodes on the data of an older release, whose head holds less
+// information. Only etcd's history then shows what the legacy package manager overwrote.
 func TestOlderReleaseWroteTheHead(t *testing.T) {
 	t.Parallel()
 	for name, compacted := range map[string]bool{"ok_history": false, "err_compacted": true} {

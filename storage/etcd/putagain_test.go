@@ -8,8 +8,8 @@ import (
 	"github.com/oprc/oprc-pm/internal/testetcd"
 )
 
-// TestPutAgain: who puts a document as it is already wants it so, whatever an earlier package manager
-// made of it just before, and whether the node that is asked has seen that.
+// TestPutAgain: a put of an unchanged document wins over a change that the legacy package manager
+// made just before, whether or not the node has seen that change.
 func TestPutAgain(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

@@ -15,9 +15,8 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// relay passes requests on to a member of etcd, and can hang: then it takes connections and
-// requests, answers the transport's pings, and nothing else, as a member that waits for its
-// disk.
+// relay forwards requests to an etcd member, and can hang like a member that waits for its disk: it
+// then accepts connections and requests, but answers only transport pings.
 type relay struct {
 	listener net.Listener
 	member   *grpc.ClientConn

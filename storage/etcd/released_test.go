@@ -23,7 +23,7 @@ const (
 	makeKeysOf     = "OPRC_MAKE_DATADIR"
 )
 
-// ownedByARun is what belongs to a running node: the next one makes it anew.
+// ownedByARun lists the keys that belong to a running node; the next node recreates them.
 var ownedByARun = []string{"nodes/", "election/", "turns/"}
 
 type recordedKey struct {

@@ -71,7 +71,7 @@ func TestStateIsRemovedAndRestored(t *testing.T) {
 	cfg := config(servers, "/removed")
 	nodes := openThree(t, cfg)
 	lead(t, nodes[0])
-	someLeads(t, nodes...) // no entry that begins a run comes after what is saved
+	someLeads(t, nodes...) // so that no entry that starts a leader run comes after the saved state
 	w := watch(t, nodes[1])
 	put(t, nodes[0], "p", "1")
 	saved := content(t, client, nodes[0])
@@ -131,8 +131,8 @@ func TestStateOfAnotherClusterIsNotTaken(t *testing.T) {
 	sameState(t, fresh, restarted)
 }
 
-// TestLateCandidacyKeepsNobodyFromLeading takes the state away from a node while it stands for
-// leadership. Its request may reach etcd when the node has long given up, and has nothing to lead.
+// TestLateCandidacyKeepsNobodyFromLeading removes the state while a node runs for leadership. Its
+// request may reach etcd long after the node gave up and has no state to lead.
 func TestLateCandidacyKeepsNobodyFromLeading(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -166,8 +166,8 @@ func TestLateCandidacyKeepsNobodyFromLeading(t *testing.T) {
 	leads(t, open(t, cfg, "fresh"))
 }
 
-// TestOlderStateIsRestored puts a backup back under running nodes: they stop rather than
-// let indexes run backwards, and take it when they are started anew.
+// TestOlderStateIsRestored restores a backup under running nodes. They stop rather than let indexes
+// go backward, and accept the backup after a restart.
 func TestOlderStateIsRestored(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

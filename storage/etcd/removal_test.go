@@ -17,8 +17,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// remove deletes keys under a node's prefix, each in a transaction of its own. One that ends
-// with "*" stands for all that begin so.
+// remove deletes keys under a node's prefix, each in its own transaction. A key that ends with "*"
+// matches all keys with that prefix.
 func remove(t *testing.T, client *clientv3.Client, prefix string, keys ...string) {
 	t.Helper()
 	for _, key := range keys {
@@ -34,7 +34,7 @@ func remove(t *testing.T, client *clientv3.Client, prefix string, keys ...string
 	}
 }
 
-// whatIs says of a document whether it is there, goes, or is gone.
+// whatIs reports whether a document exists, is being deleted, or is gone.
 func whatIs(t *testing.T, s storage.Store, key string) string {
 	t.Helper()
 	document := stored(t, s, []byte(key))
@@ -74,8 +74,8 @@ func onTrial(t *testing.T, client *clientv3.Client, cfg etcd.Config) *etcd.Store
 	return node
 }
 
-// TestEarlierPackageManagerDeletes: what it deletes on trial is deleted, whether a node watches
-// or none runs. What it cannot have meant comes back.
+// TestEarlierPackageManagerDeletes: during the trial, deletions by the legacy package manager take
+// effect, whether or not a node is running. Keys that it cannot have meant to delete are restored.
 func TestEarlierPackageManagerDeletes(t *testing.T) {
 	t.Parallel()
 	cart := []string{"deployments/cart", "deployments/cart/clusters/*"}
@@ -139,7 +139,7 @@ func TestEarlierPackageManagerDeletes(t *testing.T) {
 	}
 }
 
-// TestDeletionsThatEtcdForgot: without history nobody knows what was removed, and how.
+// TestDeletionsThatEtcdForgot: without etcd's history, nodes cannot know what was removed, or how.
 func TestDeletionsThatEtcdForgot(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -151,7 +151,7 @@ func TestDeletionsThatEtcdForgot(t *testing.T) {
 	wantRefused(t, cfg, patience, "oprc-pm cluster accept-etcd", "deployments/cart")
 }
 
-// TestDeletionsAfterTheTrial: when it is finished, or never began, nobody else deletes.
+// TestDeletionsAfterTheTrial: outside the trial, no other program can delete documents.
 func TestDeletionsAfterTheTrial(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -172,8 +172,8 @@ func TestDeletionsAfterTheTrial(t *testing.T) {
 	}
 }
 
-// TestTrialEndsWhileItIsDecided: that the leader removes all mappings then says nothing of a document
-// that somebody removed just before.
+// TestTrialEndsWhileItIsDecided: the leader removes all mappings when the trial ends. That must not
+// affect the decision about a document that was removed just before.
 func TestTrialEndsWhileItIsDecided(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -199,7 +199,7 @@ func TestNothingWasRemoved(t *testing.T) {
 	client := servers.Client()
 	cfg := config(servers, "/nothing")
 	stop(t, client, onTrial(t, client, cfg))
-	// As if entries had been made since the last removal, more than a start looks back.
+	// Simulate more entries since the last removal than a starting node searches.
 	head := map[string]string{"system/head": held(t, client, cfg.Prefix)["system/head"]}
 	for range 110 {
 		write(t, client, cfg.Prefix, head)
@@ -208,8 +208,8 @@ func TestNothingWasRemoved(t *testing.T) {
 	wantRefused(t, cfg, 10*time.Second, "clusters/x was added", "oprc-pm cluster accept-etcd")
 }
 
-// TestNodesEndBeforeTheyDecide: entries that were made after a removal, before a leader knew what
-// it means, do not keep nodes from finding it.
+// TestNodesEndBeforeTheyDecide: nodes still find a removal if entries were written after it, before
+// a leader decided what it means.
 func TestNodesEndBeforeTheyDecide(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -217,7 +217,8 @@ func TestNodesEndBeforeTheyDecide(t *testing.T) {
 	cfg := config(servers, "/undecided")
 	node := onTrial(t, client, cfg)
 	remove(t, client, cfg.Prefix, "deployments/cart")
-	// Quickly, or the leader decides. More revisions than a start looks back come of keys that are nobody's.
+	// Be quick, or the leader decides first. Unrelated keys add more revisions than a starting node
+	// searches.
 	var all sync.WaitGroup
 	for range 150 {
 		all.Go(func() { write(t, client, cfg.Prefix, map[string]string{"of-another-program": "x"}) })
@@ -236,8 +237,9 @@ func TestNodesEndBeforeTheyDecide(t *testing.T) {
 	wantValue(t, again, "p", "later")
 }
 
-// TestDecidesWhileEtcdIsSlow: what shows that a removal is a deletion counts, also when it comes while
-// the leader waits for etcd with another one, for longer than it would wait for that.
+// TestDecidesWhileEtcdIsSlow: evidence that a removal is a deletion still counts if it arrives
+// while the leader waits for etcd about another removal, even if that wait outlasts the wait for
+// evidence.
 func TestDecidesWhileEtcdIsSlow(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -267,8 +269,8 @@ func TestDecidesWhileEtcdIsSlow(t *testing.T) {
 	}
 }
 
-// TestLeaderChangesWhileItDeletes: a leader that loses its leadership in the middle of a deletion
-// leaves none that is half done, and who comes later knows it for decided.
+// TestLeaderChangesWhileItDeletes: a leader that loses leadership during a deletion does not leave
+// it half done, and the next leader sees it as decided.
 func TestLeaderChangesWhileItDeletes(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -303,8 +305,8 @@ func TestLeaderChangesWhileItDeletes(t *testing.T) {
 	}
 }
 
-// TestWrittenWhileItIsDecided: who writes a deployment that an earlier package manager just
-// removed wants it.
+// TestWrittenWhileItIsDecided: if a user writes a deployment that the legacy package manager just
+// removed, the deployment is kept.
 func TestWrittenWhileItIsDecided(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -324,8 +326,8 @@ func TestWrittenWhileItIsDecided(t *testing.T) {
 	}
 }
 
-// TestReportedWhileItIsDecided: what the control plane finds out about a deployment that an
-// earlier package manager is deleting does not bring it back.
+// TestReportedWhileItIsDecided: a status report about a deployment that the legacy package manager
+// is deleting does not restore it.
 func TestReportedWhileItIsDecided(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

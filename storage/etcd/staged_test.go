@@ -205,8 +205,8 @@ func TestEntriesOfASlowNode(t *testing.T) {
 	sameState(t, near, far)
 }
 
-// TestPartsWithoutEntryAreSwept removes what a node left that died before it
-// committed, and not what is needed.
+// TestPartsWithoutEntryAreSwept removes the parts of a node that died before it committed, and
+// keeps the parts that are needed.
 func TestPartsWithoutEntryAreSwept(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)

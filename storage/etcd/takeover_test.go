@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// fieldPackage is a package with a function, as the field's package manager stores it.
+// fieldPackage is a package with a function, as the platform's legacy package manager stores it.
 const fieldPackage = `{"name":"shop","version":null,"metadata":{"author":null,"description":null,"tags":[]},` +
 	`"classes":[{"key":"Cart","description":null,"state_spec":{"consistency_model":"STRONG","persistent":false,"serialization_format":""},` +
 	`"function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":false,"parameters":[]},` +
@@ -75,8 +75,8 @@ func wantMapping(t *testing.T, client *clientv3.Client, s *etcd.Store, deploymen
 	})
 }
 
-// TestTakesDeploymentsOverWithTheirUnits: nobody sees a deployment without its units, and
-// it wants what its first user wanted of it.
+// TestTakesDeploymentsOverWithTheirUnits: a deployment is never visible without its units, and it
+// keeps the desired state that its original user set.
 func TestTakesDeploymentsOverWithTheirUnits(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -109,8 +109,8 @@ func TestTakesDeploymentsOverWithTheirUnits(t *testing.T) {
 	wantQuiet(t, client, node)
 }
 
-// TestMappingsFollowTheRecords: while the earlier package manager may come back it finds
-// each unit, and nothing of that is written otherwise.
+// TestMappingsFollowTheRecords: while a rollback to the legacy package manager is possible, each
+// unit has a mapping. Otherwise no mappings are written.
 func TestMappingsFollowTheRecords(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -175,8 +175,8 @@ func must[C storage.Command](c C, err error) storage.Command {
 	return c
 }
 
-// TestUnitsThatAnEarlierReleaseTookOver: it removed their mappings, did not say what they
-// stand for, and recorded others beside them that no cluster ever got.
+// TestUnitsThatAnEarlierReleaseTookOver: that release removed their mappings, did not record what
+// they stand for, and recorded additional units that no cluster ever received.
 func TestUnitsThatAnEarlierReleaseTookOver(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -201,8 +201,8 @@ func TestUnitsThatAnEarlierReleaseTookOver(t *testing.T) {
 	wantQuiet(t, client, node)
 }
 
-// TestEarlierPackageManagerWentOn: another unit that it put in the place of one is the one
-// that counts; the other is held. A deployment that it is about to bring up is left to it.
+// TestEarlierPackageManagerWentOn: if the legacy package manager replaced a unit, the new unit
+// counts and the old one is held. A deployment that it is about to start is left to it.
 func TestEarlierPackageManagerWentOn(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -227,8 +227,8 @@ func TestEarlierPackageManagerWentOn(t *testing.T) {
 	wantQuiet(t, client, node)
 }
 
-// TestUnitTurnsUpWhileItsDeploymentEnds: a unit that the earlier package manager made late does not
-// take back that a user deleted its deployment. It ends like the others.
+// TestUnitTurnsUpWhileItsDeploymentEnds: a unit that the legacy package manager created late does
+// not undo a user's deletion of its deployment. It is deleted like the other units.
 func TestUnitTurnsUpWhileItsDeploymentEnds(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -244,8 +244,8 @@ func TestUnitTurnsUpWhileItsDeploymentEnds(t *testing.T) {
 	sameState(t, node, open(t, cfg, "fresh"))
 }
 
-// TestBroughtUpWhileAUserWrites: a write over one document that an earlier package manager has just
-// written takes no other one over before its units are there.
+// TestBroughtUpWhileAUserWrites: overwriting one document that the legacy package manager just
+// wrote does not take over another document before its units exist.
 func TestBroughtUpWhileAUserWrites(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
@@ -264,8 +264,8 @@ func TestBroughtUpWhileAUserWrites(t *testing.T) {
 	sameState(t, node, open(t, cfg, "fresh"))
 }
 
-// TestRecordedWhileAUnitIsTakenOver: what the dispatcher records of a unit while another one takes its
-// place is not written over by what was known before.
+// TestRecordedWhileAUnitIsTakenOver: what the dispatcher records about a unit while that unit is
+// being replaced is not overwritten with stale data.
 func TestRecordedWhileAUnitIsTakenOver(t *testing.T) {
 	t.Parallel()
 	servers := testetcd.Start(t, 1)
