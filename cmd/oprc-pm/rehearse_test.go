@@ -71,7 +71,7 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// A caller who can't read backups rehearses with what it can read, with the same result.
+// A user who may not take a backup rehearses with the readable documents, and gets the same result.
 func TestRehearseAsReader(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
