@@ -54,6 +54,25 @@ func (c *connection) call(ctx context.Context, method, uri string, body []byte) 
 	return c.resp.Body(), nil
 }
 
+// getJSON reads a document outside of measurements. If into is nil, only the status counts.
+func (c *connection) getJSON(ctx context.Context, path string, into any) error {
+	body, err := c.call(ctx, fasthttp.MethodGet, path, nil)
+	if err != nil || into == nil {
+		return err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return wrongf("GET "+path, "%v", err)
+	}
+	return nil
+}
+
+// get is getJSON over a connection of its own.
+func get(ctx context.Context, addr string, timeout time.Duration, path string, into any) error {
+	c := newConnection(addr, timeout)
+	defer c.close()
+	return c.getJSON(ctx, path, into)
+}
+
 // captureAnswer saves a response with the headers that a handler set. It omits the headers that
 // every fasthttp server adds itself.
 func captureAnswer(uri string, resp *fasthttp.Response) answer {
@@ -96,22 +115,31 @@ func ParseServers(urls []string) ([]string, error) {
 
 // Member is the information that the harness needs about a node.
 type Member struct {
-	Name     string `json:"name"`
-	Role     string `json:"role"`
-	HTTPAddr string `json:"http_addr"`
+	Name         string `json:"name"`
+	Role         string `json:"role"`
+	Voter        bool   `json:"voter"`
+	Alive        bool   `json:"alive"`
+	HTTPAddr     string `json:"http_addr"`
+	AppliedIndex uint64 `json:"applied_index"`
+	Digest       string `json:"digest"`
+	DigestIndex  uint64 `json:"digest_index"`
+	Error        string `json:"error"`
 }
 
 // Members asks a server for the members of the control plane.
 func Members(ctx context.Context, addr string, timeout time.Duration) ([]Member, error) {
-	c := newConnection(addr, timeout)
-	defer c.close()
-	body, err := c.call(ctx, fasthttp.MethodGet, "/api/v1/members", nil)
-	if err != nil {
-		return nil, fmt.Errorf("list members: %w", err)
-	}
 	var members []Member
-	if err := json.Unmarshal(body, &members); err != nil {
+	if err := get(ctx, addr, timeout, "/api/v1/members", &members); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
 	return members, nil
+}
+
+// appliedIndex returns the highest index that a member has applied.
+func (h *Host) appliedIndex(ctx context.Context, addr string) (index uint64, err error) {
+	members, err := Members(ctx, addr, h.opTimeout())
+	for _, m := range members {
+		index = max(index, m.AppliedIndex)
+	}
+	return index, err
 }

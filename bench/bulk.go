@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
-	"golang.org/x/sync/errgroup"
 )
 
 // bulk is a large set of packages with the same shape. They differ only in name and version, both
@@ -38,8 +37,6 @@ const (
 	bulkFifth             = 5
 	// bulkWidth is the width of the number in a name.
 	bulkWidth = 7
-	// fillers is how many packages are stored at a time.
-	fillers = 64
 )
 
 // newBulk returns a set of count packages of size bytes. It does no I/O.
@@ -148,28 +145,8 @@ func (b *bulk) check(i int, answer []byte, acked uint32) error {
 
 // fill stores the first version of the packages numbered first to end-1.
 func (b *bulk) fill(ctx context.Context, h *Host, addrs []string, first, end int) error {
-	var next atomic.Int64
-	next.Store(int64(first))
-	group, filling := errgroup.WithContext(ctx)
-	for i := range min(fillers, end-first) {
-		group.Go(func() error {
-			c := newConnection(addrs[i%len(addrs)], h.opTimeout())
-			defer c.close()
-			var body []byte
-			for filling.Err() == nil {
-				i := int(next.Add(1)) - 1
-				if i >= end {
-					return nil
-				}
-				body = b.appendBody(body[:0], i, 1)
-				if err := b.store(filling, c, i, body); err != nil {
-					return err
-				}
-			}
-			return context.Cause(filling)
-		})
-	}
-	if err := group.Wait(); err != nil {
+	err := forEach(ctx, addrs, h.opTimeout(), end-first, func(c *connection, i int) error { return b.store(ctx, c, first+i) })
+	if err != nil {
 		return fmt.Errorf("store packages: %w", err)
 	}
 	c := newConnection(addrs[0], h.opTimeout())
@@ -181,9 +158,9 @@ func (b *bulk) fill(ctx context.Context, h *Host, addrs []string, first, end int
 }
 
 // store stores the first version of package number i.
-func (b *bulk) store(ctx context.Context, c *connection, i int, body []byte) error {
+func (b *bulk) store(ctx context.Context, c *connection, i int) error {
 	b.docs[i].proposed.Store(1)
-	answer, err := c.call(ctx, fasthttp.MethodPut, b.path(i), body)
+	answer, err := c.call(ctx, fasthttp.MethodPut, b.path(i), b.appendBody(nil, i, 1))
 	if err != nil {
 		return err
 	}
@@ -192,6 +169,14 @@ func (b *bulk) store(ctx context.Context, c *connection, i int, body []byte) err
 	}
 	b.docs[i].acked.Store(1)
 	return nil
+}
+
+// checkPut checks the response to a measured put of package number i.
+func (b *bulk) checkPut(i int, resp *fasthttp.Response) error {
+	if status := resp.StatusCode(); status != fasthttp.StatusOK && status != fasthttp.StatusCreated {
+		return refusal("PUT "+b.path(i), resp)
+	}
+	return b.checkStored(i, resp.Body())
 }
 
 // checkStored checks that the response to a put reports success.

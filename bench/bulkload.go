@@ -45,17 +45,19 @@ func (o *bulkPut) next(req *fasthttp.Request) {
 	o.seq = o.docs.docs[o.i].proposed.Add(1)
 	o.uri = o.docs.appendPath(o.uri[:0], o.i)
 	o.body = o.docs.appendBody(o.body[:0], o.i, uint64(o.seq))
+	setPut(req, o.uri, o.body)
+}
+
+// setPut makes req a PUT of a JSON document.
+func setPut(req *fasthttp.Request, uri, body []byte) {
 	req.Header.SetMethod(fasthttp.MethodPut)
-	req.Header.SetRequestURIBytes(o.uri)
+	req.Header.SetRequestURIBytes(uri)
 	req.Header.SetContentType("application/json")
-	req.SetBodyRaw(o.body)
+	req.SetBodyRaw(body)
 }
 
 func (o *bulkPut) check(resp *fasthttp.Response) error {
-	if status := resp.StatusCode(); status != fasthttp.StatusOK && status != fasthttp.StatusCreated {
-		return refusal("PUT "+o.docs.path(o.i), resp)
-	}
-	if err := o.docs.checkStored(o.i, resp.Body()); err != nil {
+	if err := o.docs.checkPut(o.i, resp); err != nil {
 		return err
 	}
 	o.docs.docs[o.i].acked.Store(o.seq)

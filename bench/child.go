@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -61,6 +62,9 @@ type childConfig struct {
 	readyFile string
 	// logFile receives the child's output.
 	logFile string
+	// endsBySignal is set for a program that, like etcd, ends a graceful stop by raising SIGTERM
+	// again.
+	endsBySignal bool
 }
 
 // child is a process that the harness started. It does not outlive the harness.
@@ -85,7 +89,7 @@ func startChild(ctx context.Context, cfg childConfig) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.awaitReady(ctx); err != nil {
+	if err := c.awaitListening(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("start %s: %w", cfg.name, err), c.stop())
 	}
 	return c, nil
@@ -114,7 +118,7 @@ func spawnChild(cfg childConfig) (*child, error) {
 	return c, nil
 }
 
-func (c *child) awaitReady(ctx context.Context) error {
+func (c *child) awaitListening(ctx context.Context) error {
 	return c.poll(ctx, "listen", func() (bool, error) {
 		data, err := os.ReadFile(c.cfg.readyFile)
 		if errors.Is(err, os.ErrNotExist) {
@@ -130,26 +134,28 @@ func (c *child) awaitReady(ctx context.Context) error {
 	})
 }
 
+// awaitOK waits until the child answers a GET of path with success.
+func (c *child) awaitOK(ctx context.Context, path string) error {
+	return c.poll(ctx, "become ready", func() (bool, error) { return get(ctx, c.ready.HTTPAddr, readyTimeout, path, nil) == nil, nil })
+}
+
 // poll waits until condition holds, the child exits, or the timeout expires.
 func (c *child) poll(ctx context.Context, what string, condition func() (bool, error)) error {
-	limit, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	for {
+	err := poll(ctx, startTimeout, pollInterval, func() (bool, string, error) {
 		if ok, err := condition(); ok || err != nil {
-			return err
+			return ok, "", err
 		}
 		select {
 		case <-c.done:
-			return fmt.Errorf("ended before it could %s: %w%s", what, exitError(c.err), c.logTail())
+			return false, "", fmt.Errorf("ended before it could %s: %w%s", what, exitError(c.err), c.logTail())
 		default:
+			return false, "it did not " + what, nil
 		}
-		if err := pause(limit, pollInterval); err != nil {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return fmt.Errorf("did not %s within %s%s", what, startTimeout, c.logTail())
-		}
+	})
+	if errors.Is(err, errGaveUp) {
+		return fmt.Errorf("%w%s", err, c.logTail())
 	}
+	return err
 }
 
 // exitError returns err or, if err is nil, an error for an unexpected clean exit.
@@ -176,11 +182,21 @@ func (c *child) stop() error {
 			c.stopErr = fmt.Errorf("stop %s: did not end within %s and was killed%s", c.cfg.name, stopTimeout, c.logTail())
 			return
 		}
-		if c.err != nil {
+		graceful := c.cfg.endsBySignal && strings.HasPrefix(c.cmd.ProcessState.String(), "signal: terminated")
+		if c.err != nil && !graceful {
 			c.stopErr = fmt.Errorf("stop %s: %w%s", c.cfg.name, c.err, c.logTail())
 		}
 	})
 	return c.stopErr
+}
+
+// kill kills the child and waits until it has exited.
+func (c *child) kill() error {
+	c.stopOnce.Do(func() {
+		_ = c.cmd.Process.Kill() // It may have exited already.
+		<-c.done
+	})
+	return nil
 }
 
 func (c *child) process() Process {

@@ -131,10 +131,7 @@ func (s *Documents) awaitAll(ctx context.Context) error {
 // responds once it has applied all writes that were acknowledged before.
 func awaitApplied(ctx context.Context, addrs []string, path string, timeout time.Duration) error {
 	for _, addr := range addrs {
-		c := newConnection(addr, timeout)
-		_, err := c.call(ctx, fasthttp.MethodGet, path, nil)
-		c.close()
-		if err != nil {
+		if err := get(ctx, addr, timeout, path, nil); err != nil {
 			return fmt.Errorf("await %s: %w", addr, err)
 		}
 	}

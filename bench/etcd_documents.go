@@ -115,12 +115,19 @@ func (s *EtcdDocuments) Remove(ctx context.Context) error {
 	return nil
 }
 
-// each calls fn for every document, several at a time, with a context limited to the timeout of one
-// operation.
+// each calls fn for every document, several at a time.
 func (s *EtcdDocuments) each(ctx context.Context, addrs []string, fn func(ctx context.Context, kv pb.KVClient, d *document) error) error {
+	return forEachInEtcd(ctx, addrs, s.timeout, preparers, len(s.docs), func(ctx context.Context, kv pb.KVClient, i int) error {
+		return fn(ctx, kv, s.docs[i])
+	})
+}
+
+// forEachInEtcd is forEach for an etcd, over the given number of connections. It limits each call of
+// fn to the timeout.
+func forEachInEtcd(ctx context.Context, addrs []string, timeout time.Duration, conns, n int, fn func(ctx context.Context, kv pb.KVClient, i int) error) error {
 	var next atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
-	for i := range min(preparers, len(s.docs)) {
+	for i := range min(conns, n) {
 		group.Go(func() error {
 			client, err := dialEtcd(addrs[i%len(addrs)])
 			if err != nil {
@@ -130,11 +137,11 @@ func (s *EtcdDocuments) each(ctx context.Context, addrs []string, fn func(ctx co
 			kv := pb.NewKVClient(client.ActiveConnection())
 			for ctx.Err() == nil {
 				at := int(next.Add(1)) - 1
-				if at >= len(s.docs) {
+				if at >= n {
 					return nil
 				}
-				limit, cancel := context.WithTimeout(ctx, s.timeout)
-				err := fn(limit, kv, s.docs[at])
+				limit, cancel := context.WithTimeout(ctx, timeout)
+				err := fn(limit, kv, at)
 				cancel()
 				if err != nil {
 					return err

@@ -14,7 +14,7 @@ type etcdTarget struct {
 	processes []Process
 	docs      *EtcdDocuments
 	// local is nil if the etcd was already running.
-	local *LocalEtcd
+	local *Local
 }
 
 // openEtcd starts an etcd with as many members as there are nodes, or connects to the etcd given as

@@ -87,7 +87,7 @@ func TestEtcd(t *testing.T) {
 	}
 }
 
-func storedInEtcd(t *testing.T, e *LocalEtcd, count int) *EtcdDocuments {
+func storedInEtcd(t *testing.T, e *Local, count int) *EtcdDocuments {
 	t.Helper()
 	docs, err := NewEtcdDocuments(e.Addrs(), "bench-test", count, 2048, testTimeout)
 	if err != nil {

@@ -5,11 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/sync/errgroup"
 )
 
 // etcdBulk is a bulk stored in an etcd, with byte-identical documents.
@@ -113,32 +111,10 @@ func (b *etcdBulk) verify(ctx context.Context) error {
 
 // batches calls fn for all documents in batches numbered first to end-1, over a few connections.
 func (b *etcdBulk) batches(ctx context.Context, addrs []string, fn func(ctx context.Context, kv pb.KVClient, first, end int) error) error {
-	var next atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	for i := range etcdConns {
-		group.Go(func() error {
-			client, err := dialEtcd(addrs[i%len(addrs)])
-			if err != nil {
-				return err
-			}
-			defer func() { _ = client.Close() }() // It has no state to lose.
-			kv := pb.NewKVClient(client.ActiveConnection())
-			for ctx.Err() == nil {
-				first := int(next.Add(etcdBatch)) - etcdBatch
-				if first >= len(b.docs) {
-					return nil
-				}
-				limit, cancel := context.WithTimeout(ctx, DefaultOpTimeout)
-				err := fn(limit, kv, first, min(first+etcdBatch, len(b.docs)))
-				cancel()
-				if err != nil {
-					return err
-				}
-			}
-			return context.Cause(ctx)
-		})
-	}
-	return group.Wait()
+	batches := (len(b.docs) + etcdBatch - 1) / etcdBatch
+	return forEachInEtcd(ctx, addrs, DefaultOpTimeout, etcdConns, batches, func(ctx context.Context, kv pb.KVClient, i int) error {
+		return fn(ctx, kv, i*etcdBatch, min((i+1)*etcdBatch, len(b.docs)))
+	})
 }
 
 // etcdBulkGet reads one document at a time, at random. It must not miss a version that

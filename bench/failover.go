@@ -157,9 +157,11 @@ func (f *failing) takeLeader(ctx context.Context, kill bool) error {
 	if err := pause(ctx, f.options.Calm); err != nil {
 		return err
 	}
-	if err := f.cluster.start(ctx, leader); err != nil {
+	node, err := f.cluster.start(ctx, leader)
+	if err != nil {
 		return err
 	}
+	f.cluster.nodes[leader] = node
 	if _, err := f.cluster.awaitWhole(ctx, f.options.Limit); err != nil {
 		return err
 	}

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // failoverLoad is a set of clients that write in a closed loop. If a client gets no response, or
@@ -185,12 +183,9 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 		return &failoverTrouble{at: time.Since(c.load.began), kind: kind, text: reason(err)}, nil
 	}
 	conn.req.Reset()
-	conn.req.Header.SetMethod(fasthttp.MethodPut)
-	conn.req.Header.SetRequestURIBytes(c.uri)
+	setPut(&conn.req, c.uri, c.body)
 	conn.req.Header.SetHost(conn.addr)
-	conn.req.Header.SetContentType("application/json")
 	conn.req.Header.SetBytesV("Idempotency-Key", c.key)
-	conn.req.SetBodyRaw(c.body)
 	if err := conn.roundTrip(ctx, now); err != nil {
 		var op *net.OpError
 		if errors.As(err, &op) && op.Op == "dial" {
@@ -198,15 +193,12 @@ func (c *failoverClient) attempt(ctx context.Context, now time.Time, i int) (*fa
 		}
 		return trouble(troubleLost, err)
 	}
-	if status := conn.resp.StatusCode(); status != fasthttp.StatusOK && status != fasthttp.StatusCreated {
-		err := refusal("PUT "+string(c.uri), &conn.resp)
-		var wrong *WrongAnswerError
-		if errors.As(err, &wrong) {
-			return nil, err
-		}
+	err := c.load.docs.checkPut(i, &conn.resp)
+	var unable *statusError
+	if errors.As(err, &unable) {
 		return trouble(troubleUnable, err)
 	}
-	return nil, c.load.docs.checkStored(i, conn.resp.Body())
+	return nil, err
 }
 
 // reason returns the text of err without the details that vary between attempts.

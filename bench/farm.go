@@ -2,13 +2,10 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strconv"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // Farm is a set of simulated clusters in one child process.
@@ -51,31 +48,15 @@ func (f *Farm) cluster(i int) (name, baseURL string) {
 
 // units returns the units of all clusters.
 func (f *Farm) units(ctx context.Context, timeout time.Duration) (units []FarmUnit, err error) {
-	return units, f.get(ctx, timeout, "/farm/units", &units)
+	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/units", &units)
+	return units, err
 }
 
 // calls returns the number of calls by name.
 func (f *Farm) calls(ctx context.Context, timeout time.Duration) (counts map[string]uint64, err error) {
-	return counts, f.get(ctx, timeout, "/farm/counts", &counts)
-}
-
-func (f *Farm) get(ctx context.Context, timeout time.Duration, path string, into any) error {
-	c := newConnection(f.child.ready.HTTPAddr, timeout)
-	defer c.close()
-	return c.getJSON(ctx, path, into)
+	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/counts", &counts)
+	return counts, err
 }
 
 // Close stops the clusters. It may be called more than once.
 func (f *Farm) Close() error { return f.child.stop() }
-
-// getJSON reads a document outside of measurements.
-func (c *connection) getJSON(ctx context.Context, path string, into any) error {
-	body, err := c.call(ctx, fasthttp.MethodGet, path, nil)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return wrongf("GET "+path, "%v", err)
-	}
-	return nil
-}

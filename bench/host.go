@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -41,6 +42,25 @@ type Host struct {
 
 // DefaultOpTimeout is longer than the server's own timeout.
 const DefaultOpTimeout = 30 * time.Second
+
+func (h *Host) opTimeout() time.Duration {
+	if h.OpTimeout > 0 {
+		return h.OpTimeout
+	}
+	return DefaultOpTimeout
+}
+
+func (h *Host) localConfig(nodes int, dir string) LocalConfig {
+	return LocalConfig{
+		Executable: h.Executable, Env: h.Env, Nodes: nodes, Dir: dir, Args: h.ServerArgs,
+		CPUProfileDir: h.CPUProfileDir, ProfileVerb: h.ProfileVerb,
+	}
+}
+
+func (h *Host) startLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
+	h.progress("starting %s", countText(nodes, "node"))
+	return StartLocal(ctx, h.localConfig(nodes, dir))
+}
 
 func (h *Host) progress(format string, args ...any) {
 	if h.Progress != nil {

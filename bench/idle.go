@@ -54,14 +54,14 @@ func (o IdleOptions) run(ctx context.Context, x *experiment) (err error) {
 		return err
 	}
 	defer closing(&err, local.Close)
-	if err := o.rest(ctx, x, local.Addrs()[0]); err != nil {
+	if err := x.host.settle(ctx, local.Addrs()[0], o.Settle, restLimit); err != nil {
 		return err
 	}
-	leader, err := Route(ctx, local.Addrs(), Vias[1], x.host.opTimeout())
+	leader, err := local.leader(ctx, x.host.opTimeout())
 	if err != nil {
-		return fmt.Errorf("find the leader: %w", err)
+		return err
 	}
-	first, err := indexOf(ctx, &x.host, leader[0])
+	first, err := x.host.appliedIndex(ctx, leader.ready.HTTPAddr)
 	if err != nil {
 		return err
 	}
@@ -83,11 +83,11 @@ func (o IdleOptions) run(ctx context.Context, x *experiment) (err error) {
 	if len(usages) != len(local.nodes) {
 		return errors.New("the use of the machine cannot be measured here")
 	}
-	end, err := indexOf(ctx, &x.host, leader[0])
+	end, err := x.host.appliedIndex(ctx, leader.ready.HTTPAddr)
 	if err != nil {
 		return err
 	}
-	o.report(x, local, leader[0], usages, took)
+	o.report(x, local, leader, usages, took)
 	for i, node := range local.nodes {
 		if o.Quiet >= 2*time.Second {
 			x.series("CPU of "+node.cfg.name, "% of a core", points[i])
@@ -100,31 +100,12 @@ func (o IdleOptions) run(ctx context.Context, x *experiment) (err error) {
 	return nil
 }
 
-// restLimit is how long nodes may keep writing after they start. If they continue, they are
-// measured anyway and the run fails.
+// restLimit is how long nodes may keep writing after they start, which takes longer on a busy
+// machine. If they continue, they are measured anyway and the run fails.
 const restLimit = time.Minute
 
-// rest waits until nothing has been written for a while. On a busy machine, nodes take longer to
-// finish their startup writes.
-func (o IdleOptions) rest(ctx context.Context, x *experiment, addr string) error {
-	began, since, last := time.Now(), time.Now(), uint64(0)
-	for time.Since(since) < o.Settle && time.Since(began) < restLimit {
-		index, err := indexOf(ctx, &x.host, addr)
-		if err != nil {
-			return err
-		}
-		if index != last {
-			last, since = index, time.Now()
-		}
-		if err := pause(ctx, min(o.Settle, 100*time.Millisecond)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // report adds figures for the busiest node, for the largest node, and for each node.
-func (o IdleOptions) report(x *experiment, local *Local, leader string, usages []ProcessUsage, took float64) {
+func (o IdleOptions) report(x *experiment, local *Local, leader *child, usages []ProcessUsage, took float64) {
 	var cpu, resident, anonymous []float64
 	for _, u := range usages {
 		cpu = append(cpu, 100*u.CPUSeconds/took)
@@ -136,16 +117,9 @@ func (o IdleOptions) report(x *experiment, local *Local, leader string, usages [
 	x.figure(Figure{Name: "… without mapped files", Value: spreadOf(anonymous).Max, Unit: "MiB"})
 	for i, node := range local.nodes {
 		role := "follower"
-		if node.ready.HTTPAddr == leader {
+		if node == leader {
 			role = "leader"
 		}
 		x.figure(Figure{Name: fmt.Sprintf("CPU of %s, %s", node.cfg.name, role), Value: cpu[i], Unit: "% of a core"})
 	}
-}
-
-// indexOf is the newest index that a member has applied.
-func indexOf(ctx context.Context, h *Host, addr string) (uint64, error) {
-	c := newConnection(addr, h.opTimeout())
-	defer c.close()
-	return appliedIndex(ctx, c)
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // Load sets the intensity and duration of one turn.
@@ -204,12 +202,4 @@ func (w *worker) run(ctx context.Context) {
 			w.done(began)
 		}
 	}
-}
-
-// pause waits for d. If ctx is done first, it returns the cause.
-func pause(ctx context.Context, d time.Duration) error {
-	if !wait.For(ctx, d) {
-		return context.Cause(ctx)
-	}
-	return nil
 }

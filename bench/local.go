@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // LocalConfig describes a control plane on this host.
@@ -31,7 +29,8 @@ type LocalConfig struct {
 	ProfileVerb   []string
 }
 
-// Local is a control plane on loopback. Each node is a child process of the harness.
+// Local is a group of servers on loopback: a control plane, an etcd or a plain server. Each node is
+// a child process of the harness.
 type Local struct {
 	nodes []*child
 }
@@ -64,8 +63,13 @@ func (l *Local) start(ctx context.Context, cfg LocalConfig) error {
 		}
 		l.nodes = append(l.nodes, node)
 	}
+	return l.awaitOK(ctx, readyPath)
+}
+
+// awaitOK waits until every node answers a GET of path with success.
+func (l *Local) awaitOK(ctx context.Context, path string) error {
 	for _, node := range l.nodes {
-		if err := node.poll(ctx, "become ready", func() (bool, error) { return isReady(ctx, node.ready.HTTPAddr), nil }); err != nil {
+		if err := node.awaitOK(ctx, path); err != nil {
 			return fmt.Errorf("%s: %w", node.cfg.name, err)
 		}
 	}
@@ -108,11 +112,19 @@ func startNode(ctx context.Context, cfg LocalConfig, i int, seed string) (*child
 	})
 }
 
+const readyPath = "/readyz"
+
 func isReady(ctx context.Context, addr string) bool {
-	c := newConnection(addr, readyTimeout)
-	defer c.close()
-	_, err := c.call(ctx, fasthttp.MethodGet, "/readyz", nil)
-	return err == nil
+	return get(ctx, addr, readyTimeout, readyPath, nil) == nil
+}
+
+// leader returns the node that leads the control plane.
+func (l *Local) leader(ctx context.Context, timeout time.Duration) (*child, error) {
+	addrs, err := Route(ctx, l.Addrs(), viaLeader, timeout)
+	if err != nil {
+		return nil, fmt.Errorf("find the leader: %w", err)
+	}
+	return l.nodes[slices.Index(l.Addrs(), addrs[0])], nil
 }
 
 // Addrs are the HTTP addresses of the nodes.

@@ -49,7 +49,7 @@ func (o MixedOptions) mixOprc(x *experiment, name string, local *Local, changes 
 }
 
 // mixEtcd returns the mix for an etcd.
-func (o MixedOptions) mixEtcd(etcd *LocalEtcd, docs *etcdBulk) *mix {
+func (o MixedOptions) mixEtcd(etcd *Local, docs *etcdBulk) *mix {
 	latency, changes := new(mixLatency), newWatchChanges(docs.bulk, "watch", o.changes())
 	pool, watches := newEtcdPool(docs.addrs), newEtcdPool(docs.addrs)
 	s := &Subject{Name: EtcdName, Labels: map[string]string{"workload": "mixed", "target": EtcdName}, Processes: etcd.Processes()}

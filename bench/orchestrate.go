@@ -144,22 +144,12 @@ func (b *orchestration) figure(name string, value float64, unit string, most *fl
 // until polls a node until a condition holds or the limit expires. ask checks the condition and
 // describes the progress.
 func (b *orchestration) until(ctx context.Context, what string, every time.Duration, ask func(c *connection) (done bool, progress string, err error)) error {
-	limit, cancel := context.WithTimeout(ctx, b.options.Limit)
-	defer cancel()
 	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
 	defer c.close()
-	for {
-		done, progress, err := ask(c)
-		if done || err != nil {
-			return err
-		}
-		if err := pause(limit, every); err != nil {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return fmt.Errorf("%s: not within %s: %s", what, b.options.Limit, progress)
-		}
+	if err := poll(ctx, b.options.Limit, every, func() (bool, string, error) { return ask(c) }); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
 	}
+	return nil
 }
 
 // registerClusters registers the clusters and waits until all are healthy.

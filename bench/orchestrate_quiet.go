@@ -3,7 +3,6 @@ package bench
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -64,11 +63,11 @@ func compareCluster(ctx context.Context, c *connection, name string, held map[st
 
 // keep measures the cost of the steady state.
 func (b *orchestration) keep(ctx context.Context) error {
-	leader, err := b.leader(ctx)
+	leader, err := b.local.leader(ctx, b.host.opTimeout())
 	if err != nil {
 		return err
 	}
-	if err := b.settle(ctx); err != nil {
+	if err := b.host.settle(ctx, b.local.Addrs()[0], b.options.Settle, b.options.Limit); err != nil {
 		return err
 	}
 	b.host.progress("measuring for %s while nothing changes", b.options.Quiet)
@@ -94,53 +93,6 @@ func (b *orchestration) keep(ctx context.Context) error {
 	return nil
 }
 
-// leader is the process of the leader, and its address.
-func (b *orchestration) leader(ctx context.Context) (*child, error) {
-	addrs, err := Route(ctx, b.local.Addrs(), Vias[1], b.host.opTimeout())
-	if err != nil {
-		return nil, fmt.Errorf("find the leader: %w", err)
-	}
-	for _, node := range b.local.nodes {
-		if node.ready.HTTPAddr == addrs[0] {
-			return node, nil
-		}
-	}
-	return nil, errors.New("find the leader: it is none of the nodes")
-}
-
-// settle waits until nothing has been written for a while. It is not an error if the writes
-// continue, because the figure shows that.
-func (b *orchestration) settle(ctx context.Context) error {
-	last, since := uint64(0), time.Now()
-	err := b.until(ctx, "rest", 100*time.Millisecond, func(c *connection) (bool, string, error) {
-		index, err := appliedIndex(ctx, c)
-		if index != last {
-			last, since = index, time.Now()
-		}
-		return time.Since(since) >= b.options.Settle, fmt.Sprintf("index %d is new", last), err
-	})
-	if err != nil && ctx.Err() == nil {
-		b.host.progress("%v", err)
-		return nil
-	}
-	return err
-}
-
-// appliedIndex returns the highest applied index of any member.
-func appliedIndex(ctx context.Context, c *connection) (uint64, error) {
-	var members []struct {
-		AppliedIndex uint64 `json:"applied_index"`
-	}
-	if err := c.getJSON(ctx, "/api/v1/members", &members); err != nil {
-		return 0, fmt.Errorf("list members: %w", err)
-	}
-	var index uint64
-	for _, m := range members {
-		index = max(index, m.AppliedIndex)
-	}
-	return index, nil
-}
-
 // quietSample holds the counters at one moment.
 type quietSample struct {
 	at    time.Time
@@ -150,9 +102,7 @@ type quietSample struct {
 }
 
 func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSample, err error) {
-	c := newConnection(leader.ready.HTTPAddr, b.host.opTimeout())
-	defer c.close()
-	if s.index, err = appliedIndex(ctx, c); err != nil {
+	if s.index, err = b.host.appliedIndex(ctx, leader.ready.HTTPAddr); err != nil {
 		return s, err
 	}
 	calls, err := b.farm.calls(ctx, b.host.opTimeout())
@@ -169,7 +119,7 @@ func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSampl
 // plan measures dry runs of one more deployment, as a client sees them. The response includes the
 // evaluation of every cluster.
 func (b *orchestration) plan(ctx context.Context) error {
-	leader, err := b.leader(ctx)
+	leader, err := b.local.leader(ctx, b.host.opTimeout())
 	if err != nil {
 		return err
 	}

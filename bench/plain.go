@@ -82,13 +82,10 @@ func readAnswers(path string) ([]answer, error) {
 	return answers, nil
 }
 
-// Plain is a plain server in a process of its own.
-type Plain struct{ child *child }
-
 // StartPlain starts a server for the responses of the workloads, if any. The server also stores PUT
 // documents. dir is for its files. args select the executable's subcommand and come before the
 // flags.
-func StartPlain(ctx context.Context, executable string, args []string, env []string, dir string, workloads ...*Workload) (*Plain, error) {
+func StartPlain(ctx context.Context, executable string, args []string, env []string, dir string, workloads ...*Workload) (*Local, error) {
 	var answers []answer
 	for _, w := range workloads {
 		if w.answers == nil {
@@ -107,14 +104,5 @@ func StartPlain(ctx context.Context, executable string, args []string, env []str
 	if err != nil {
 		return nil, err
 	}
-	return &Plain{child: c}, nil
+	return &Local{nodes: []*child{c}}, nil
 }
-
-// Addrs is where the server listens.
-func (p *Plain) Addrs() []string { return []string{p.child.ready.HTTPAddr} }
-
-// Processes returns the server's process.
-func (p *Plain) Processes() []Process { return []Process{p.child.process()} }
-
-// Close stops the server. It may be called more than once.
-func (p *Plain) Close() error { return p.child.stop() }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -60,7 +61,7 @@ const (
 // package is missing or the nodes differ, but never because something is slow.
 func (o RestartOptions) Run(ctx context.Context, h Host) (Run, error) {
 	run := Run{
-		Name: "restart, " + countText(o.Packages, "package"), Clients: fillers, Turns: o.Turns,
+		Name: "restart, " + countText(o.Packages, "package"), Clients: preparers, Turns: o.Turns,
 		Settings: map[string]string{"packages": strconv.Itoa(o.Packages), "bytes": strconv.Itoa(o.Bytes)},
 	}
 	return h.perform(ctx, run, o.run)
@@ -109,11 +110,9 @@ func (b *restarting) stop() error {
 
 // start starts node number i (from 1); args are added to its own.
 func (b *restarting) start(ctx context.Context, i int, args ...string) (*child, error) {
-	return startNode(ctx, LocalConfig{
-		Executable: b.host.Executable, Env: b.host.Env, Nodes: 1, Dir: b.dir,
-		Args:          append(append([]string{}, b.host.ServerArgs...), args...),
-		CPUProfileDir: b.host.CPUProfileDir, ProfileVerb: b.host.ProfileVerb,
-	}, i, b.seed)
+	cfg := b.host.localConfig(1, b.dir)
+	cfg.Args = slices.Concat(cfg.Args, args)
+	return startNode(ctx, cfg, i, b.seed)
 }
 
 // fill starts the node and stores the packages.
@@ -121,7 +120,7 @@ func (b *restarting) fill(ctx context.Context) (err error) {
 	if b.node, err = b.start(ctx, 1); err != nil {
 		return err
 	}
-	if err := b.awaitReady(ctx, b.node); err != nil {
+	if err := b.node.awaitOK(ctx, readyPath); err != nil {
 		return err
 	}
 	b.host.progress("storing %s", countText(b.options.Packages, "package"))
@@ -131,10 +130,6 @@ func (b *restarting) fill(ctx context.Context) (err error) {
 	}
 	b.figure(Figure{Name: "packages stored", Value: float64(b.options.Packages) / time.Since(began).Seconds(), Unit: "/s"})
 	return nil
-}
-
-func (b *restarting) awaitReady(ctx context.Context, c *child) error {
-	return c.poll(ctx, "become ready", func() (bool, error) { return isReady(ctx, c.ready.HTTPAddr), nil })
 }
 
 // restartWay is one way of stopping a node, with the measurements of the following starts, in
@@ -199,7 +194,7 @@ func (b *restarting) restart(ctx context.Context, way *restartWay) (err error) {
 		return err
 	}
 	way.listens = append(way.listens, time.Since(began).Seconds())
-	if err := b.awaitReady(ctx, b.node); err != nil {
+	if err := b.node.awaitOK(ctx, readyPath); err != nil {
 		return err
 	}
 	way.ready = append(way.ready, time.Since(began).Seconds())
@@ -261,27 +256,21 @@ func (b *restarting) join(ctx context.Context) (err error) {
 	if b.joiner, err = b.start(ctx, 2, "--join", b.seed); err != nil {
 		return err
 	}
-	limit, cancel := context.WithTimeout(ctx, b.options.JoinLimit)
-	defer cancel()
 	c := newConnection(b.node.ready.HTTPAddr, b.host.opTimeout())
 	defer c.close()
 	ready := 0.0
-	for {
+	err = poll(ctx, b.options.JoinLimit, 10*time.Millisecond, func() (bool, string, error) {
 		var state struct {
 			Voters int `json:"voters"`
 		}
-		if err := c.getJSON(ctx, "/api/v1/cluster/health", &state); err != nil {
-			return err
-		}
+		err := c.getJSON(ctx, "/api/v1/cluster/health", &state)
 		if ready == 0 && isReady(ctx, b.joiner.ready.HTTPAddr) {
 			ready = time.Since(began).Seconds()
 		}
-		if state.Voters == 2 && ready > 0 {
-			break
-		}
-		if err := pause(limit, 10*time.Millisecond); err != nil {
-			return fmt.Errorf("the new node is no voter after %s%s", b.options.JoinLimit, b.joiner.logTail())
-		}
+		return state.Voters == 2 && ready > 0, "the new node is no voter", err
+	})
+	if err != nil {
+		return fmt.Errorf("%w%s", err, b.joiner.logTail())
 	}
 	b.figure(Figure{Name: "a new node has caught up after", Value: ready, Unit: "s"})
 	b.figure(Figure{Name: "a new node is a voter after", Value: time.Since(began).Seconds(), Unit: "s", Most: promised(joinPromise)})
@@ -299,33 +288,14 @@ func (b *restarting) verify(ctx context.Context) error {
 
 // compare fails when the digests of the two nodes differ.
 func (b *restarting) compare(ctx context.Context) error {
-	c := newConnection(b.node.ready.HTTPAddr, b.host.opTimeout())
-	defer c.close()
-	for {
-		var members []struct {
-			Name, Digest string
-			DigestIndex  uint64 `json:"digest_index"`
+	return poll(ctx, b.options.JoinLimit, 50*time.Millisecond, func() (bool, string, error) {
+		members, err := Members(ctx, b.node.ready.HTTPAddr, b.host.opTimeout())
+		if len(members) != 2 || members[0].DigestIndex != members[1].DigestIndex {
+			return false, "the nodes have no digests of the same index", err
 		}
-		if err := c.getJSON(ctx, "/api/v1/members", &members); err != nil {
-			return err
+		if members[0].Digest == "" || members[0].Digest != members[1].Digest {
+			return false, "", wrongf("compare digests", "%+v", members)
 		}
-		if len(members) == 2 && members[0].DigestIndex == members[1].DigestIndex {
-			if members[0].Digest == "" || members[0].Digest != members[1].Digest {
-				return wrongf("compare digests", "%+v", members)
-			}
-			return nil
-		}
-		if err := pause(ctx, 50*time.Millisecond); err != nil {
-			return err
-		}
-	}
-}
-
-// kill kills the child and waits until it has exited.
-func (c *child) kill() error {
-	c.stopOnce.Do(func() {
-		_ = c.cmd.Process.Kill() // It may have exited already.
-		<-c.done
+		return true, "", nil
 	})
-	return nil
 }

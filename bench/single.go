@@ -122,21 +122,6 @@ func (o Options) target() string {
 	return o.Target
 }
 
-func (h *Host) startLocal(ctx context.Context, nodes int, dir string) (*Local, error) {
-	h.progress("starting %s", countText(nodes, "node"))
-	return StartLocal(ctx, LocalConfig{
-		Executable: h.Executable, Env: h.Env, Nodes: nodes, Dir: dir, Args: h.ServerArgs,
-		CPUProfileDir: h.CPUProfileDir, ProfileVerb: h.ProfileVerb,
-	})
-}
-
-func (h *Host) opTimeout() time.Duration {
-	if h.OpTimeout > 0 {
-		return h.OpTimeout
-	}
-	return DefaultOpTimeout
-}
-
 // measure runs the workload of o on its target and on the comparison targets.
 func (h *Host) measure(ctx context.Context, o Options, dir string) (run Run, err error) {
 	plan := Plan{Name: o.name(), Load: o.Load, Turns: o.Turns, Settings: o.settings(), AllowedErrors: o.AllowedErrors}

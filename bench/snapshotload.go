@@ -79,15 +79,15 @@ func (o SnapshotOptions) run(ctx context.Context, x *experiment) (err error) {
 	if err := docs.fill(ctx, &x.host, addrs, 0, o.Packages); err != nil {
 		return err
 	}
-	leader, err := Route(ctx, addrs, Vias[1], x.host.opTimeout())
+	leader, err := local.leader(ctx, x.host.opTimeout())
 	if err != nil {
-		return fmt.Errorf("find the leader: %w", err)
+		return err
 	}
 	puts := func(name string) *recorder {
 		return &recorder{subject: docs.puts(o.Packages, o.Puts.Clients).Subject(name, addrs, x.host.opTimeout(), local.Processes())}
 	}
 	alone, under := puts("puts alone"), puts("puts under backups")
-	taker := newBackupTaker(x, leader[0], o.Packages)
+	taker := newBackupTaker(x, leader.ready.HTTPAddr, o.Packages)
 	defer taker.close()
 	var losses []float64
 	for turn := range o.Turns {
@@ -153,7 +153,7 @@ func (b *backupTaker) during(ctx context.Context, fn func() (Turn, error)) (Turn
 // take takes a backup. The program itself verifies it, in a separate process that does not block
 // the load.
 func (b *backupTaker) take(ctx context.Context) error {
-	oldest, err := indexOf(ctx, &b.host, b.addr)
+	oldest, err := b.host.appliedIndex(ctx, b.addr)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type pair struct {
 	nodes    int
 	dir      string
 	local    *Local
-	etcd     *LocalEtcd
+	etcd     *Local
 	docs     *Documents
 	etcdDocs *EtcdDocuments
 }
@@ -244,8 +244,8 @@ func (p *pair) getsOfOne(ctx context.Context) (err error) {
 		return err
 	}
 	h := p.suite.host
-	var plain *Plain
-	if plain, err = StartPlain(ctx, h.Executable, h.PlainVerb, h.Env, p.dir, strong); err != nil {
+	plain, err := StartPlain(ctx, h.Executable, h.PlainVerb, h.Env, p.dir, strong)
+	if err != nil {
 		return err
 	}
 	defer closing(&err, plain.Close)

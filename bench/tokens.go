@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/oprc/oprc-pm/internal/wait"
 )
 
 // TokensOptions sets what is read with and without a token.
@@ -141,18 +139,8 @@ func (h Host) guarded(ctx context.Context, dir string) (Host, string, error) {
 
 // admitted waits until all nodes know the token.
 func admitted(ctx context.Context, addrs []string, timeout time.Duration) error {
-	for _, addr := range addrs {
-		for begun := time.Now(); ; {
-			c := newConnection(addr, timeout)
-			_, err := c.call(ctx, "GET", packagesPath, nil)
-			c.close()
-			if err == nil {
-				break
-			}
-			if time.Since(begun) > timeout || !wait.For(ctx, 20*time.Millisecond) {
-				return fmt.Errorf("wait until the token is known: %w", err)
-			}
-		}
-	}
-	return nil
+	return poll(ctx, timeout, 20*time.Millisecond, func() (bool, string, error) {
+		err := awaitApplied(ctx, addrs, packagesPath, timeout)
+		return err == nil, fmt.Sprint("the token is not known: ", err), nil
+	})
 }

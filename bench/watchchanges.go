@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // watchChanges tracks the changes that are watched. Each has a number (from 1), which is also the
@@ -112,18 +110,12 @@ func (s *changeSession) Do(ctx context.Context, began time.Time) error {
 	}
 	docs := s.changes.docs
 	s.uri = docs.appendPath(s.uri[:0], s.i)
-	s.req.Header.SetMethod(fasthttp.MethodPut)
-	s.req.Header.SetRequestURIBytes(s.uri)
+	setPut(&s.req, s.uri, s.body)
 	s.req.Header.SetHost(s.addr)
-	s.req.Header.SetContentType("application/json")
-	s.req.SetBodyRaw(s.body)
 	if err := s.roundTrip(ctx, began); err != nil {
 		return err
 	}
-	if status := s.resp.StatusCode(); status != fasthttp.StatusOK && status != fasthttp.StatusCreated {
-		return refusal("PUT "+string(s.uri), &s.resp)
-	}
-	if err := docs.checkStored(s.i, s.resp.Body()); err != nil {
+	if err := docs.checkPut(s.i, &s.resp); err != nil {
 		return err
 	}
 	s.acknowledged()

@@ -110,30 +110,20 @@ func (s *watcherSet) await(ctx context.Context, limit time.Duration) error {
 
 // until waits until every watcher satisfies is, or has stopped without an error.
 func (s *watcherSet) until(ctx context.Context, limit time.Duration, what string, is func(*watcher) bool) error {
-	until, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for {
+	return poll(ctx, limit, pollInterval, func() (bool, string, error) {
 		missing := 0
 		for _, w := range s.watchers {
 			switch {
 			case w.gone.Load():
 				if w.err != nil {
-					return w.err
+					return false, "", w.err
 				}
 			case !is(w):
 				missing++
 			}
 		}
-		if missing == 0 {
-			return nil
-		}
-		if err := pause(until, 5*time.Millisecond); err != nil {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return fmt.Errorf("after %s, %d of %d watchers do not %s", limit, missing, len(s.watchers), what)
-		}
-	}
+		return missing == 0, fmt.Sprintf("%d of %d watchers do not %s", missing, len(s.watchers), what), nil
+	})
 }
 
 // run watches until ctx is done, and resumes the stream if the server closes it.
