@@ -17,25 +17,24 @@ func (BinaryOptions) Validate() error { return nil }
 // binaryPromise is the promised maximum size of the executable, in megabytes.
 const binaryPromise = 60
 
-// Run measures the executable.
-func (BinaryOptions) Run(ctx context.Context, h Host) (Run, error) {
-	return h.perform(ctx, Run{Name: "binary"}, func(_ context.Context, x *experiment) error {
-		info, err := os.Stat(h.Executable)
-		if err != nil {
-			return fmt.Errorf("look at the executable: %w", err)
-		}
-		x.figure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB", Most: promised(binaryPromise)})
-		static, why, err := staticallyLinked(h.Executable)
-		if err != nil {
-			return err
-		}
-		f := Figure{Name: "statically linked", Unit: unitYesNo, Least: promised(1), Note: why}
-		if static {
-			f.Value = 1
-		}
-		x.figure(f)
-		return nil
-	})
+func (BinaryOptions) describe() Run { return Run{Name: "binary"} }
+
+func (BinaryOptions) measure(_ context.Context, x *experiment) error {
+	info, err := os.Stat(x.host.Executable)
+	if err != nil {
+		return fmt.Errorf("look at the executable: %w", err)
+	}
+	x.figure(Figure{Name: "size of the executable", Value: float64(info.Size()) / 1e6, Unit: "MB", Most: promised(binaryPromise)})
+	static, why, err := staticallyLinked(x.host.Executable)
+	if err != nil {
+		return err
+	}
+	f := Figure{Name: "statically linked", Unit: unitYesNo, Least: promised(1), Note: why}
+	if static {
+		f.Value = 1
+	}
+	x.figure(f)
+	return nil
 }
 
 // staticallyLinked reports whether an executable needs only the kernel. If not, why describes what

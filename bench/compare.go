@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -172,13 +171,4 @@ func knownRatio(r float64) string {
 }
 
 // WriteJSON writes the comparison for programs.
-func (c *Comparison) WriteJSON(w io.Writer) error {
-	text, err := json.MarshalIndent(c, "", " ")
-	if err != nil {
-		return fmt.Errorf("encode comparison: %w", err)
-	}
-	if _, err := w.Write(append(text, '\n')); err != nil {
-		return fmt.Errorf("write comparison: %w", err)
-	}
-	return nil
-}
+func (c *Comparison) WriteJSON(w io.Writer) error { return writeJSON(w, "comparison", c) }

@@ -2,8 +2,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
-	"strconv"
 	"time"
 )
 
@@ -44,33 +42,21 @@ func (o DeployOptions) orchestrate() OrchestrateOptions {
 // Validate implements Experiment.
 func (o DeployOptions) Validate() error { return o.orchestrate().Validate() }
 
-// Run measures how fast deployments start running in many clusters. It fails if the clusters do not
-// hold exactly what is recorded.
-func (o DeployOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
+func (o DeployOptions) describe() Run {
+	return Run{
 		Name: "deploy, " + countText(o.Nodes, "node") + ", " + countText(o.Clusters, "cluster"), Clients: preparers,
-		Settings: map[string]string{
-			"nodes": strconv.Itoa(o.Nodes), "clusters": strconv.Itoa(o.Clusters), "deployments": strconv.Itoa(o.Deployments),
-			"units_each": strconv.Itoa(o.UnitsEach), "time_to_running": fmt.Sprint(o.TimeToRunning),
-		},
+		Settings: settings(map[string]any{
+			"nodes": o.Nodes, "clusters": o.Clusters, "deployments": o.Deployments, "units_each": o.UnitsEach, "time_to_running": o.TimeToRunning,
+		}),
 	}
-	return h.perform(ctx, run, o.run)
 }
 
-func (o DeployOptions) run(ctx context.Context, x *experiment) (err error) {
-	x.host.progress("starting %s", countText(o.Clusters, "simulated cluster"))
-	farm, err := StartFarm(ctx, x.host.Executable, x.host.SimVerb, x.host.Env, x.dir, o.Clusters, o.TimeToRunning)
+// measure finds out how fast deployments start running in many clusters. It fails if the clusters
+// do not hold exactly what is recorded.
+func (o DeployOptions) measure(ctx context.Context, x *experiment) error {
+	b, err := x.startOrchestration(ctx, o.orchestrate())
 	if err != nil {
 		return err
 	}
-	defer closing(&err, farm.Close)
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
-	if err != nil {
-		return err
-	}
-	defer closing(&err, local.Close)
-	b := &orchestration{host: x.host, options: o.orchestrate(), farm: farm, local: local, run: x.run}
-	err = b.steps(ctx, b.registerClusters, b.converge, b.compare)
-	x.run = b.run
-	return err
+	return b.deploy(ctx)
 }

@@ -29,8 +29,8 @@ func TestEtcdBulk(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := SmokeMixedOptions()
-	m := o.mixEtcd(e, docs)
-	if err := m.turn(t.Context(), &experiment{host: Host{Progress: t.Logf}}, o, 0); err != nil {
+	m := o.mixEtcd(&experiment{host: Host{Progress: t.Logf}}, e, docs)
+	if err := m.turn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if m.lost != 0 || m.reads[0] <= 0 || m.writes[0] <= 0 || m.delays[0] <= 0 {

@@ -2,8 +2,9 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"time"
 )
 
@@ -13,8 +14,10 @@ import (
 type Experiment interface {
 	// Validate returns what is wrong with the options.
 	Validate() error
-	// Run runs the experiment. After an error, the result holds what was measured so far.
-	Run(ctx context.Context, h Host) (Run, error)
+	// describe returns the head of its run: name, settings, clients and turns.
+	describe() Run
+	// measure starts what it needs through x, and adds its figures to x.
+	measure(ctx context.Context, x *experiment) error
 }
 
 // Perform runs one experiment and returns its report. After an error, the report holds what was
@@ -25,52 +28,93 @@ func Perform(ctx context.Context, h Host, e Experiment) (*Report, error) {
 	}
 	began := time.Now()
 	report := NewReport(h.Version, began)
-	run, err := e.Run(ctx, h)
-	if len(run.Figures)+len(run.Subjects) > 0 {
-		report.Runs = append(report.Runs, run)
-	}
+	err := h.perform(ctx, e, report)
 	report.Seconds = time.Since(began).Seconds()
 	return report, err
 }
 
-// experiment is an experiment in progress.
+// perform runs a valid experiment and adds its run to the report.
+func (h Host) perform(ctx context.Context, e Experiment, report *Report) error {
+	run, err := h.conduct(e.describe(), func(x *experiment) error { return e.measure(ctx, x) })
+	run.Kind = KindExperiment
+	report.add(run)
+	return err
+}
+
+// experiment is a run in progress. It owns the folder, the processes and the recorders of the run.
 type experiment struct {
 	host Host
 	// dir is for the files of its processes.
 	dir string
 	run Run
+	// closers stop what was started, in reverse order.
+	closers   []func() error
+	recorders []*recorder
 }
 
-// perform runs the steps of an experiment in its own folder, and stops at the first error.
-func (h Host) perform(ctx context.Context, run Run, steps ...func(context.Context, *experiment) error) (_ Run, err error) {
+// conduct calls fn with an experiment that has a folder of its own. Afterwards, even after an error,
+// it stops what was started and returns the run with all subjects that had a turn.
+func (h Host) conduct(run Run, fn func(*experiment) error) (Run, error) {
 	dir, remove, err := h.scratch()
 	if err != nil {
 		return run, err
 	}
-	x := &experiment{host: h, dir: dir, run: run}
-	x.run.Kind = KindExperiment
-	x.run.Turns = max(run.Turns, 1)
-	x.setting("filesystem", filesystemOf(dir))
-	for _, step := range steps {
-		if err = step(ctx, x); err != nil {
-			break
+	run.Turns = max(run.Turns, 1)
+	if filesystem := filesystemOf(dir); filesystem != "" {
+		if run.Settings == nil {
+			run.Settings = map[string]string{}
+		}
+		run.Settings["filesystem"] = filesystem
+	}
+	x := &experiment{host: h, dir: dir, run: run, closers: []func() error{remove}}
+	err = fn(x)
+	for _, stop := range slices.Backward(x.closers) {
+		closing(&err, stop)
+	}
+	for _, r := range x.recorders {
+		if len(r.turns) > 0 {
+			x.run.Subjects = append(x.run.Subjects, r.report())
 		}
 	}
-	if err = errors.Join(err, remove()); err != nil {
-		return x.run, fmt.Errorf("run %s: %w", x.run.Name, err)
+	if err != nil {
+		return x.run, fmt.Errorf("run %s: %w", run.Name, err)
 	}
 	return x.run, nil
 }
 
-// setting records a setting in the report, unless it is empty.
-func (x *experiment) setting(name, value string) {
-	if value == "" {
-		return
+// atEnd calls stop at the end of the experiment.
+func (x *experiment) atEnd(stop func() error) { x.closers = append(x.closers, stop) }
+
+// start calls Host.startLocal or Host.startEtcd with a new folder. The servers run until the end of
+// the experiment.
+func (x *experiment) start(ctx context.Context, start func(context.Context, int, string) (*Local, error), nodes int) (*Local, error) {
+	dir, err := os.MkdirTemp(x.dir, "nodes-")
+	if err != nil {
+		return nil, fmt.Errorf("make folder: %w", err)
 	}
-	if x.run.Settings == nil {
-		x.run.Settings = map[string]string{}
+	local, err := start(ctx, nodes, dir)
+	if err != nil {
+		return nil, err
 	}
-	x.run.Settings[name] = value
+	x.atEnd(local.Close)
+	return local, nil
+}
+
+// record returns a recorder for a subject. The report lists the subjects in the order of these calls.
+func (x *experiment) record(s *Subject, l Load) *recorder {
+	r := &recorder{subject: s, load: l, check: Turn.checkAtRate, progress: x.host.turnProgress(x.run.Name, x.run.Turns)}
+	x.recorders = append(x.recorders, r)
+	return r
+}
+
+// inOrder runs steps, and stops at the first error.
+func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // figure adds a figure to the report and prints it as progress.
@@ -115,11 +159,8 @@ func longEnough(name string, d time.Duration) error {
 	return nil
 }
 
-// checkAtRate is check for a turn at a fixed rate. If the machine was too slow to run any due
-// operation, the result is slow, but not an error.
-func (t Turn) checkAtRate() error {
-	if t.Operations == 0 && t.Missed > 0 {
-		t.Operations = t.Missed
-	}
-	return t.check(0)
+// validSize checks that a package can have a size of so many bytes.
+func validSize(bytes int) error {
+	_, err := newTemplate("p", bytes)
+	return err
 }

@@ -44,12 +44,11 @@ func SmokeFailoverOptions() FailoverOptions {
 
 // Validate implements Experiment.
 func (o FailoverOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
 	return errors.Join(
 		within("number of nodes", o.Nodes, 3, 9), within("number of kills", o.Kills, 0, 1000), within("number of stops", o.Stops, 0, 1000),
 		within("number of kills and stops", o.Kills+o.Stops, 1, 2000), within("number of clients", o.Clients, 1, 1000),
 		within("number of packages of a client", o.Documents, 1, 1000),
-		longEnough("calm", o.Calm), longEnough("limit", o.Limit), err)
+		longEnough("calm", o.Calm), longEnough("limit", o.Limit), validSize(o.Bytes))
 }
 
 // The promised median gap in acknowledged writes, in milliseconds, after the leader is killed and
@@ -59,15 +58,11 @@ const (
 	stopPromise = 100
 )
 
-// Run repeatedly takes the leader down while clients write, and measures the longest gap in
-// acknowledged writes each time. At the end every node must hold every acknowledged write, applied
-// exactly once.
-func (o FailoverOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
+func (o FailoverOptions) describe() Run {
+	return Run{
 		Name: "failover, " + countText(o.Nodes, "node") + ", " + countText(o.Clients, "client"), Clients: o.Clients, Turns: max(o.Kills, o.Stops),
-		Settings: map[string]string{"nodes": strconv.Itoa(o.Nodes), "document_bytes": strconv.Itoa(o.Bytes)},
+		Settings: settings(map[string]any{"nodes": o.Nodes, "document_bytes": o.Bytes}),
 	}
-	return h.perform(ctx, run, o.run)
 }
 
 // failing is the state of one failover run.
@@ -88,7 +83,10 @@ type failoverRound struct {
 	gone, ended, whole time.Duration
 }
 
-func (o FailoverOptions) run(ctx context.Context, x *experiment) (err error) {
+// measure repeatedly takes the leader down while clients write, and measures the longest gap in
+// acknowledged writes each time. At the end every node must hold every acknowledged write, applied
+// exactly once.
+func (o FailoverOptions) measure(ctx context.Context, x *experiment) (err error) {
 	f := &failing{experiment: x, options: o}
 	if f.docs, err = newBulk(newPrefix(), o.Clients*o.Documents, o.Bytes); err != nil {
 		return err
@@ -96,7 +94,6 @@ func (o FailoverOptions) run(ctx context.Context, x *experiment) (err error) {
 	if f.cluster, err = x.startFixed(ctx, o.Nodes); err != nil {
 		return err
 	}
-	defer closing(&err, f.cluster.Close)
 	if err := f.docs.fill(ctx, &x.host, f.cluster.addrs, 0, len(f.docs.docs)); err != nil {
 		return err
 	}

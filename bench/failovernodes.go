@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,8 +33,9 @@ func (x *experiment) startFixed(ctx context.Context, nodes int) (*fixedCluster, 
 	for i := range c.args {
 		c.args[i] = append(c.args[i], "--join", strings.Join(c.seeds, ","))
 	}
+	x.atEnd(c.Close)
 	if err := c.startAll(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("start a cluster of %d: %w", nodes, err), c.Close())
+		return nil, fmt.Errorf("start a cluster of %d: %w", nodes, err)
 	}
 	return c, nil
 }

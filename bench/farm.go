@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 )
 
 // Farm is a set of simulated clusters in one child process.
-type Farm struct {
-	child    *child
-	clusters int
-}
+type Farm struct{ child *child }
 
 // farmName is the prefix of the cluster names.
 const farmName = "sim"
@@ -24,20 +22,21 @@ type FarmUnit struct {
 	Deployment string `json:"deployment"`
 }
 
-// StartFarm starts simulated clusters in which a unit is running timeToRunning after it is
-// accepted. args select the executable's subcommand for simulated clusters; dir is for its files.
-func StartFarm(ctx context.Context, executable string, args, env []string, dir string, clusters int, timeToRunning time.Duration) (*Farm, error) {
-	readyFile := filepath.Join(dir, "farm-ready.json")
-	args = append(args[:len(args):len(args)],
-		"--name", farmName, "--count", strconv.Itoa(clusters), "--listen", "127.0.0.1:0",
-		"--time-to-running", timeToRunning.String(), "--log-level", "warn", "--ready-file", readyFile)
+// startFarm starts the simulated clusters of o. They run until the end of the experiment.
+func (x *experiment) startFarm(ctx context.Context, o OrchestrateOptions) (*Farm, error) {
+	x.host.progress("starting %s", countText(o.Clusters, "simulated cluster"))
+	readyFile := filepath.Join(x.dir, "farm-ready.json")
+	args := append(slices.Clone(x.host.SimVerb),
+		"--name", farmName, "--count", strconv.Itoa(o.Clusters), "--listen", "127.0.0.1:0",
+		"--time-to-running", o.TimeToRunning.String(), "--log-level", "warn", "--ready-file", readyFile)
 	c, err := startChild(ctx, childConfig{
-		name: "clusters", executable: executable, args: args, env: env, readyFile: readyFile, logFile: filepath.Join(dir, "farm.log"),
+		name: "clusters", executable: x.host.Executable, args: args, env: x.host.Env, readyFile: readyFile, logFile: filepath.Join(x.dir, "farm.log"),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Farm{child: c, clusters: clusters}, nil
+	x.atEnd(c.stop)
+	return &Farm{child: c}, nil
 }
 
 // cluster returns the name of cluster number i (from 0) and the URL of its CRM.
@@ -57,6 +56,3 @@ func (f *Farm) calls(ctx context.Context, timeout time.Duration) (counts map[str
 	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/counts", &counts)
 	return counts, err
 }
-
-// Close stops the clusters. It may be called more than once.
-func (f *Farm) Close() error { return f.child.stop() }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 )
 
@@ -39,21 +38,16 @@ const (
 	idleMemoryPromise = 64
 )
 
-// Run measures the resource usage of idle nodes. It fails if the log grows meanwhile.
-func (o IdleOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name: "idle, " + countText(o.Nodes, "node"), TurnSeconds: o.Quiet.Seconds(),
-		Settings: map[string]string{"nodes": strconv.Itoa(o.Nodes)},
-	}
-	return h.perform(ctx, run, o.run)
+func (o IdleOptions) describe() Run {
+	return Run{Name: "idle, " + countText(o.Nodes, "node"), TurnSeconds: o.Quiet.Seconds(), Settings: settings(map[string]any{"nodes": o.Nodes})}
 }
 
-func (o IdleOptions) run(ctx context.Context, x *experiment) (err error) {
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
+// measure records the resource usage of idle nodes. It fails if the log grows meanwhile.
+func (o IdleOptions) measure(ctx context.Context, x *experiment) error {
+	local, err := x.start(ctx, x.host.startLocal, o.Nodes)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, local.Close)
 	if err := x.host.settle(ctx, local.Addrs()[0], o.Settle, restLimit); err != nil {
 		return err
 	}

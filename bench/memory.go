@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"errors"
-	"strconv"
 	"time"
 )
 
@@ -35,80 +34,62 @@ func SmokeMemoryOptions() MemoryOptions {
 
 // Validate implements Experiment.
 func (o MemoryOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
 	return errors.Join(
 		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Packages, 1, 10_000_000-1),
-		longEnough("rest", o.Rest), o.Reads.Validate(), err)
+		longEnough("rest", o.Rest), o.Reads.Validate(), validSize(o.Bytes))
 }
 
 // memoryPromise is the promised limit on the largest node's resident memory without mapped files,
 // in MiB.
 const memoryPromise = 256
 
-// Run measures the memory of nodes that hold many packages: after they were
-// stored, after reads, and after a rest.
-func (o MemoryOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name:    "memory, " + countText(o.Nodes, "node") + ", " + countText(o.Packages, "package"),
-		Clients: o.Reads.Clients, TurnSeconds: o.Reads.Duration.Seconds(),
-		Settings: map[string]string{"nodes": strconv.Itoa(o.Nodes), "packages": strconv.Itoa(o.Packages), "document_bytes": strconv.Itoa(o.Bytes)},
-	}
-	return h.perform(ctx, run, o.run)
+func (o MemoryOptions) describe() Run {
+	return newRun("memory, "+countText(o.Nodes, "node")+", "+countText(o.Packages, "package"), o.Reads, 1,
+		settings(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
 }
 
-func (o MemoryOptions) run(ctx context.Context, x *experiment) (err error) {
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
+// measure records the memory of nodes that hold many packages: after they were stored, after reads,
+// and after a rest.
+func (o MemoryOptions) measure(ctx context.Context, x *experiment) error {
+	p, err := x.startPlane(ctx, o.Nodes, o.Packages, o.Bytes)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, local.Close)
-	docs, err := newBulk(newPrefix(), o.Packages, o.Bytes)
+	var most, peak float64
+	var points [][2]float64
+	sample := func(running context.Context) error {
+		for began := time.Now(); pause(running, 100*time.Millisecond) == nil; {
+			if anonymous, _, err := memoryNow(p.Processes()); err == nil {
+				peak, points = max(peak, anonymous), append(points, [2]float64{time.Since(began).Seconds(), anonymous})
+			}
+		}
+		return nil
+	}
+	note := func(when string) func(context.Context) error {
+		return func(context.Context) error {
+			anonymous, resident, err := memoryNow(p.Processes())
+			most = max(most, anonymous)
+			x.figure(Figure{Name: "memory without mapped files, " + when, Value: anonymous, Unit: "MiB"})
+			x.figure(Figure{Name: "resident with mapped files, " + when, Value: resident, Unit: "MiB"})
+			return err
+		}
+	}
+	fill := func(ctx context.Context) error { return p.fill(ctx, o.Packages) }
+	reads := x.record(p.subject("get, while memory is measured", p.docs.gets(o.Packages)), o.Reads)
+	rest := func(ctx context.Context) error { return pause(ctx, o.Rest) }
+	err = alongside(ctx, sample, func() error {
+		return inOrder(ctx, fill, note("packages stored"), reads.turn, note("after reads"), rest, note("after a rest"))
+	})
 	if err != nil {
 		return err
 	}
-	meter := startMemoryMeter(ctx, local.Processes())
-	defer meter.stop()
-	x.host.progress("storing %s", countText(o.Packages, "package"))
-	if err := docs.fill(ctx, &x.host, local.Addrs(), 0, o.Packages); err != nil {
-		return err
-	}
-	most := 0.0
-	note := func(when string) error {
-		anonymous, resident, err := memoryNow(local.Processes())
-		most = max(most, anonymous)
-		x.figure(Figure{Name: "memory without mapped files, " + when, Value: anonymous, Unit: "MiB"})
-		x.figure(Figure{Name: "resident with mapped files, " + when, Value: resident, Unit: "MiB"})
-		return err
-	}
-	if err := note("packages stored"); err != nil {
-		return err
-	}
-	reads := &recorder{subject: docs.gets(o.Packages).Subject("get, while memory is measured", local.Addrs(), x.host.opTimeout(), local.Processes())}
-	t, err := reads.measure(ctx, o.Reads)
-	if err != nil {
-		return err
-	}
-	if err := t.check(0); err != nil {
-		return err
-	}
-	x.run.Subjects = append(x.run.Subjects, reads.report())
-	if err := note("after reads"); err != nil {
-		return err
-	}
-	if err := pause(ctx, o.Rest); err != nil {
-		return err
-	}
-	if err := note("after a rest"); err != nil {
-		return err
-	}
-	peak := meter.stop()
 	x.figure(Figure{Name: "memory without mapped files, at any time", Value: max(most, peak), Unit: "MiB", Note: "looked at ten times a second"})
 	x.figure(Figure{
 		Name: "memory without mapped files, largest", Value: most, Unit: "MiB", Most: promised(memoryPromise),
 		Note: "of the largest node: packages stored, after reads, after a rest",
 	})
-	x.series("memory without mapped files", "MiB", meter.points)
-	return docs.verify(ctx, &x.host, local.Addrs(), o.Packages, max(1, o.Packages/5000))
+	x.series("memory without mapped files", "MiB", points)
+	return p.verify(ctx)
 }
 
 // memoryNow returns the current memory of the largest process, in MiB.
@@ -122,39 +103,4 @@ func memoryNow(processes []Process) (anonymous, resident float64, err error) {
 		resident = max(resident, float64(p.rss)/(1<<20))
 	}
 	return anonymous, resident, nil
-}
-
-// memoryMeter samples the memory of processes in its own goroutine until stop is called.
-type memoryMeter struct {
-	cancel context.CancelFunc
-	done   chan struct{}
-	// Other goroutines may read points and peak only after it has stopped.
-	points [][2]float64
-	peak   float64
-}
-
-const memoryInterval = 100 * time.Millisecond
-
-func startMemoryMeter(ctx context.Context, processes []Process) *memoryMeter {
-	ctx, cancel := context.WithCancel(ctx)
-	m := &memoryMeter{cancel: cancel, done: make(chan struct{})}
-	go func() {
-		defer close(m.done)
-		for began := time.Now(); pause(ctx, memoryInterval) == nil; {
-			anonymous, _, err := memoryNow(processes)
-			if err != nil {
-				continue
-			}
-			m.peak = max(m.peak, anonymous)
-			m.points = append(m.points, [2]float64{time.Since(began).Seconds(), anonymous})
-		}
-	}()
-	return m
-}
-
-// stop ends the sampling and returns the peak. It may be called more than once.
-func (m *memoryMeter) stop() float64 {
-	m.cancel()
-	<-m.done
-	return m.peak
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 	"time"
 )
 
@@ -58,7 +55,7 @@ const mostChangeRate = 50_000
 
 // Validate implements Experiment.
 func (o MixedOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
+	err := validSize(o.Bytes)
 	if o.Mix.Rate != 0 {
 		err = errors.Join(err, errors.New("a mix has no fixed rate: it is a closed loop"))
 	}
@@ -80,21 +77,12 @@ const (
 	mixedRolloutPromise = 0.8
 )
 
-// Run measures reads, writes and watchers together, compares them with an etcd under the same load,
-// and then measures them during rollouts. It fails if a read misses a write that was acknowledged
-// before it began, if a watcher does not get each change once and in order, or if the clusters do
-// not hold what was deployed.
-func (o MixedOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name:    "mixed load, " + countText(o.Nodes, "node") + ", " + countText(o.Mix.Clients, "client") + ", " + countText(o.Watchers, "watcher"),
-		Clients: o.Mix.Clients, Turns: o.Turns, WarmupSeconds: o.Mix.Warmup.Seconds(), TurnSeconds: o.Mix.Duration.Seconds(),
-		Settings: map[string]string{
-			"nodes": strconv.Itoa(o.Nodes), "documents": strconv.Itoa(o.Documents), "document_bytes": strconv.Itoa(o.Bytes),
-			"write_percent": strconv.Itoa(o.WritePercent), "watchers": strconv.Itoa(o.Watchers),
-			"clusters": strconv.Itoa(o.Rollouts.Clusters), "deployments": strconv.Itoa(o.Rollouts.Deployments), "rollout_rate": fmt.Sprint(o.RolloutRate),
-		},
-	}
-	return h.perform(ctx, run, o.run)
+func (o MixedOptions) describe() Run {
+	name := "mixed load, " + countText(o.Nodes, "node") + ", " + countText(o.Mix.Clients, "client") + ", " + countText(o.Watchers, "watcher")
+	return newRun(name, o.Mix, o.Turns, settings(map[string]any{
+		"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes, "write_percent": o.WritePercent, "watchers": o.Watchers,
+		"clusters": o.Rollouts.Clusters, "deployments": o.Rollouts.Deployments, "rollout_rate": o.RolloutRate,
+	}))
 }
 
 // changes returns the maximum number of changes. Each turn of the control plane is measured twice,
@@ -103,86 +91,56 @@ func (o MixedOptions) changes() int {
 	return int(mostChangeRate * (o.Mix.Warmup + o.Mix.Duration).Seconds() * float64(2*o.Turns))
 }
 
-func (o MixedOptions) run(ctx context.Context, x *experiment) (err error) {
-	dir := filepath.Join(x.dir, EtcdName)
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return fmt.Errorf("make folder: %w", err)
-	}
-	etcd, err := x.host.startEtcd(ctx, o.Nodes, dir)
+// measure records reads, writes and watchers together, compares them with an etcd under the same
+// load, and then measures them during rollouts. It fails if a read misses a write that was
+// acknowledged before it began, if a watcher does not get each change once and in order, or if the
+// clusters do not hold what was deployed.
+func (o MixedOptions) measure(ctx context.Context, x *experiment) error {
+	etcd, err := x.start(ctx, x.host.startEtcd, o.Nodes)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, etcd.Close)
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
+	p, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
-		return err
-	}
-	defer closing(&err, local.Close)
-
-	x.host.progress("storing %s in each", countText(o.Documents, "package"))
-	docs, err := newBulk(newPrefix(), o.Documents, o.Bytes)
-	if err != nil {
-		return err
-	}
-	if err := docs.fill(ctx, &x.host, local.Addrs(), 0, o.Documents); err != nil {
 		return err
 	}
 	etcdDocs, err := newEtcdBulk(etcd.Addrs(), o.Documents, o.Bytes)
 	if err != nil {
 		return err
 	}
+	x.host.progress("storing %s in etcd", countText(o.Documents, "package"))
 	if err := etcdDocs.fill(ctx); err != nil {
 		return err
 	}
-	rolls, err := x.startRollouts(ctx, o.Rollouts, local, o.RolloutRate)
+	rolls, err := x.startRollouts(ctx, o.Rollouts, p.Local, o.RolloutRate)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, rolls.farm.Close)
-
-	changes := newWatchChanges(docs, "GET "+watchPath, o.changes())
-	ours, theirs := o.mixOprc(x, "mix", local, changes), o.mixEtcd(etcd, etcdDocs)
-	rolling := o.mixOprc(x, "mix while deployments are rolled out", local, changes)
-	var rates []float64
-	for turn := range o.Turns {
-		for _, m := range []*mix{ours, theirs} {
-			if err := m.turn(ctx, x, o, turn); err != nil {
-				return err
-			}
-		}
-		rate, err := rolls.during(ctx, func() error { return rolling.turn(ctx, x, o, turn) })
-		if err != nil {
+	changes := newWatchChanges(p.docs, "GET "+watchPath, o.changes())
+	ours, theirs := o.mixOprc(x, "mix", p, changes), o.mixEtcd(x, etcd, etcdDocs)
+	rolling := o.mixOprc(x, "mix while deployments are rolled out", p, changes)
+	for range o.Turns {
+		if err := takeTurns(ctx, 1, ours.recorder, theirs.recorder); err != nil {
 			return err
 		}
-		rates = append(rates, rate)
+		if err := rolls.during(ctx, func() error { return rolling.turn(ctx) }); err != nil {
+			return err
+		}
 	}
-	for _, m := range []*mix{ours, theirs, rolling} {
-		x.run.Subjects = append(x.run.Subjects, m.report())
-	}
-	o.figures(x, ours, theirs, rolling, rates)
-	if err := etcdDocs.verify(ctx); err != nil {
-		return err
-	}
-	return docs.verify(ctx, &x.host, local.Addrs(), o.Documents, max(1, o.Documents/5000))
+	o.figures(x, ours, theirs, rolling, rolls.rates)
+	return inOrder(ctx, etcdDocs.verify, p.verify)
 }
 
 // figures reports the results of the turns.
 func (o MixedOptions) figures(x *experiment, ours, theirs, rolling *mix, rates []float64) {
-	throughput := func(t Turn) float64 { return t.OpsPerSecond }
-	ratios := func(a, b []float64) (ratios []float64) {
-		for i := range a {
-			ratios = append(ratios, over(a[i], b[i]))
-		}
-		return ratios
-	}
 	mixed := fmt.Sprintf("%d %% gets, linearizable, and %d %% puts of any of %d packages, which %s watch",
 		100-o.WritePercent, o.WritePercent, o.Documents, countText(o.Watchers, "stream"))
-	x.median(Figure{Name: "operations, over those of etcd", Unit: "×", Least: promised(mixedPromise), Note: mixed}, turnRatios(ours.turns, theirs.turns, throughput))
+	x.median(Figure{Name: "operations, over those of etcd", Unit: "×", Least: promised(mixedPromise), Note: mixed}, ratios(ours.rates(), theirs.rates()))
 	x.median(Figure{Name: "p99 of a get, over that of etcd", Unit: "×", Most: promised(mixedReadsPromise)}, ratios(ours.reads, theirs.reads))
 	x.median(Figure{
 		Name: "operations while deployments are rolled out, over those without", Unit: "×", Least: promised(mixedRolloutPromise),
 		Note: "of the control plane alone: etcd deploys nothing",
-	}, turnRatios(rolling.turns, ours.turns, throughput))
+	}, ratios(rolling.rates(), ours.rates()))
 	x.median(Figure{Name: "deployments changed meanwhile", Unit: "/s", Note: fmt.Sprintf("each with %s, which were replaced", countText(o.Rollouts.UnitsEach, "unit"))}, rates)
 	x.figure(Figure{Name: "watchers that lost changes", Value: float64(ours.lost + theirs.lost + rolling.lost), Unit: "watchers", Most: promised(0)})
 	for _, m := range []struct {

@@ -1,10 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -49,21 +49,14 @@ func SmokeOrchestrateOptions() OrchestrateOptions {
 
 // Validate returns what is wrong with o.
 func (o OrchestrateOptions) Validate() error {
-	for _, n := range []struct {
-		name        string
-		value, most int
-	}{
-		{"nodes", o.Nodes, 9}, {"clusters", o.Clusters, 9999}, {"deployments", o.Deployments, 1_000_000},
-		{"units of each deployment", o.UnitsEach, o.Clusters}, {"turns", o.PlanTurns, 1000},
-	} {
-		if n.value < 1 || n.value > n.most {
-			return fmt.Errorf("number of %s is %d, must be 1 to %d", n.name, n.value, n.most)
-		}
-	}
+	var err error
 	if o.Limit <= 0 || o.Quiet <= 0 || o.Settle < 0 || o.TimeToRunning < 0 {
-		return errors.New("limit and quiet must be positive, settle and time to running not negative")
+		err = errors.New("limit and quiet must be positive, settle and time to running not negative")
 	}
-	return o.Plan.Validate()
+	return cmp.Or(
+		within("number of nodes", o.Nodes, 1, 9), within("number of clusters", o.Clusters, 1, 9999),
+		within("number of deployments", o.Deployments, 1, 1_000_000), within("number of units of each deployment", o.UnitsEach, 1, o.Clusters),
+		within("number of turns", o.PlanTurns, 1, 1000), err, o.Plan.Validate())
 }
 
 // units returns the number of units when all deployments are running.
@@ -80,65 +73,55 @@ const (
 // costs to keep them there, and how long a plan takes. It fails if the clusters do not hold exactly
 // what is recorded, but never because something is slow. After an error, the report holds what was
 // measured so far.
-func Orchestrate(ctx context.Context, h Host, o OrchestrateOptions) (report *Report, err error) {
+func Orchestrate(ctx context.Context, h Host, o OrchestrateOptions) (*Report, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	dir, remove, err := h.scratch()
-	if err != nil {
-		return nil, err
+	report := NewReport(h.Version, time.Now())
+	head := Run{
+		Name: "orchestrate, " + countText(o.Nodes, "node"), Clients: preparers,
+		Settings: settings(map[string]any{"clusters": o.Clusters, "deployments": o.Deployments, "units_each": o.UnitsEach}),
 	}
-	defer closing(&err, remove)
-	h.progress("starting %s", countText(o.Clusters, "simulated cluster"))
-	farm, err := StartFarm(ctx, h.Executable, h.SimVerb, h.Env, dir, o.Clusters, o.TimeToRunning)
-	if err != nil {
-		return nil, err
-	}
-	defer closing(&err, farm.Close)
-	local, err := h.startLocal(ctx, o.Nodes, dir)
-	if err != nil {
-		return nil, err
-	}
-	defer closing(&err, local.Close)
-
-	b := &orchestration{host: h, options: o, farm: farm, local: local, report: NewReport(h.Version, time.Now())}
-	b.run = Run{
-		Name: "orchestrate, " + countText(o.Nodes, "node"), Clients: preparers, Turns: 1,
-		Settings: map[string]string{
-			"clusters": strconv.Itoa(o.Clusters), "deployments": strconv.Itoa(o.Deployments),
-			"units_each": strconv.Itoa(o.UnitsEach), "filesystem": filesystemOf(dir),
-		},
-	}
-	err = b.steps(ctx, b.registerClusters, b.converge, b.compare, b.keep)
-	b.report.Runs = append(b.report.Runs, b.run)
-	if err != nil {
-		return b.report, fmt.Errorf("run %s: %w", b.run.Name, err)
-	}
-	return b.report, b.plan(ctx)
+	var plans Run
+	run, err := h.conduct(head, func(x *experiment) error {
+		b, err := x.startOrchestration(ctx, o)
+		if err != nil {
+			return err
+		}
+		if err := inOrder(ctx, b.deploy, b.keep); err != nil {
+			return err
+		}
+		plans, err = b.plan(ctx)
+		return err
+	})
+	report.add(run)
+	report.add(plans)
+	return report, err
 }
 
-// orchestration is one call of Orchestrate.
+// orchestration is a control plane with simulated clusters.
 type orchestration struct {
-	host    Host
+	*experiment
 	options OrchestrateOptions
 	farm    *Farm
 	local   *Local
-	report  *Report
-	run     Run
 }
 
-func (b *orchestration) steps(ctx context.Context, steps ...func(context.Context) error) error {
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return err
-		}
+func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOptions) (*orchestration, error) {
+	farm, err := x.startFarm(ctx, o)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	local, err := x.start(ctx, x.host.startLocal, o.Nodes)
+	if err != nil {
+		return nil, err
+	}
+	return &orchestration{experiment: x, options: o, farm: farm, local: local}, nil
 }
 
-func (b *orchestration) figure(name string, value float64, unit string, most *float64) {
-	b.run.Figures = append(b.run.Figures, Figure{Name: name, Value: value, Unit: unit, Most: most})
-	b.host.progress("%s", b.run.Figures[len(b.run.Figures)-1])
+// deploy registers the clusters, creates the deployments, and checks that they run there.
+func (b *orchestration) deploy(ctx context.Context) error {
+	return inOrder(ctx, b.registerClusters, b.converge, b.compare)
 }
 
 // until polls a node until a condition holds or the limit expires. ask checks the condition and
@@ -164,7 +147,7 @@ func (b *orchestration) registerClusters(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("register clusters: %w", err)
 	}
-	b.figure("register clusters", float64(b.options.Clusters)/time.Since(began).Seconds(), "clusters/s", nil)
+	b.figure(Figure{Name: "register clusters", Value: float64(b.options.Clusters) / time.Since(began).Seconds(), Unit: "clusters/s"})
 	err = b.until(ctx, "all clusters healthy", 250*time.Millisecond, func(c *connection) (bool, string, error) {
 		var clusters []struct {
 			Health struct {
@@ -185,7 +168,7 @@ func (b *orchestration) registerClusters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.figure("all clusters healthy after", time.Since(began).Seconds(), "s", nil)
+	b.figure(Figure{Name: "all clusters healthy after", Value: time.Since(began).Seconds(), Unit: "s"})
 	return nil
 }
 
@@ -218,7 +201,7 @@ func (b *orchestration) converge(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create deployments: %w", err)
 	}
-	b.figure("deployments accepted", float64(b.options.Deployments)/time.Since(began).Seconds(), "/s", nil)
+	b.figure(Figure{Name: "deployments accepted", Value: float64(b.options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
 	if err := b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, b.allRunning(ctx)); err != nil {
 		return err
 	}
@@ -228,7 +211,7 @@ func (b *orchestration) converge(ctx context.Context) error {
 		Operations: uint64(b.options.Deployments), Seconds: took.Seconds(), OpsPerSecond: float64(b.options.Deployments) / took.Seconds(),
 		Processes: usage.since(before), ClientCPUSeconds: (usage.self - before.self).Seconds(),
 	})
-	b.figure("initial convergence", float64(b.options.units())/took.Seconds(), "units/s", nil)
+	b.figure(Figure{Name: "initial convergence", Value: float64(b.options.units()) / took.Seconds(), Unit: "units/s"})
 	return nil
 }
 
@@ -255,12 +238,6 @@ func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (boo
 func (b *orchestration) addTurn(t Turn) {
 	subject := SubjectReport{Name: "deployments until RUNNING", Turns: []Turn{t}, Histogram: new(Histogram)}
 	subject.summarize()
-	if n := float64(t.Operations); n > 0 {
-		for _, p := range t.Processes {
-			subject.ServerCPUMicros += p.CPUSeconds / n * 1e6
-		}
-		subject.ClientCPUMicros = t.ClientCPUSeconds / n * 1e6
-	}
 	b.run.TurnSeconds = t.Seconds
 	b.run.Subjects = append(b.run.Subjects, subject)
 }

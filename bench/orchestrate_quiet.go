@@ -83,13 +83,12 @@ func (b *orchestration) keep(ctx context.Context) error {
 		return err
 	}
 	took := after.at.Sub(before.at).Seconds()
-	writes := float64(writesPromise)
-	b.figure("writes through Raft while nothing changes", float64(after.index-before.index)/took, "/s", &writes)
+	b.figure(Figure{Name: "writes through Raft while nothing changes", Value: float64(after.index-before.index) / took, Unit: "/s", Most: promised(writesPromise)})
 	if usage := after.usage.since(before.usage); len(usage) == 1 {
-		b.figure("leader CPU while nothing changes", usage[0].CPUSeconds/took, "of a core", nil)
-		b.figure("leader memory", float64(usage[0].ResidentBytes)/(1<<20), "MiB", nil)
+		b.figure(Figure{Name: "leader CPU while nothing changes", Value: usage[0].CPUSeconds / took, Unit: "of a core"})
+		b.figure(Figure{Name: "leader memory", Value: float64(usage[0].ResidentBytes) / (1 << 20), Unit: "MiB"})
 	}
-	b.figure("calls to CRMs while nothing changes", float64(after.calls-before.calls)/took, "/s", nil)
+	b.figure(Figure{Name: "calls to CRMs while nothing changes", Value: float64(after.calls-before.calls) / took, Unit: "/s"})
 	return nil
 }
 
@@ -118,10 +117,10 @@ func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSampl
 
 // plan measures dry runs of one more deployment, as a client sees them. The response includes the
 // evaluation of every cluster.
-func (b *orchestration) plan(ctx context.Context) error {
+func (b *orchestration) plan(ctx context.Context) (Run, error) {
 	leader, err := b.local.leader(ctx, b.host.opTimeout())
 	if err != nil {
-		return err
+		return Run{}, err
 	}
 	name := "plan, " + countText(b.options.Nodes, "node")
 	w := &Workload{Name: "dry run", open: func(client int) operation {
@@ -134,12 +133,10 @@ func (b *orchestration) plan(ctx context.Context) error {
 	}
 	run, err := plan.Run(ctx)
 	if len(run.Subjects) > 0 {
-		most := float64(planPromise)
-		latency := run.Subjects[0].Latency
-		run.Figures = append(run.Figures, Figure{Name: "p99 of a plan, its answer included", Value: latency.P99, Unit: "µs", Most: &most})
-		b.report.Runs = append(b.report.Runs, run)
+		p99 := run.Subjects[0].Latency.P99
+		run.Figures = append(run.Figures, Figure{Name: "p99 of a plan, its answer included", Value: p99, Unit: "µs", Most: promised(planPromise)})
 	}
-	return err
+	return run, err
 }
 
 // dryRunOperation requests a dry run of a deployment.

@@ -155,7 +155,7 @@ func TestFigures(t *testing.T) {
 // TestUntilGivesUp: what does not come about in time fails with how far it came.
 func TestUntilGivesUp(t *testing.T) {
 	t.Parallel()
-	b := &orchestration{options: OrchestrateOptions{Limit: 20 * time.Millisecond}, local: &Local{nodes: []*child{{ready: ready{HTTPAddr: "127.0.0.1:1"}}}}}
+	b := &orchestration{experiment: new(experiment), options: OrchestrateOptions{Limit: 20 * time.Millisecond}, local: &Local{nodes: []*child{{ready: ready{HTTPAddr: "127.0.0.1:1"}}}}}
 	err := b.until(t.Context(), "the sky", time.Millisecond, func(*connection) (bool, string, error) { return false, "half way", nil })
 	if got := errorText(err); !strings.Contains(got, "the sky") || !strings.Contains(got, "half way") {
 		t.Errorf("got %q, want what and how far", got)

@@ -62,6 +62,13 @@ func NewReport(version string, now time.Time) *Report {
 	return &Report{Schema: reportSchema, Version: version, Started: now.UTC().Truncate(time.Second), Machine: thisMachine()}
 }
 
+// add adds a run, unless it measured nothing.
+func (r *Report) add(run Run) {
+	if len(run.Figures)+len(run.Subjects) > 0 {
+		r.Runs = append(r.Runs, run)
+	}
+}
+
 // Run is the result of one plan or one experiment.
 type Run struct {
 	Name string `json:"name"`
@@ -188,13 +195,15 @@ func (r *Run) addRatios(baseline string, targets map[string]float64) {
 }
 
 // WriteJSON writes the report, indented.
-func (r *Report) WriteJSON(w io.Writer) error {
-	text, err := json.MarshalIndent(r, "", " ")
+func (r *Report) WriteJSON(w io.Writer) error { return writeJSON(w, "report", r) }
+
+func writeJSON(w io.Writer, what string, value any) error {
+	text, err := json.MarshalIndent(value, "", " ")
 	if err != nil {
-		return fmt.Errorf("encode report: %w", err)
+		return fmt.Errorf("encode %s: %w", what, err)
 	}
 	if _, err := w.Write(append(text, '\n')); err != nil {
-		return fmt.Errorf("write report: %w", err)
+		return fmt.Errorf("write %s: %w", what, err)
 	}
 	return nil
 }

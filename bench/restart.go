@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -42,10 +41,9 @@ func SmokeRestartOptions() RestartOptions {
 
 // Validate implements Experiment.
 func (o RestartOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
 	return errors.Join(
 		within("number of packages", o.Packages, 1, 10_000_000-1), within("number of turns", o.Turns, 1, 1000),
-		longEnough("the limit of joining", o.JoinLimit), err)
+		longEnough("the limit of joining", o.JoinLimit), validSize(o.Bytes))
 }
 
 // The promised maximum times, in seconds, for a node with 100,000 packages of 2 KiB: until it is
@@ -56,18 +54,17 @@ const (
 	joinPromise  = 30
 )
 
-// Run measures how long a node with many packages takes to be ready again after a stop, a kill and
-// a power loss, and how long a new node takes to join it as a voter. It fails if an acknowledged
-// package is missing or the nodes differ, but never because something is slow.
-func (o RestartOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
+func (o RestartOptions) describe() Run {
+	return Run{
 		Name: "restart, " + countText(o.Packages, "package"), Clients: preparers, Turns: o.Turns,
-		Settings: map[string]string{"packages": strconv.Itoa(o.Packages), "bytes": strconv.Itoa(o.Bytes)},
+		Settings: settings(map[string]any{"packages": o.Packages, "bytes": o.Bytes}),
 	}
-	return h.perform(ctx, run, o.run)
 }
 
-func (o RestartOptions) run(ctx context.Context, x *experiment) (err error) {
+// measure finds out how long a node with many packages takes to be ready again after a stop, a kill
+// and a power loss, and how long a new node takes to join it as a voter. It fails if an
+// acknowledged package is missing or the nodes differ, but never because something is slow.
+func (o RestartOptions) measure(ctx context.Context, x *experiment) (err error) {
 	b := &restarting{experiment: x, options: o}
 	if b.seed, err = freeAddr(); err != nil {
 		return err
@@ -75,20 +72,14 @@ func (o RestartOptions) run(ctx context.Context, x *experiment) (err error) {
 	if b.docs, err = newBulk(newPrefix(), o.Packages, o.Bytes); err != nil {
 		return err
 	}
-	defer closing(&err, func() error { return b.stop() })
-	steps := []func(context.Context) error{b.fill, b.restarts}
-	if !o.NoJoin {
-		steps = append(steps, b.join, b.compare)
+	x.atEnd(b.stop)
+	if o.NoJoin {
+		return inOrder(ctx, b.fill, b.restarts, b.verify)
 	}
-	for _, step := range append(steps, b.verify) {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+	return inOrder(ctx, b.fill, b.restarts, b.join, b.compare, b.verify)
 }
 
-// restarting is one call of Run.
+// restarting is the state of one restart run.
 type restarting struct {
 	*experiment
 	options RestartOptions
@@ -283,7 +274,7 @@ func (b *restarting) verify(ctx context.Context) error {
 	if b.joiner != nil {
 		addrs = append(addrs, b.joiner.ready.HTTPAddr)
 	}
-	return b.docs.verify(ctx, &b.host, addrs, b.options.Packages, max(1, b.options.Packages/5000))
+	return b.docs.verify(ctx, &b.host, addrs, b.options.Packages, sampleStep(b.options.Packages))
 }
 
 // compare fails when the digests of the two nodes differ.

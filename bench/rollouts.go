@@ -16,36 +16,37 @@ type rollouts struct {
 	// rate is how many deployments change per second, and made is how many have changed.
 	rate float64
 	made int
+	// rates holds how many did change per second, for each call of during.
+	rates []float64
 }
 
 // startRollouts creates the deployments that will be changed and waits until they are running.
 func (x *experiment) startRollouts(ctx context.Context, o DeployOptions, local *Local, rate float64) (*rollouts, error) {
-	farm, err := StartFarm(ctx, x.host.Executable, x.host.SimVerb, x.host.Env, x.dir, o.Clusters, o.TimeToRunning)
+	farm, err := x.startFarm(ctx, o.orchestrate())
 	if err != nil {
 		return nil, err
 	}
-	r := &rollouts{rate: rate, orchestration: &orchestration{host: x.host, options: o.orchestrate(), farm: farm, local: local}}
-	if err := r.steps(ctx, r.registerClusters, r.converge, r.compare); err != nil {
-		return nil, errors.Join(err, farm.Close())
-	}
-	return r, nil
+	// The figures of the first deployment are not part of the run.
+	unreported := &experiment{host: x.host, run: Run{Name: x.run.Name}}
+	r := &rollouts{rate: rate, orchestration: &orchestration{experiment: unreported, options: o.orchestrate(), farm: farm, local: local}}
+	return r, r.deploy(ctx)
 }
 
-// during changes deployments while fn runs, waits until the clusters run the latest desired state,
-// and returns the number of changes per second.
-func (r *rollouts) during(ctx context.Context, fn func() error) (float64, error) {
-	rolling, stop := context.WithCancel(ctx)
-	defer stop()
+// during changes deployments while fn runs, and waits until the clusters run the latest desired
+// state.
+func (r *rollouts) during(ctx context.Context, fn func() error) error {
 	before, began := r.made, time.Now()
-	rolled := make(chan error, 1)
-	go func() { rolled <- r.roll(rolling) }()
-	err := fn()
-	took := time.Since(began)
-	stop()
-	if err = errors.Join(err, <-rolled); err != nil {
-		return 0, err
+	var took time.Duration
+	err := alongside(ctx, r.roll, func() error {
+		err := fn()
+		took = time.Since(began)
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	return float64(r.made-before) / took.Seconds(), r.until(ctx, "all deployments rolled out", 100*time.Millisecond, r.rolledOut(ctx))
+	r.rates = append(r.rates, float64(r.made-before)/took.Seconds())
+	return r.until(ctx, "all deployments rolled out", 100*time.Millisecond, r.rolledOut(ctx))
 }
 
 // roll changes deployments until ctx ends.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 )
 
 // Plan is a run: subjects, measured in turns.
@@ -32,16 +31,16 @@ type Plan struct {
 // Run runs the plan. If a turn did nothing, failed, or got wrong answers, it returns the results so
 // far together with the error.
 func (p Plan) Run(ctx context.Context) (Run, error) {
-	run := Run{
-		Name: p.Name, Settings: p.Settings, Clients: p.Load.Clients, Turns: p.Turns,
-		WarmupSeconds: p.Load.Warmup.Seconds(), TurnSeconds: p.Load.Duration.Seconds(),
-	}
+	run := newRun(p.Name, p.Load, p.Turns, p.Settings)
 	if err := p.validate(); err != nil {
 		return run, fmt.Errorf("run %s: %w", p.Name, err)
 	}
 	recorders := make([]*recorder, len(p.Subjects))
 	for i, s := range p.Subjects {
-		recorders[i] = &recorder{subject: s}
+		recorders[i] = &recorder{
+			subject: s, load: p.Load, progress: p.Progress,
+			check: func(t Turn) error { return t.check(p.AllowedErrors) },
+		}
 	}
 	err := p.runTurns(ctx, recorders)
 	for _, r := range recorders {
@@ -52,6 +51,23 @@ func (p Plan) Run(ctx context.Context) (Run, error) {
 		return run, fmt.Errorf("run %s: %w", p.Name, err)
 	}
 	return run, nil
+}
+
+// newRun returns the head of a run in which subjects take turns under a load.
+func newRun(name string, l Load, turns int, settings map[string]string) Run {
+	return Run{
+		Name: name, Settings: settings, Clients: l.Clients, Turns: turns,
+		WarmupSeconds: l.Warmup.Seconds(), TurnSeconds: l.Duration.Seconds(),
+	}
+}
+
+// settings turns values into the settings of a run.
+func settings(values map[string]any) map[string]string {
+	texts := make(map[string]string, len(values))
+	for name, value := range values {
+		texts[name] = fmt.Sprint(value)
+	}
+	return texts
 }
 
 func (p Plan) validate() error {
@@ -75,19 +91,8 @@ func (p Plan) validate() error {
 }
 
 func (p Plan) runTurns(ctx context.Context, recorders []*recorder) error {
-	for turn := range p.Turns {
-		for _, r := range recorders {
-			t, err := r.measure(ctx, p.Load)
-			if err != nil {
-				return fmt.Errorf("measure %s: %w", r.subject.Name, err)
-			}
-			if p.Progress != nil {
-				p.Progress(r.subject.Name, turn+1, t)
-			}
-			if err := t.check(p.AllowedErrors); err != nil {
-				return fmt.Errorf("%s, turn %d: %w", r.subject.Name, turn+1, err)
-			}
-		}
+	if err := takeTurns(ctx, p.Turns, recorders...); err != nil {
+		return err
 	}
 	for _, r := range recorders {
 		if r.subject.Verify == nil {
@@ -98,89 +103,4 @@ func (p Plan) runTurns(ctx context.Context, recorders []*recorder) error {
 		}
 	}
 	return nil
-}
-
-// recorder collects the turns of one subject.
-type recorder struct {
-	subject *Subject
-	turns   []Turn
-	all     Histogram
-	// rate and series belong to the last turn.
-	rate   float64
-	series []Series
-}
-
-func (r *recorder) measure(ctx context.Context, l Load) (Turn, error) {
-	var before, after usageSample
-	result, err := runTurn(ctx, r.subject, l,
-		func() { before = sampleServers(ctx, r.subject.Processes) },
-		func() { after = sampleServers(ctx, r.subject.Processes) })
-	if err != nil {
-		return Turn{}, err
-	}
-	r.all.Merge(&result.latency)
-	r.rate, r.series = l.Rate, throughputSeries(result.series, l.Duration)
-	t := Turn{
-		Operations:       result.operations,
-		Missed:           result.missed,
-		Errors:           result.tally.errors,
-		WrongAnswers:     result.tally.wrong,
-		ErrorSamples:     result.tally.samples,
-		Seconds:          result.elapsed.Seconds(),
-		Latency:          result.latency.Latency(),
-		Processes:        after.since(before),
-		ClientCPUSeconds: (after.self - before.self).Seconds(),
-		ServerAllocs:     after.allocsSince(before, result.elapsed),
-	}
-	if result.elapsed > 0 {
-		t.OpsPerSecond = float64(t.Operations) / t.Seconds
-	}
-	r.turns = append(r.turns, t)
-	return t, nil
-}
-
-func (r *recorder) report() SubjectReport {
-	report := SubjectReport{
-		Name: r.subject.Name, Labels: r.subject.Labels, Turns: r.turns, Histogram: &r.all,
-		RatePerSecond: r.rate, Series: r.series,
-	}
-	report.summarize()
-	return report
-}
-
-// throughputSeries turns the response counts per step into a series. It omits steps that the end of
-// the turn cuts off.
-func throughputSeries(answers []uint32, duration time.Duration) []Series {
-	steps := int(duration / seriesStep)
-	if steps == 0 {
-		return nil
-	}
-	s := Series{Name: "throughput", Unit: "ops/s", Points: make([][2]float64, steps)}
-	for i := range s.Points {
-		s.Points[i][0] = (time.Duration(i) * seriesStep).Seconds()
-		if i < len(answers) {
-			s.Points[i][1] = float64(answers[i]) / seriesStep.Seconds()
-		}
-	}
-	return []Series{s}
-}
-
-// check makes sure that a failed load does not pass for a fast one.
-func (t Turn) check(allowedErrors uint64) error {
-	switch {
-	case t.WrongAnswers > 0:
-		return fmt.Errorf("%d wrong answers: %s", t.WrongAnswers, t.sampleText())
-	case t.Errors > allowedErrors:
-		return fmt.Errorf("%d errors, %d allowed: %s", t.Errors, allowedErrors, t.sampleText())
-	case t.Operations == 0:
-		return errors.New("no operation was completed")
-	}
-	return nil
-}
-
-func (t Turn) sampleText() string {
-	if len(t.ErrorSamples) == 0 {
-		return "no details"
-	}
-	return t.ErrorSamples[0]
 }

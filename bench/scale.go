@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 	"time"
 )
 
@@ -46,7 +43,7 @@ func SmokeScaleOptions() ScaleOptions {
 // Validate implements Experiment.
 func (o ScaleOptions) Validate() error {
 	const most = 10_000_000 - 1
-	_, err := newTemplate("p", o.Bytes)
+	err := validSize(o.Bytes)
 	if o.Large == 0 && o.Huge == 0 {
 		err = errors.Join(err, errors.New("neither a large nor a huge number of packages: there is nothing to measure"))
 	}
@@ -63,157 +60,73 @@ const (
 	scalePutPromise  = 0.8
 )
 
-// Run compares a node with many packages and a node with few, in turns. Both run at the same time
-// as separate control planes, and one at a time is under load.
-func (o ScaleOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name: "scale, " + countText(max(o.Large, o.Huge), "package"), Clients: o.Puts.Clients, Turns: o.Turns,
-		WarmupSeconds: o.Puts.Warmup.Seconds(), TurnSeconds: o.Puts.Duration.Seconds(),
-		Settings: map[string]string{
-			"small": strconv.Itoa(o.Small), "large": strconv.Itoa(o.Large), "huge": strconv.Itoa(o.Huge),
-			"page": strconv.Itoa(o.Page), "document_bytes": strconv.Itoa(o.Bytes), "nodes": "1",
-		},
-	}
-	return h.perform(ctx, run, o.run)
+func (o ScaleOptions) describe() Run {
+	return newRun("scale, "+countText(max(o.Large, o.Huge), "package"), o.Puts, o.Turns,
+		settings(map[string]any{"small": o.Small, "large": o.Large, "huge": o.Huge, "page": o.Page, "document_bytes": o.Bytes, "nodes": 1}))
 }
 
-// scaled is one of the two nodes.
-type scaled struct {
-	local *Local
-	docs  *bulk
-	// stored is how many packages there are.
-	stored int
-}
-
-func (o ScaleOptions) run(ctx context.Context, x *experiment) (err error) {
-	var few, many scaled
-	for _, s := range []struct {
-		node *scaled
-		name string
-		most int
-	}{{&few, "small", o.Small}, {&many, "large", max(o.Large, o.Huge)}} {
-		dir := filepath.Join(x.dir, s.name)
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			return fmt.Errorf("make folder: %w", err)
-		}
-		if s.node.local, err = x.host.startLocal(ctx, 1, dir); err != nil {
-			return err
-		}
-		defer closing(&err, s.node.local.Close)
-		if s.node.docs, err = newBulk(newPrefix(), s.most, o.Bytes); err != nil {
-			return err
-		}
+// measure compares a node with many packages and a node with few, in turns. Both run at the same
+// time as separate control planes, and one at a time is under load.
+func (o ScaleOptions) measure(ctx context.Context, x *experiment) error {
+	few, err := x.startFilled(ctx, 1, o.Small, o.Bytes)
+	if err != nil {
+		return err
 	}
-	if err := few.grow(ctx, x, o.Small); err != nil {
+	many, err := x.startPlane(ctx, 1, max(o.Large, o.Huge), o.Bytes)
+	if err != nil {
 		return err
 	}
 	if o.Large > 0 {
-		if err := many.grow(ctx, x, o.Large); err != nil {
-			return err
-		}
-		if err := o.lists(ctx, x, &few, &many); err != nil {
+		if err := o.lists(ctx, x, few, many); err != nil {
 			return err
 		}
 	}
 	if o.Huge > 0 {
-		if err := many.grow(ctx, x, o.Huge); err != nil {
-			return err
-		}
-		if err := o.puts(ctx, x, &few, &many); err != nil {
+		if err := o.puts(ctx, x, few, many); err != nil {
 			return err
 		}
 	}
-	for _, s := range []*scaled{&few, &many} {
-		if err := s.docs.verify(ctx, &x.host, s.local.Addrs(), s.stored, max(1, s.stored/5000)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// grow stores packages until there are count.
-func (s *scaled) grow(ctx context.Context, x *experiment, count int) error {
-	if count <= s.stored {
-		return nil
-	}
-	x.host.progress("storing %s", countText(count-s.stored, "package"))
-	began := time.Now()
-	if err := s.docs.fill(ctx, &x.host, s.local.Addrs(), s.stored, count); err != nil {
-		return err
-	}
-	x.host.progress("stored %.0f packages/s", float64(count-s.stored)/time.Since(began).Seconds())
-	s.stored = count
-	return nil
-}
-
-// subject turns a workload over the stored packages into a subject.
-func (s *scaled) subject(x *experiment, w *Workload, name string) *Subject {
-	return w.Subject(name+", "+countText(s.stored, "package"), s.local.Addrs(), x.host.opTimeout(), s.local.Processes())
+	return inOrder(ctx, few.verify, many.verify)
 }
 
 // lists compares pages, of all packages and of those with a tag.
-func (o ScaleOptions) lists(ctx context.Context, x *experiment, few, many *scaled) error {
+func (o ScaleOptions) lists(ctx context.Context, x *experiment, few, many *plane) error {
+	if err := many.fill(ctx, o.Large); err != nil {
+		return err
+	}
 	for _, way := range []struct{ name, tag string }{{"page", ""}, {"page by tag", bulkFifthTag}} {
-		var subjects [2]*Subject
-		for i, s := range []*scaled{few, many} {
-			w, err := s.docs.pages(ctx, &x.host, s.local.Addrs()[0], s.stored, o.Page, way.tag)
+		var sides []*recorder
+		for _, p := range []*plane{few, many} {
+			w, err := p.docs.pages(ctx, &x.host, p.addrs[0], p.stored, o.Page, way.tag)
 			if err != nil {
 				return err
 			}
-			subjects[i] = s.subject(x, w, way.name)
+			sides = append(sides, x.record(p.subject(way.name+", "+countText(p.stored, "package"), w), o.Lists))
 		}
-		ratios, err := x.beside(ctx, o.Lists, o.Turns, subjects[0], subjects[1])
-		if err != nil {
+		if err := takeTurns(ctx, o.Turns, sides...); err != nil {
 			return err
-		}
-		for i := range ratios {
-			ratios[i] = over(1, ratios[i])
 		}
 		x.median(Figure{
 			Name: "time of a " + way.name + ", large over small", Unit: "×", Most: promised(scaleListPromise),
 			Note: fmt.Sprintf("any page of %d, out of %d and out of %d packages", o.Page, many.stored, few.stored),
-		}, ratios)
+		}, ratios(sides[0].rates(), sides[1].rates()))
 	}
 	return nil
 }
 
 // puts compares puts.
-func (o ScaleOptions) puts(ctx context.Context, x *experiment, few, many *scaled) error {
-	var subjects [2]*Subject
-	for i, s := range []*scaled{few, many} {
-		subjects[i] = s.subject(x, s.docs.puts(s.stored, o.Puts.Clients), "put")
+func (o ScaleOptions) puts(ctx context.Context, x *experiment, few, many *plane) error {
+	if err := many.fill(ctx, o.Huge); err != nil {
+		return err
 	}
-	ratios, err := x.beside(ctx, o.Puts, o.Turns, subjects[0], subjects[1])
-	if err != nil {
+	small := x.record(few.puts("put, "+countText(few.stored, "package"), o.Puts.Clients), o.Puts)
+	huge := x.record(many.puts("put, "+countText(many.stored, "package"), o.Puts.Clients), o.Puts)
+	if err := takeTurns(ctx, o.Turns, small, huge); err != nil {
 		return err
 	}
 	x.median(Figure{
 		Name: "puts, huge over small", Unit: "×", Least: promised(scalePutPromise),
 		Note: fmt.Sprintf("any package, with %d and with %d stored", many.stored, few.stored),
-	}, ratios)
+	}, ratios(huge.rates(), small.rates()))
 	return nil
-}
-
-// beside measures two subjects in turns and returns the throughput of the second divided by that of
-// the first, turn by turn.
-func (x *experiment) beside(ctx context.Context, load Load, turns int, base, other *Subject) ([]float64, error) {
-	recorders := []*recorder{{subject: base}, {subject: other}}
-	defer func() {
-		for _, r := range recorders {
-			x.run.Subjects = append(x.run.Subjects, r.report())
-		}
-	}()
-	var ratios []float64
-	for turn := range turns {
-		var rates [2]float64
-		for i, r := range recorders {
-			t, err := x.turn(ctx, r, load, turn+1, turns)
-			if err != nil {
-				return ratios, err
-			}
-			rates[i] = t.OpsPerSecond
-		}
-		ratios = append(ratios, over(rates[1], rates[0]))
-	}
-	return ratios, nil
 }

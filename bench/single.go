@@ -238,15 +238,12 @@ func countText(n int, noun string) string {
 }
 
 func (o Options) settings() map[string]string {
-	settings := map[string]string{
-		"documents":      strconv.Itoa(o.Documents),
-		"document_bytes": strconv.Itoa(o.DocumentBytes),
-	}
+	values := map[string]any{"documents": o.Documents, "document_bytes": o.DocumentBytes}
 	switch o.Workload {
 	case "list":
-		settings["page"] = strconv.Itoa(o.Page)
+		values["page"] = o.Page
 	case "mixed":
-		settings["write_percent"] = strconv.Itoa(o.WritePercent)
+		values["write_percent"] = o.WritePercent
 	}
-	return settings
+	return settings(values)
 }

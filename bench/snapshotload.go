@@ -11,8 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"sync/atomic"
 	"time"
 )
 
@@ -46,67 +44,44 @@ func SmokeSnapshotOptions() SnapshotOptions {
 
 // Validate implements Experiment.
 func (o SnapshotOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
 	return errors.Join(
 		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Packages, max(1, o.Puts.Clients), 10_000_000-1),
-		within("number of turns", o.Turns, 1, 1000), o.Puts.Validate(), err)
+		within("number of turns", o.Turns, 1, 1000), o.Puts.Validate(), validSize(o.Bytes))
 }
 
-// Run compares puts during continuous backups of the leader with puts alone. Every backup must be
-// intact, hold every package, and include all writes that were acknowledged before it was
+func (o SnapshotOptions) describe() Run {
+	return newRun("snapshot under load, "+countText(o.Nodes, "node")+", "+countText(o.Packages, "package"), o.Puts, o.Turns,
+		settings(map[string]any{"nodes": o.Nodes, "packages": o.Packages, "document_bytes": o.Bytes}))
+}
+
+// measure compares puts during continuous backups of the leader with puts alone. Every backup must
+// be intact, hold every package, and include all writes that were acknowledged before it was
 // requested.
-func (o SnapshotOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name:    "snapshot under load, " + countText(o.Nodes, "node") + ", " + countText(o.Packages, "package"),
-		Clients: o.Puts.Clients, Turns: o.Turns, WarmupSeconds: o.Puts.Warmup.Seconds(), TurnSeconds: o.Puts.Duration.Seconds(),
-		Settings: map[string]string{"nodes": strconv.Itoa(o.Nodes), "packages": strconv.Itoa(o.Packages), "document_bytes": strconv.Itoa(o.Bytes)},
-	}
-	return h.perform(ctx, run, o.run)
-}
-
-func (o SnapshotOptions) run(ctx context.Context, x *experiment) (err error) {
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
+func (o SnapshotOptions) measure(ctx context.Context, x *experiment) error {
+	p, err := x.startFilled(ctx, o.Nodes, o.Packages, o.Bytes)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, local.Close)
-	docs, err := newBulk(newPrefix(), o.Packages, o.Bytes)
+	leader, err := p.leader(ctx, x.host.opTimeout())
 	if err != nil {
 		return err
 	}
-	addrs := local.Addrs()
-	x.host.progress("storing %s", countText(o.Packages, "package"))
-	if err := docs.fill(ctx, &x.host, addrs, 0, o.Packages); err != nil {
+	taker := &backupTaker{
+		host: x.host, addr: leader.ready.HTTPAddr, file: filepath.Join(x.dir, "backup"), packages: o.Packages,
+		client: &http.Client{Transport: &http.Transport{}},
+	}
+	defer taker.client.CloseIdleConnections()
+	alone := x.record(p.puts("puts alone", o.Puts.Clients), o.Puts)
+	under := x.record(p.puts("puts under backups", o.Puts.Clients), o.Puts)
+	under.during = taker.during
+	if err := takeTurns(ctx, o.Turns, alone, under); err != nil {
 		return err
 	}
-	leader, err := local.leader(ctx, x.host.opTimeout())
-	if err != nil {
-		return err
-	}
-	puts := func(name string) *recorder {
-		return &recorder{subject: docs.puts(o.Packages, o.Puts.Clients).Subject(name, addrs, x.host.opTimeout(), local.Processes())}
-	}
-	alone, under := puts("puts alone"), puts("puts under backups")
-	taker := newBackupTaker(x, leader.ready.HTTPAddr, o.Packages)
-	defer taker.close()
-	var losses []float64
-	for turn := range o.Turns {
-		quiet, err := x.turn(ctx, alone, o.Puts, turn+1, o.Turns)
-		if err != nil {
-			return err
-		}
-		busy, err := taker.during(ctx, func() (Turn, error) { return x.turn(ctx, under, o.Puts, turn+1, o.Turns) })
-		if err != nil {
-			return err
-		}
-		losses = append(losses, 100*(1-over(busy.OpsPerSecond, quiet.OpsPerSecond)))
-	}
-	x.run.Subjects = append(x.run.Subjects, alone.report(), under.report())
-	x.median(Figure{Name: "puts lost to backups", Unit: "%", Note: "the leader is backed up without a pause"}, losses)
+	x.median(Figure{Name: "puts lost to backups", Unit: "%", Note: "the leader is backed up without a pause"}, under.losses(alone))
 	x.median(Figure{Name: "time of a backup", Unit: "s"}, taker.seconds)
 	x.figure(Figure{Name: "backups, each whole", Value: float64(len(taker.seconds)), Unit: "backups"})
 	x.figure(Figure{Name: "size of a backup", Value: float64(taker.size) / 1e6, Unit: "MB"})
-	return docs.verify(ctx, &x.host, addrs, o.Packages, max(1, o.Packages/5000))
+	return p.verify(ctx)
 }
 
 // backupTaker takes backups of a node, one after the other, and checks them.
@@ -121,33 +96,20 @@ type backupTaker struct {
 	size    int64
 }
 
-func newBackupTaker(x *experiment, addr string, packages int) *backupTaker {
-	return &backupTaker{
-		host: x.host, addr: addr, file: filepath.Join(x.dir, "backup"), packages: packages,
-		client: &http.Client{Transport: &http.Transport{}},
-	}
-}
-
-func (b *backupTaker) close() { b.client.CloseIdleConnections() }
-
 // during takes backups while fn runs, at least one, and waits for the last.
-func (b *backupTaker) during(ctx context.Context, fn func() (Turn, error)) (Turn, error) {
-	var over atomic.Bool
-	taken := make(chan error, 1)
-	go func() {
+func (b *backupTaker) during(ctx context.Context, fn func() error) error {
+	return alongside(ctx, func(running context.Context) error {
 		for {
-			if err := b.take(ctx); err != nil || over.Load() {
-				taken <- err
-				return
+			if err := b.take(ctx); err != nil {
+				return fmt.Errorf("take a backup: %w", err)
+			}
+			select {
+			case <-running.Done():
+				return nil
+			default:
 			}
 		}
-	}()
-	t, err := fn()
-	over.Store(true)
-	if takeErr := <-taken; takeErr != nil {
-		err = errors.Join(err, fmt.Errorf("take a backup: %w", takeErr))
-	}
-	return t, err
+	}, fn)
 }
 
 // take takes a backup. The program itself verifies it, in a separate process that does not block

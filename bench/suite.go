@@ -176,10 +176,6 @@ func experimentStep(name string, seconds, smokeSeconds float64, full, smoke Expe
 		if err := e.Validate(); err != nil {
 			return err
 		}
-		run, err := e.Run(ctx, s.host)
-		if len(run.Figures)+len(run.Subjects) > 0 {
-			s.report.Runs = append(s.report.Runs, run)
-		}
-		return err
+		return s.host.perform(ctx, e, s.report)
 	}}
 }

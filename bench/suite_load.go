@@ -3,9 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 )
 
 // The numbers of clients that the suite uses.
@@ -24,45 +21,44 @@ var (
 // pair is a control plane and an etcd of the same size, with the same documents,
 // measured in turns.
 type pair struct {
-	suite    *suite
-	nodes    int
-	dir      string
-	local    *Local
-	etcd     *Local
-	docs     *Documents
-	etcdDocs *EtcdDocuments
+	*experiment
+	suite       *suite
+	nodes       int
+	local, etcd *Local
+	docs        *Documents
+	etcdDocs    *EtcdDocuments
 }
 
-// withPair starts a pair, lets fn measure it, and stops it.
-func (s *suite) withPair(ctx context.Context, nodes int, fn func(ctx context.Context, p *pair) error) (err error) {
-	dir, remove, err := s.host.scratch()
-	if err != nil {
-		return err
-	}
-	defer closing(&err, remove)
-	p := &pair{suite: s, nodes: nodes, dir: dir}
-	for _, folder := range []string{"oprc", EtcdName} {
-		if err := os.Mkdir(filepath.Join(dir, folder), 0o700); err != nil {
-			return fmt.Errorf("make folder: %w", err)
+// withPairs lets fn measure a pair of three nodes each, and then a pair of one node each.
+func (s *suite) withPairs(ctx context.Context, workload string, fn func(p *pair) error) error {
+	for _, nodes := range []int{3, 1} {
+		head := Run{
+			Name:     workload + ", " + countText(nodes, "node"),
+			Settings: settings(map[string]any{"nodes": nodes, "documents": s.options.Documents, "document_bytes": s.options.DocumentBytes}),
+		}
+		_, err := s.host.conduct(head, func(x *experiment) (err error) {
+			p := &pair{experiment: x, suite: s, nodes: nodes}
+			if p.etcd, err = x.start(ctx, x.host.startEtcd, nodes); err != nil {
+				return err
+			}
+			if p.local, err = x.start(ctx, x.host.startLocal, nodes); err != nil {
+				return err
+			}
+			if err := p.store(ctx); err != nil {
+				return err
+			}
+			return fn(p)
+		})
+		if err != nil {
+			return err
 		}
 	}
-	if p.etcd, err = s.host.startEtcd(ctx, nodes, filepath.Join(dir, EtcdName)); err != nil {
-		return err
-	}
-	defer closing(&err, p.etcd.Close)
-	if p.local, err = s.host.startLocal(ctx, nodes, filepath.Join(dir, "oprc")); err != nil {
-		return err
-	}
-	defer closing(&err, p.local.Close)
-	if err := p.store(ctx); err != nil {
-		return err
-	}
-	return fn(ctx, p)
+	return nil
 }
 
 // store puts the documents into both.
 func (p *pair) store(ctx context.Context) (err error) {
-	o, timeout := p.suite.options, p.suite.host.opTimeout()
+	o, timeout := p.suite.options, p.host.opTimeout()
 	if p.docs, err = NewDocuments(p.local.Addrs(), newPrefix(), o.Documents, o.DocumentBytes, timeout); err != nil {
 		return err
 	}
@@ -78,25 +74,18 @@ func (p *pair) store(ctx context.Context) (err error) {
 	return nil
 }
 
-// run measures subjects in turns and adds them to the report.
-func (p *pair) run(ctx context.Context, workload string, clients int, baseline string, subjects ...*Subject) error {
+// compare measures subjects in turns and adds them to the report.
+func (p *pair) compare(ctx context.Context, workload string, clients int, baseline string, subjects ...*Subject) error {
 	o := p.suite.options
 	plan := Plan{
 		Name:  suiteRun(workload, p.nodes, clients),
 		Load:  Load{Clients: clients, Warmup: o.Warmup, Duration: o.Turn},
 		Turns: o.Turns, Subjects: subjects, Baseline: baseline,
-		Settings: map[string]string{
-			"nodes":          strconv.Itoa(p.nodes),
-			"documents":      strconv.Itoa(o.Documents),
-			"document_bytes": strconv.Itoa(o.DocumentBytes),
-			"filesystem":     filesystemOf(p.dir),
-		},
+		Settings: p.run.Settings,
 	}
-	plan.Progress = p.suite.host.turnProgress(plan.Name, plan.Turns)
+	plan.Progress = p.host.turnProgress(plan.Name, plan.Turns)
 	run, err := plan.Run(ctx)
-	if len(run.Subjects) > 0 {
-		p.suite.report.Runs = append(p.suite.report.Runs, run)
-	}
+	p.suite.report.add(run)
 	return err
 }
 
@@ -112,41 +101,35 @@ func viaName(via string) string { return "via " + via }
 func (p *pair) vias(ctx context.Context, w *Workload, vias ...string) ([]*Subject, error) {
 	var subjects []*Subject
 	for _, via := range vias {
-		addrs, err := Route(ctx, p.local.Addrs(), via, p.suite.host.opTimeout())
+		addrs, err := Route(ctx, p.local.Addrs(), via, p.host.opTimeout())
 		if err != nil {
 			return nil, err
 		}
-		subjects = append(subjects, w.Subject(viaName(via), addrs, p.suite.host.opTimeout(), p.local.Processes()))
+		subjects = append(subjects, w.Subject(viaName(via), addrs, p.host.opTimeout(), p.local.Processes()))
 	}
 	return subjects, nil
 }
 
 // ofEtcd returns the baseline subject.
 func (p *pair) ofEtcd(ctx context.Context, w *EtcdWorkload, via string) (*Subject, error) {
-	addrs, err := EtcdRoute(ctx, p.etcd.Addrs(), via, p.suite.host.opTimeout())
+	addrs, err := EtcdRoute(ctx, p.etcd.Addrs(), via, p.host.opTimeout())
 	if err != nil {
 		return nil, err
 	}
-	return w.Subject(EtcdName, addrs, p.suite.host.opTimeout(), p.etcd.Processes()), nil
+	return w.Subject(EtcdName, addrs, p.host.opTimeout(), p.etcd.Processes()), nil
 }
 
 // suitePuts compares writes with etcd: with one client, and with enough clients to make the most of
 // batching.
 func suitePuts(ctx context.Context, s *suite) error {
-	for _, nodes := range []int{3, 1} {
-		err := s.withPair(ctx, nodes, func(ctx context.Context, p *pair) error {
-			for _, clients := range []int{aloneClients, manyClients, maxSuiteClients} {
-				if err := p.puts(ctx, clients); err != nil {
-					return err
-				}
+	return s.withPairs(ctx, "put", func(p *pair) error {
+		for _, clients := range []int{aloneClients, manyClients, maxSuiteClients} {
+			if err := p.puts(ctx, clients); err != nil {
+				return err
 			}
-			return nil
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", countText(nodes, "node"), err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func (p *pair) puts(ctx context.Context, clients int) (err error) {
@@ -184,23 +167,17 @@ func (p *pair) puts(ctx context.Context, clients int) (err error) {
 		}
 		subjects = append(subjects, subject)
 	}
-	return p.run(ctx, "put", clients, EtcdName, subjects...)
+	return p.compare(ctx, "put", clients, EtcdName, subjects...)
 }
 
 // suiteGets compares reads with etcd, and the reads of a single node also with the plain server.
 func suiteGets(ctx context.Context, s *suite) error {
-	for _, nodes := range []int{3, 1} {
-		err := s.withPair(ctx, nodes, func(ctx context.Context, p *pair) error {
-			if nodes == 1 {
-				return p.getsOfOne(ctx)
-			}
-			return p.getsOfMany(ctx)
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", countText(nodes, "node"), err)
+	return s.withPairs(ctx, "get", func(p *pair) error {
+		if p.nodes == 1 {
+			return p.getsOfOne(ctx)
 		}
-	}
-	return nil
+		return p.getsOfMany(ctx)
+	})
 }
 
 // getsOfMany measures linearizable reads at the leader, at the followers, and
@@ -222,11 +199,11 @@ func (p *pair) getsOfMany(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.run(ctx, "get", manyClients, EtcdName, append(subjects, etcd)...)
+	return p.compare(ctx, "get", manyClients, EtcdName, append(subjects, etcd)...)
 }
 
 // getsOfOne measures the reads of a single node.
-func (p *pair) getsOfOne(ctx context.Context) (err error) {
+func (p *pair) getsOfOne(ctx context.Context) error {
 	strong, err := NewGet(p.docs, linearizable)
 	if err != nil {
 		return err
@@ -243,13 +220,13 @@ func (p *pair) getsOfOne(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	h := p.suite.host
+	h := p.host
 	plain, err := StartPlain(ctx, h.Executable, h.PlainVerb, h.Env, p.dir, strong)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, plain.Close)
-	return p.run(ctx, "get", manyClients, PlainName,
+	p.atEnd(plain.Close)
+	return p.compare(ctx, "get", manyClients, PlainName,
 		strong.Subject(linearizable, p.local.Addrs(), h.opTimeout(), p.local.Processes()),
 		weak.Subject(stale, p.local.Addrs(), h.opTimeout(), p.local.Processes()),
 		etcd,

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -41,80 +40,68 @@ func SmokeTokensOptions() TokensOptions {
 
 // Validate implements Experiment.
 func (o TokensOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
 	return errors.Join(
 		within("number of nodes", o.Nodes, 1, 9), within("number of packages", o.Documents, 1, 1_000_000),
-		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), err)
+		within("number of turns", o.Turns, 1, 1000), o.Reads.Validate(), validSize(o.Bytes))
 }
 
 // tokensPromise is the promised throughput of gets with a token, relative to a control plane that
 // requires none.
 const tokensPromise = 0.95
 
-// Run compares linearizable reads of an open control plane and of one that requires a token, in
-// turns.
-func (o TokensOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name:    "tokens, " + countText(o.Nodes, "node") + ", " + countText(o.Reads.Clients, "client"),
-		Clients: o.Reads.Clients, Turns: o.Turns, WarmupSeconds: o.Reads.Warmup.Seconds(), TurnSeconds: o.Reads.Duration.Seconds(),
-		Settings: map[string]string{
-			"nodes": strconv.Itoa(o.Nodes), "documents": strconv.Itoa(o.Documents), "document_bytes": strconv.Itoa(o.Bytes),
-		},
-	}
-	return h.perform(ctx, run, o.run)
+func (o TokensOptions) describe() Run {
+	return newRun("tokens, "+countText(o.Nodes, "node")+", "+countText(o.Reads.Clients, "client"), o.Reads, o.Turns,
+		settings(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes}))
 }
 
-func (o TokensOptions) run(ctx context.Context, x *experiment) (err error) {
-	var sides []*recorder
-	for _, guarded := range []bool{false, true} {
-		name, host, token := "get without a token", x.host, ""
-		dir := filepath.Join(x.dir, "open")
-		if guarded {
-			name, dir = "get with a token", filepath.Join(x.dir, "guarded")
-			if host, token, err = host.guarded(ctx, x.dir); err != nil {
-				return err
-			}
-		}
-		local, err := host.startLocal(ctx, o.Nodes, dir)
-		if err != nil {
-			return err
-		}
-		defer closing(&err, local.Close)
-		addrs := withToken(token, local.Addrs())
-		if err := admitted(ctx, addrs, host.opTimeout()); err != nil {
-			return err
-		}
-		docs, err := newBulk(newPrefix(), o.Documents, o.Bytes)
-		if err != nil {
-			return err
-		}
-		if err := docs.fill(ctx, &host, addrs, 0, o.Documents); err != nil {
-			return err
-		}
-		sides = append(sides, &recorder{subject: docs.gets(o.Documents).Subject(name, addrs, host.opTimeout(), local.Processes())})
+// measure compares linearizable reads of an open control plane and of one that requires a token, in
+// turns.
+func (o TokensOptions) measure(ctx context.Context, x *experiment) error {
+	open, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
+	if err != nil {
+		return err
 	}
-	var ratios []float64
-	for turn := range o.Turns {
-		var speeds [2]float64
-		for i := range sides {
-			side := (i + turn) % len(sides) // alternate which side goes first
-			t, err := x.turn(ctx, sides[side], o.Reads, turn+1, o.Turns)
-			if err != nil {
-				return err
-			}
-			speeds[side] = t.OpsPerSecond
+	guarded, err := o.startGuarded(ctx, x)
+	if err != nil {
+		return err
+	}
+	without, with := x.record(open.gets("get without a token"), o.Reads), x.record(guarded.gets("get with a token"), o.Reads)
+	sides := []*recorder{without, with}
+	for range o.Turns {
+		if err := takeTurns(ctx, 1, sides...); err != nil {
+			return err
 		}
-		ratios = append(ratios, over(speeds[1], speeds[0]))
+		slices.Reverse(sides) // alternate which side goes first
 	}
-	for _, side := range sides {
-		x.run.Subjects = append(x.run.Subjects, side.report())
-	}
-	x.median(Figure{Name: "gets with a token, over those without", Unit: "×", Least: promised(tokensPromise)}, ratios)
+	x.median(Figure{Name: "gets with a token, over those without", Unit: "×", Least: promised(tokensPromise)}, ratios(with.rates(), without.rates()))
 	// Other work on the machine affects throughput more than tokens do, but hardly affects CPU per
 	// operation.
-	open, guarded := x.run.Subjects[0], x.run.Subjects[1]
-	x.figure(Figure{Name: "server CPU of a get without a token, over one with", Value: over(open.ServerCPUMicros, guarded.ServerCPUMicros), Unit: "×"})
+	cpu := over(without.report().ServerCPUMicros, with.report().ServerCPUMicros)
+	x.figure(Figure{Name: "server CPU of a get without a token, over one with", Value: cpu, Unit: "×"})
 	return nil
+}
+
+// startGuarded starts and fills a control plane that requires a token, as will all that x starts
+// later.
+func (o TokensOptions) startGuarded(ctx context.Context, x *experiment) (*plane, error) {
+	host, token, err := x.host.guarded(ctx, x.dir)
+	if err != nil {
+		return nil, err
+	}
+	x.host = host
+	p, err := x.startPlane(ctx, o.Nodes, o.Documents, o.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	p.addrs = withToken(token, p.addrs)
+	err = poll(ctx, host.opTimeout(), 20*time.Millisecond, func() (bool, string, error) {
+		err := awaitApplied(ctx, p.addrs, packagesPath, host.opTimeout())
+		return err == nil, fmt.Sprint("the token is not known: ", err), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p, p.fill(ctx, o.Documents)
 }
 
 // guarded creates a token and returns a host whose nodes require it.
@@ -135,12 +122,4 @@ func (h Host) guarded(ctx context.Context, dir string) (Host, string, error) {
 	h.ServerArgs = append(slices.Clone(h.ServerArgs), "--auth-mode", "enforce")
 	h.Env = append(slices.Clone(h.Env), "OPRC_AUTH_GRANTS_FILE="+grants)
 	return h, strings.TrimSpace(string(token)), nil
-}
-
-// admitted waits until all nodes know the token.
-func admitted(ctx context.Context, addrs []string, timeout time.Duration) error {
-	return poll(ctx, timeout, 20*time.Millisecond, func() (bool, string, error) {
-		err := awaitApplied(ctx, addrs, packagesPath, timeout)
-		return err == nil, fmt.Sprint("the token is not known: ", err), nil
-	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 )
 
@@ -39,7 +38,7 @@ func SmokeReadsOptions() ReadsOptions {
 
 // Validate implements Experiment.
 func (o ReadsOptions) Validate() error {
-	_, err := newTemplate("p", o.Bytes)
+	err := validSize(o.Bytes)
 	if o.Share <= 0 || o.Share > 1 {
 		err = errors.Join(err, fmt.Errorf("share of the puts is %g, must be more than 0 and at most 1", o.Share))
 	}
@@ -52,109 +51,45 @@ func (o ReadsOptions) Validate() error {
 // readsPromise is the promised p99 of a get under puts, relative to a get alone.
 const readsPromise = 3
 
-// Run measures the latency of reads, alone and while packages are written at a fraction of the
+func (o ReadsOptions) describe() Run {
+	return newRun("reads under writes, "+countText(o.Nodes, "node")+", "+countText(o.Reads.Clients, "client"), o.Reads, o.Turns,
+		settings(map[string]any{"nodes": o.Nodes, "documents": o.Documents, "document_bytes": o.Bytes, "writers": o.Writers, "share": o.Share}))
+}
+
+// measure records the latency of reads, alone and while packages are written at a fraction of the
 // maximum rate. No read may miss a write that was acknowledged before it began.
-func (o ReadsOptions) Run(ctx context.Context, h Host) (Run, error) {
-	run := Run{
-		Name:    "reads under writes, " + countText(o.Nodes, "node") + ", " + countText(o.Reads.Clients, "client"),
-		Clients: o.Reads.Clients, Turns: o.Turns, WarmupSeconds: o.Reads.Warmup.Seconds(), TurnSeconds: o.Reads.Duration.Seconds(),
-		Settings: map[string]string{
-			"nodes": strconv.Itoa(o.Nodes), "documents": strconv.Itoa(o.Documents), "document_bytes": strconv.Itoa(o.Bytes),
-			"writers": strconv.Itoa(o.Writers), "share": fmt.Sprint(o.Share),
-		},
-	}
-	return h.perform(ctx, run, o.run)
-}
-
-func (o ReadsOptions) run(ctx context.Context, x *experiment) (err error) {
-	local, err := x.host.startLocal(ctx, o.Nodes, x.dir)
+func (o ReadsOptions) measure(ctx context.Context, x *experiment) error {
+	p, err := x.startFilled(ctx, o.Nodes, o.Documents, o.Bytes)
 	if err != nil {
 		return err
 	}
-	defer closing(&err, local.Close)
-	docs, err := newBulk(newPrefix(), o.Documents, o.Bytes)
-	if err != nil {
+	writes := Load{Clients: o.Writers, Warmup: o.Reads.Warmup, Duration: o.Reads.Duration}
+	fastest := x.record(p.puts("put alone, as fast as can be", o.Writers), writes)
+	fastest.progress = x.host.turnProgress(x.run.Name, 1)
+	if err := fastest.turn(ctx); err != nil {
 		return err
 	}
-	addrs := local.Addrs()
-	if err := docs.fill(ctx, &x.host, addrs, 0, o.Documents); err != nil {
-		return err
-	}
-	recorders := func(names ...string) (made []*recorder) {
-		for i, name := range names {
-			w := docs.gets(o.Documents)
-			if i%2 == 0 {
-				w = docs.puts(o.Documents, o.Writers)
-			}
-			made = append(made, &recorder{subject: w.Subject(name, addrs, x.host.opTimeout(), local.Processes())})
-		}
-		return made
-	}
-	rs := recorders("put alone, as fast as can be", "get alone", "put under reads", "get under writes")
-	fastest, alone, puts, under := rs[0], rs[1], rs[2], rs[3]
-	closed := Load{Clients: o.Writers, Warmup: o.Reads.Warmup, Duration: o.Reads.Duration}
-	most, err := x.turn(ctx, fastest, closed, 1, 1)
-	if err != nil {
-		return err
-	}
-	rate := closed
-	rate.Rate = max(1/rate.Duration.Seconds(), o.Share*most.OpsPerSecond)
-	var ratios, reached []float64
-	for turn := range o.Turns {
-		quiet, err := x.turn(ctx, alone, o.Reads, turn+1, o.Turns)
-		if err != nil {
+	writes.Rate = max(1/writes.Duration.Seconds(), o.Share*fastest.rates()[0])
+	alone := x.record(p.gets("get alone"), o.Reads)
+	puts := x.record(p.puts("put under reads", o.Writers), writes)
+	under := x.record(p.gets("get under writes"), o.Reads)
+	// The puts take their turn at the same time, so the resource usage of the two cannot be separated.
+	under.during = func(ctx context.Context, turn func() error) error {
+		if err := alongside(ctx, func(context.Context) error { return puts.measure(ctx) }, turn); err != nil {
 			return err
 		}
-		busy, written, err := x.together(ctx, under, o.Reads, puts, rate, turn+1, o.Turns)
-		if err != nil {
-			return err
+		if err := puts.accept(); err != nil {
+			return fmt.Errorf("%s: %w", puts.subject.Name, err)
 		}
-		ratios = append(ratios, over(busy.Latency.P99, quiet.Latency.P99))
-		reached = append(reached, 100*written.OpsPerSecond/rate.Rate)
+		return nil
 	}
-	for _, r := range rs {
-		x.run.Subjects = append(x.run.Subjects, r.report())
+	if err := takeTurns(ctx, o.Turns, alone, under); err != nil {
+		return err
 	}
-	x.median(Figure{Name: "puts that were acknowledged, of those intended", Unit: "%", Note: fmt.Sprintf("intended: %.0f/s, %g of their maximum", rate.Rate, o.Share)}, reached)
-	x.median(Figure{Name: "p99 of a get, under puts over alone", Unit: "×", Most: promised(readsPromise)}, ratios)
-	return docs.verify(ctx, &x.host, addrs, o.Documents, 1)
-}
-
-// turn measures one subject once.
-func (x *experiment) turn(ctx context.Context, r *recorder, l Load, turn, turns int) (Turn, error) {
-	t, err := r.measure(ctx, l)
-	if err != nil {
-		return t, fmt.Errorf("%s: %w", r.subject.Name, err)
-	}
-	x.host.turnProgress(x.run.Name, turns)(r.subject.Name, turn, t)
-	if err := t.check(0); err != nil {
-		return t, fmt.Errorf("%s, turn %d: %w", r.subject.Name, turn, err)
-	}
-	return t, nil
-}
-
-// together measures two subjects at the same time, the second at a fixed rate. Their resource usage
-// cannot be separated.
-func (x *experiment) together(ctx context.Context, a *recorder, la Load, b *recorder, lb Load, turn, turns int) (ta, tb Turn, err error) {
-	var errB error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		tb, errB = b.measure(ctx, lb)
-	}()
-	ta, err = a.measure(ctx, la)
-	<-done
-	if err := errors.Join(err, errB); err != nil {
-		return ta, tb, err
-	}
-	progress := x.host.turnProgress(x.run.Name, turns)
-	progress(a.subject.Name, turn, ta)
-	progress(b.subject.Name, turn, tb)
-	if err := ta.check(0); err != nil {
-		return ta, tb, fmt.Errorf("%s, turn %d: %w", a.subject.Name, turn, err)
-	}
-	if err := tb.checkAtRate(); err != nil {
-		return ta, tb, fmt.Errorf("%s, turn %d: %w", b.subject.Name, turn, err)
-	}
-	return ta, tb, nil
+	x.median(Figure{
+		Name: "puts that were acknowledged, of those intended", Unit: "%", Note: fmt.Sprintf("intended: %.0f/s, %g of their maximum", writes.Rate, o.Share),
+	}, puts.each(func(t Turn) float64 { return 100 * t.OpsPerSecond / writes.Rate }))
+	p99 := func(t Turn) float64 { return t.Latency.P99 }
+	x.median(Figure{Name: "p99 of a get, under puts over alone", Unit: "×", Most: promised(readsPromise)}, ratios(under.each(p99), alone.each(p99)))
+	return p.verifyAll(ctx)
 }

@@ -54,3 +54,14 @@ func (h *Host) settle(ctx context.Context, addr string, quiet, limit time.Durati
 	}
 	return err
 }
+
+// alongside runs background in a goroutine while fn runs, and waits for both. The context of
+// background ends when fn has returned.
+func alongside(ctx context.Context, background func(running context.Context) error, fn func() error) error {
+	running, stop := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	go func() { done <- background(running) }()
+	err := fn()
+	stop()
+	return errors.Join(err, <-done)
+}

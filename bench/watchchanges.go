@@ -47,13 +47,11 @@ func newWatchChanges(docs *bulk, operation string, most int) *watchChanges {
 // firstChange is the version of the first change: the one that fill stored is 1.
 const firstChange = 1
 
-// subject returns a subject that makes changes with the given number of clients.
-func (c *watchChanges) subject(name string, addrs []string, processes []Process, timeout time.Duration, clients int) *Subject {
+// subject returns a subject that makes changes in p with the given number of clients.
+func (c *watchChanges) subject(name string, p *plane, clients int) *Subject {
 	return &Subject{
-		Name: name, Labels: map[string]string{"workload": "put"}, Processes: processes,
-		Open: func(i int) Session {
-			return &changeSession{connection: newConnection(addrs[i%len(addrs)], timeout), changer: c.changer(i, clients)}
-		},
+		Name: name, Labels: map[string]string{"workload": "put"}, Processes: p.Processes(),
+		Open: func(i int) Session { return &changeSession{connection: p.connect(i), changer: c.changer(i, clients)} },
 	}
 }
 

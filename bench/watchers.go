@@ -10,6 +10,60 @@ import (
 	"time"
 )
 
+// watching opens watchers for each turn of a subject, and adds up what they saw.
+type watching struct {
+	changes  *watchChanges
+	watchers int
+	// limit is how long a watcher may take to open, and to receive the last change.
+	limit  time.Duration
+	follow follower
+	// ready waits until every server has applied all writes. A server that is behind would deliver
+	// old changes.
+	ready func(ctx context.Context) error
+
+	// sent and acked hold the delays of all turns, from when a change was sent and from when it was
+	// acknowledged. delays holds the 99th percentile of the former for each turn, in milliseconds.
+	sent, acked Histogram
+	delays      []float64
+	// cut and lost add up those of every watcherSet.
+	cut, lost int
+}
+
+// watch returns watchers that are spread over the nodes. It does no I/O.
+func (p *plane) watch(changes *watchChanges, watchers int, limit time.Duration) *watching {
+	return &watching{
+		changes: changes, watchers: watchers, limit: limit, follow: followHTTP(p.addrs),
+		ready: func(ctx context.Context) error { return awaitApplied(ctx, p.addrs, p.docs.path(0), p.host.opTimeout()) },
+	}
+}
+
+// during watches while fn runs, and until every watcher has every change.
+func (w *watching) during(ctx context.Context, fn func() error) error {
+	if err := w.ready(ctx); err != nil {
+		return err
+	}
+	set, err := openWatchers(ctx, w.changes, w.watchers, w.limit, w.follow)
+	if err != nil {
+		return err
+	}
+	if err := fn(); err != nil {
+		return errors.Join(err, set.close())
+	}
+	if err := errors.Join(set.await(ctx, w.limit), set.close()); err != nil {
+		return err
+	}
+	var sent Histogram
+	for _, scratch := range set.scratches {
+		sent.Merge(&scratch.sent)
+		w.acked.Merge(&scratch.acked)
+	}
+	w.sent.Merge(&sent)
+	w.delays = append(w.delays, milliseconds(sent.Quantile(0.99)))
+	w.cut += int(set.cut.Load())
+	w.lost += int(set.lost.Load())
+	return w.changes.checkOrder()
+}
+
 // watcherSet is a set of streams that are open at the same time. Each has a goroutine, which holds
 // a buffer only while there is data to read.
 type watcherSet struct {
@@ -86,20 +140,6 @@ func (s *watcherSet) close() error {
 		}
 	}
 	return nil
-}
-
-// finish waits until every watcher has every change, ends the streams, and returns how long
-// changes took from when they were sent, and from when they were acknowledged.
-func (s *watcherSet) finish(ctx context.Context, limit time.Duration) (sent, acked *Histogram, err error) {
-	if err := errors.Join(s.await(ctx, limit), s.close()); err != nil {
-		return nil, nil, err
-	}
-	sent, acked = new(Histogram), new(Histogram)
-	for _, scratch := range s.scratches {
-		sent.Merge(&scratch.sent)
-		acked.Merge(&scratch.acked)
-	}
-	return sent, acked, s.changes.checkOrder()
 }
 
 // await waits until every watcher has every change, except watchers that lost changes.
