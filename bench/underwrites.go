@@ -69,7 +69,8 @@ func (o ReadsOptions) measure(ctx context.Context, x *experiment) error {
 	if err := fastest.turn(ctx); err != nil {
 		return err
 	}
-	writes.Rate = max(1/writes.Duration.Seconds(), o.Share*fastest.rates()[0])
+	// Two puts per turn are the minimum at which one is sure to be due after the warm-up.
+	writes.Rate = max(2/writes.Duration.Seconds(), o.Share*fastest.rates()[0])
 	alone := x.record(p.gets("get alone"), o.Reads)
 	puts := x.record(p.puts("put under reads", o.Writers), writes)
 	under := x.record(p.gets("get under writes"), o.Reads)
