@@ -2,20 +2,15 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // Farm is a set of simulated clusters in one child process.
-type Farm struct {
-	child    *child
-	clusters int
-}
+type Farm struct{ child *child }
 
 // farmName is the prefix of the cluster names.
 const farmName = "sim"
@@ -27,20 +22,21 @@ type FarmUnit struct {
 	Deployment string `json:"deployment"`
 }
 
-// StartFarm starts simulated clusters in which a unit is running timeToRunning after it is
-// accepted. args select the executable's subcommand for simulated clusters; dir is for its files.
-func StartFarm(ctx context.Context, executable string, args, env []string, dir string, clusters int, timeToRunning time.Duration) (*Farm, error) {
-	readyFile := filepath.Join(dir, "farm-ready.json")
-	args = append(args[:len(args):len(args)],
-		"--name", farmName, "--count", strconv.Itoa(clusters), "--listen", "127.0.0.1:0",
-		"--time-to-running", timeToRunning.String(), "--log-level", "warn", "--ready-file", readyFile)
+// startFarm starts the simulated clusters of o. They run until the end of the experiment.
+func (x *experiment) startFarm(ctx context.Context, o OrchestrateOptions) (*Farm, error) {
+	x.host.progress("starting %s", countText(o.Clusters, "simulated cluster"))
+	readyFile := filepath.Join(x.dir, "farm-ready.json")
+	args := append(slices.Clone(x.host.SimVerb),
+		"--name", farmName, "--count", strconv.Itoa(o.Clusters), "--listen", "127.0.0.1:0",
+		"--time-to-running", o.TimeToRunning.String(), "--log-level", "warn", "--ready-file", readyFile)
 	c, err := startChild(ctx, childConfig{
-		name: "clusters", executable: executable, args: args, env: env, readyFile: readyFile, logFile: filepath.Join(dir, "farm.log"),
+		name: "clusters", executable: x.host.Executable, args: args, env: x.host.Env, readyFile: readyFile, logFile: filepath.Join(x.dir, "farm.log"),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Farm{child: c, clusters: clusters}, nil
+	x.atEnd(c.stop)
+	return &Farm{child: c}, nil
 }
 
 // cluster returns the name of cluster number i (from 0) and the URL of its CRM.
@@ -51,31 +47,12 @@ func (f *Farm) cluster(i int) (name, baseURL string) {
 
 // units returns the units of all clusters.
 func (f *Farm) units(ctx context.Context, timeout time.Duration) (units []FarmUnit, err error) {
-	return units, f.get(ctx, timeout, "/farm/units", &units)
+	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/units", &units)
+	return units, err
 }
 
 // calls returns the number of calls by name.
 func (f *Farm) calls(ctx context.Context, timeout time.Duration) (counts map[string]uint64, err error) {
-	return counts, f.get(ctx, timeout, "/farm/counts", &counts)
-}
-
-func (f *Farm) get(ctx context.Context, timeout time.Duration, path string, into any) error {
-	c := newConnection(f.child.ready.HTTPAddr, timeout)
-	defer c.close()
-	return c.getJSON(ctx, path, into)
-}
-
-// Close stops the clusters. It may be called more than once.
-func (f *Farm) Close() error { return f.child.stop() }
-
-// getJSON reads a document outside of measurements.
-func (c *connection) getJSON(ctx context.Context, path string, into any) error {
-	body, err := c.call(ctx, fasthttp.MethodGet, path, nil)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return wrongf("GET "+path, "%v", err)
-	}
-	return nil
+	err = get(ctx, f.child.ready.HTTPAddr, timeout, "/farm/counts", &counts)
+	return counts, err
 }

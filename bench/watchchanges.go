@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
-
-	"github.com/valyala/fasthttp"
 )
 
 // watchChanges tracks the changes that are watched. Each has a number (from 1), which is also the
@@ -49,13 +47,11 @@ func newWatchChanges(docs *bulk, operation string, most int) *watchChanges {
 // firstChange is the version of the first change: the one that fill stored is 1.
 const firstChange = 1
 
-// subject returns a subject that makes changes with the given number of clients.
-func (c *watchChanges) subject(name string, addrs []string, processes []Process, timeout time.Duration, clients int) *Subject {
+// subject returns a subject that makes changes in p with the given number of clients.
+func (c *watchChanges) subject(name string, p *plane, clients int) *Subject {
 	return &Subject{
-		Name: name, Labels: map[string]string{"workload": "put"}, Processes: processes,
-		Open: func(i int) Session {
-			return &changeSession{connection: newConnection(addrs[i%len(addrs)], timeout), changer: c.changer(i, clients)}
-		},
+		Name: name, Labels: map[string]string{"workload": "put"}, Processes: p.Processes(),
+		Open: func(i int) Session { return &changeSession{connection: p.connect(i), changer: c.changer(i, clients)} },
 	}
 }
 
@@ -112,18 +108,12 @@ func (s *changeSession) Do(ctx context.Context, began time.Time) error {
 	}
 	docs := s.changes.docs
 	s.uri = docs.appendPath(s.uri[:0], s.i)
-	s.req.Header.SetMethod(fasthttp.MethodPut)
-	s.req.Header.SetRequestURIBytes(s.uri)
+	setPut(&s.req, s.uri, s.body)
 	s.req.Header.SetHost(s.addr)
-	s.req.Header.SetContentType("application/json")
-	s.req.SetBodyRaw(s.body)
 	if err := s.roundTrip(ctx, began); err != nil {
 		return err
 	}
-	if status := s.resp.StatusCode(); status != fasthttp.StatusOK && status != fasthttp.StatusCreated {
-		return refusal("PUT "+string(s.uri), &s.resp)
-	}
-	if err := docs.checkStored(s.i, s.resp.Body()); err != nil {
+	if err := docs.checkPut(s.i, &s.resp); err != nil {
 		return err
 	}
 	s.acknowledged()
