@@ -149,7 +149,7 @@ func (g *diskGuard) check() {
 	case now == diskFull:
 		g.release()
 	case now == diskOK && g.fits(space):
-		g.keep()
+		g.allocateReserve()
 	}
 }
 
@@ -211,7 +211,7 @@ func (g *diskGuard) fits(space DiskSpace) bool {
 	return size > 0 && !g.reserve && space.Free > size+g.alarm(space)
 }
 
-func (g *diskGuard) keep() {
+func (g *diskGuard) allocateReserve() {
 	path := g.dir.File(datadir.ReserveName)
 	if err := allocate(path, g.reserveSize(*g.space.Load())); err != nil {
 		g.logger.Warn("no space was reserved", "err", err)

@@ -79,7 +79,7 @@ func (c *catchUps) begin(id raft.ServerID, snapshot uint64, size int64, data io.
 	}
 	c.mu.Lock()
 	c.servers[id] = server
-	c.keep()
+	c.updateNeeded()
 	c.mu.Unlock()
 	first, err := c.log.FirstIndex()
 	if err == nil && first > snapshot+1 {
@@ -116,7 +116,7 @@ func (c *catchUps) installed(id raft.ServerID, snapshot uint64, ok bool) {
 	}
 	if !ok {
 		delete(c.servers, id)
-		c.keep()
+		c.updateNeeded()
 		return
 	}
 	server.moved = time.Now()
@@ -139,7 +139,7 @@ func (c *catchUps) matched(id raft.ServerID, index, last uint64) {
 		c.logger.Info("server has caught up after a snapshot", "server", id, "index", index,
 			"dur", time.Since(server.begun).Round(time.Millisecond))
 	}
-	c.keep()
+	c.updateNeeded()
 }
 
 // end forgets a server, unless another attempt has begun.
@@ -148,7 +148,7 @@ func (c *catchUps) end(id raft.ServerID, server *catchUp) {
 	defer c.mu.Unlock()
 	if c.servers[id] == server {
 		delete(c.servers, id)
-		c.keep()
+		c.updateNeeded()
 	}
 }
 
@@ -157,11 +157,11 @@ func (c *catchUps) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.servers)
-	c.keep()
+	c.updateNeeded()
 }
 
-// keep tells the log which entries are needed. mu must be held.
-func (c *catchUps) keep() {
+// updateNeeded tells the log which entries are needed. mu must be held.
+func (c *catchUps) updateNeeded() {
 	needed := uint64(0)
 	for _, server := range c.servers {
 		// The term of the entry before next is needed too.
@@ -202,7 +202,7 @@ func (c *catchUps) look(now time.Time, granted int64) {
 			delete(c.servers, id)
 		}
 	}
-	c.keep()
+	c.updateNeeded()
 }
 
 // catchUpStep is how often servers that catch up are checked.

@@ -43,9 +43,9 @@ type Changer interface {
 // Watcher is a Changer that can also read state that is only visible in Kubernetes.
 type Watcher interface {
 	Changer
-	// StatusOf is like Status, but reports Running only if the unit runs the content of unit. If
+	// SyncUnit is like Status, but reports Running only if the unit runs the content of unit. If
 	// note is not empty, it is attached to the unit.
-	StatusOf(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error)
+	SyncUnit(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error)
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".
 	Notes(ctx context.Context, from Origin, class string) ([]Note, error)

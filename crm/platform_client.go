@@ -97,9 +97,9 @@ func (c *platformClient) Change(ctx context.Context, from Origin, unit model.Dep
 	})
 }
 
-// StatusOf implements Watcher. The CRM reports a unit as running as soon as it has created its
-// objects, and never checks again. So StatusOf checks the unit's pods instead.
-func (c *platformClient) StatusOf(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error) {
+// SyncUnit implements Watcher. The CRM reports a unit as running as soon as it has created its
+// objects, and never checks again. So SyncUnit checks the unit's pods instead.
+func (c *platformClient) SyncUnit(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error) {
 	var state UnitState
 	err := c.once(ctx, CallStatus, from, func(ctx context.Context) error {
 		seen, err := c.namespace.Look(ctx, id, unit.Functions)

@@ -16,7 +16,7 @@ type Volumes interface {
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
 	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
-	// StandBy is StatusOf for a unit on a volume that is no longer desired. If a successor took
+	// StandBy is SyncUnit for a unit on a volume that is no longer desired. If a successor took
 	// over the volume and is gone, the unit's data grid starts again.
 	StandBy(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
 }

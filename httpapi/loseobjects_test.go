@@ -77,7 +77,7 @@ func TestChangeInPlaceWaitsForUpgrade(t *testing.T) {
 			in := input(d, p)
 			in.Clusters = slices.Clone(in.Clusters)
 			for i := range in.Clusters {
-				in.Clusters[i].Manners.InPlace = true // as with access to its Kubernetes
+				in.Clusters[i].Capabilities.InPlace = true // as with access to its Kubernetes
 			}
 			return in
 		}

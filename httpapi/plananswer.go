@@ -106,19 +106,19 @@ const hindrance = "all nodes run this release"
 
 // keep merges a plan with the recorded units, as the dispatcher does.
 func (s *Server) keep(made plan.Plan, subject planSubject, clusters []plan.Cluster) plan.Plan {
-	manners := func(cluster string) plan.Manners {
+	manners := func(cluster string) plan.Capabilities {
 		at, known := slices.BinarySearchFunc(clusters, cluster, func(c plan.Cluster, name string) int { return strings.Compare(c.Name, name) })
 		if !known {
-			return plan.Manners{}
+			return plan.Capabilities{}
 		}
-		return clusters[at].Manners
+		return clusters[at].Capabilities
 	}
 	kept := plan.Keep(made, subject.have, manners)
 	if !kept.Renames() && len(kept.Leaving) == 0 || subject.format >= storage.ContentFormat ||
 		s.deps.Understood == nil || s.deps.Understood(storage.RaiseFormat{}) == nil {
 		return kept
 	}
-	return plan.Keep(made, subject.have, func(cluster string) plan.Manners {
+	return plan.Keep(made, subject.have, func(cluster string) plan.Capabilities {
 		m := manners(cluster)
 		m.InPlace = false
 		if m.Platform {

@@ -95,8 +95,8 @@ type Control struct {
 	failover   *failover.Controller
 	drift      *drift.Controller
 	runtimes   *runtimes.Reporter
-	// standing is how CRMs identify this control plane in the current run.
-	standing atomic.Pointer[standing]
+	// identity is how CRMs identify this control plane in the current run.
+	identity atomic.Pointer[fenceIdentity]
 
 	// detected holds the clusters for which a probe detected settings that their documents leave
 	// unset.
@@ -115,7 +115,7 @@ func New(cfg Config, deps Deps) (*Control, error) {
 		deps.Now = time.Now
 	}
 	c := &Control{cfg: cfg, deps: deps, detected: newChangedClusters()}
-	c.standing.Store(&standing{})
+	c.identity.Store(&fenceIdentity{})
 	var err error
 	if c.monitor, err = health.NewMonitor(cfg.Health, health.Deps{
 		Store: deps.Store, Fleet: deps.Fleet, Inventory: deps.Inventory,
@@ -181,7 +181,7 @@ func (c *Control) Run(ctx context.Context, term uint64) {
 	case <-ctx.Done():
 		return
 	}
-	if !c.readStanding(ctx) {
+	if !c.readIdentity(ctx) {
 		return
 	}
 	// Register clusters first. Otherwise the dispatcher would report for every deployment that its

@@ -7,16 +7,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// standing is how CRMs identify a control plane: its name, and the base that is added to its terms
+// fenceIdentity is how CRMs identify a control plane: its name, and the base that is added to its terms
 // for all CRMs.
-type standing struct {
+type fenceIdentity struct {
 	self     string
 	termBase uint64
 }
 
 // ownTerm returns the term to send to a CRM that has seen no other control plane.
 func (c *Control) ownTerm(term uint64) (self string, own uint64) {
-	s := c.standing.Load()
+	s := c.identity.Load()
 	return s.self, s.termBase + term
 }
 
@@ -33,11 +33,11 @@ func (c *Control) fence(cluster string, term uint64) uint64 {
 	return own
 }
 
-// readStanding reads this control plane's standing from the current state. It retries until ctx
+// readIdentity reads this control plane's standing from the current state. It retries until ctx
 // ends, and reports whether it succeeded. A restore starts a new run.
-func (c *Control) readStanding(ctx context.Context) bool {
+func (c *Control) readIdentity(ctx context.Context) bool {
 	for {
-		err := c.tryStanding(ctx)
+		err := c.tryReadIdentity(ctx)
 		if err == nil {
 			return true
 		}
@@ -49,10 +49,10 @@ func (c *Control) readStanding(ctx context.Context) bool {
 	}
 }
 
-func (c *Control) tryStanding(ctx context.Context) error {
+func (c *Control) tryReadIdentity(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	var now standing
+	var now fenceIdentity
 	_, err := c.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
 		if now.termBase, err = storage.TermBase(r); err != nil {
 			return err
@@ -61,7 +61,7 @@ func (c *Control) tryStanding(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		c.standing.Store(&now)
+		c.identity.Store(&now)
 	}
 	return err
 }

@@ -71,16 +71,16 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 // plane.
 func (d *Dispatcher) TakeOver(cluster string, note crm.Note) {
 	if r := d.running(); r != nil {
-		r.observe(note.Deployment, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, outcome{found: &note})
+		r.observe(note.Deployment, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, callResult{found: &note})
 	}
 }
 
 // observe saves an outside observation of a unit for the next reconcile of its deployment.
-func (r *run) observe(deployment string, unit storage.UnitRef, o outcome) {
+func (r *run) observe(deployment string, unit storage.UnitRef, o callResult) {
 	r.mu.Lock()
 	k := r.knowledgeOf(deployment)
 	if k.reports == nil {
-		k.reports = map[storage.UnitRef]outcome{}
+		k.reports = map[storage.UnitRef]callResult{}
 	}
 	k.reports[unit] = o
 	r.mu.Unlock()

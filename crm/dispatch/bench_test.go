@@ -82,13 +82,13 @@ func BenchmarkReconcileSettled(b *testing.B) {
 	// What the clusters would say.
 	r.mu.Lock()
 	for ref, t := range r.deployments["cart"].units {
-		t.outcome = &outcome{call: callDeploy, crmID: ref.Unit}
+		t.result = &callResult{call: callDeploy, crmID: ref.Unit}
 	}
 	r.mu.Unlock()
 	look()
 	r.mu.Lock()
 	for _, t := range r.deployments["cart"].units {
-		t.outcome = &outcome{call: callStatus, condition: "Running"}
+		t.result = &callResult{call: callStatus, condition: "Running"}
 	}
 	r.mu.Unlock()
 	look()

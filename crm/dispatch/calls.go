@@ -12,14 +12,14 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// task is a call to be made for a unit.
-type task struct {
+// unitCall is a call to be made for a unit.
+type unitCall struct {
 	key    string
 	call   string
 	record model.UnitStatus
 	// unit is the desired content. Its id is empty if the content is unknown.
 	unit  model.DeploymentUnit
-	track *track
+	cache *unitCache
 	from  crm.Origin
 	// heirs are the units that receive the objects of a leaving unit.
 	heirs []model.UnitStatus
@@ -36,38 +36,38 @@ type task struct {
 
 // dispatch starts the calls that are due and returns the time until the next one. The intent of
 // each call must already be recorded.
-func (r *run) dispatch(ctx context.Context, q question, units []model.UnitStatus) (again time.Duration) {
+func (r *run) dispatch(ctx context.Context, in input, units []model.UnitStatus) (again time.Duration) {
 	wanted := map[storage.UnitRef]model.DeploymentUnit{}
-	for _, unit := range q.w.plan.Units {
+	for _, unit := range in.desired.plan.Units {
 		wanted[storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}] = unit
 	}
-	tasks, again := r.due(q, wanted, units)
-	for _, t := range tasks {
-		if t.heirs != nil {
-			r.wg.Go(func() { r.compare(ctx, t) })
+	calls, again := r.due(in, wanted, units)
+	for _, c := range calls {
+		if c.heirs != nil {
+			r.wg.Go(func() { r.compare(ctx, c) })
 			continue
 		}
-		r.laneOf(t.record.Cluster).submit(ctx, t.call == callStatus, func(ctx context.Context) { r.perform(ctx, t) })
+		r.laneOf(c.record.Cluster).submit(ctx, c.call == callStatus, func(ctx context.Context) { r.perform(ctx, c) })
 	}
 	return again
 }
 
 // due selects the calls that may start, marks them as started, and computes when the next one is
 // due. A call that waits for its cluster becomes due when the cluster is back, see WakeCluster.
-func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (tasks []task, again time.Duration) {
+func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, units []model.UnitStatus) (calls []unitCall, again time.Duration) {
 	polled := map[string]bool{}
 	for _, unit := range units {
 		if _, asked := polled[unit.Cluster]; !asked {
 			polled[unit.Cluster] = r.isPolled(unit.Cluster) || r.manners(unit.Cluster).Seen()
 		}
 	}
-	leaving, heirs, late := q.leaving(units)
+	leaving, heirs, late := in.leaving(units)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	d := q.s.deployment
+	d := in.stored.deployment
 	busy := false
-	for i, t := range r.see(d.Key, q.s.units, units, now) {
+	for i, t := range r.see(d.Key, in.stored.units, units, now) {
 		record := units[i]
 		unit, isWanted := wanted[refOf(record)]
 		if isWanted && unit.Content() != record.Content() {
@@ -75,10 +75,10 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 		}
 		call := nextCall(record, isWanted, polled[record.Cluster])
 		busy = busy || t.busy || call != "" && !settled(record)
-		if call == "" || t.busy || t.outcome != nil || !q.known(record.Cluster) {
+		if call == "" || t.busy || t.result != nil || !in.known(record.Cluster) {
 			continue
 		}
-		if !q.open(record.Cluster) {
+		if !in.open(record.Cluster) {
 			t.aimed = false // as after a call that failed
 			r.await(record.Cluster, d.Key)
 			continue
@@ -93,8 +93,8 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 			continue
 		}
 		t.busy, t.leaves = true, leaves
-		next := task{
-			key: d.Key, call: call, record: record, unit: unit, track: t, from: r.origin(d, call, record, t.confirmed),
+		next := unitCall{
+			key: d.Key, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
 		}
@@ -102,14 +102,14 @@ func (r *run) due(q question, wanted map[storage.UnitRef]model.DeploymentUnit, u
 			next.heirs = heirs
 		}
 		if call == callDeploy && r.manners(record.Cluster).Platform {
-			next.unit = q.w.plan.AsDeployed(unit)
+			next.unit = in.desired.plan.AsDeployed(unit)
 		}
-		tasks = append(tasks, next)
+		calls = append(calls, next)
 	}
 	if !busy {
 		r.knowledgeOf(d.Key).plan = nil // settled: no reconcile is expected soon
 	}
-	return tasks, again
+	return calls, again
 }
 
 // await remembers that a deployment has a pending call to a cluster that cannot be called now. This
@@ -146,26 +146,26 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 }
 
 // perform makes a call and hands its outcome to the next reconcile.
-func (r *run) perform(ctx context.Context, t task) {
+func (r *run) perform(ctx context.Context, c unitCall) {
 	began := time.Now()
-	client, known := r.deps.Fleet.Client(t.record.Cluster)
-	if !known || r.outdated(t) || !r.deps.Gate.Allow(t.record.Cluster) || t.from.Term != r.deps.Fence(t.record.Cluster, r.term) {
-		r.release(t)
+	client, known := r.deps.Fleet.Client(c.record.Cluster)
+	if !known || r.outdated(c) || !r.deps.Gate.Allow(c.record.Cluster) || c.from.Term != r.deps.Fence(c.record.Cluster, r.term) {
+		r.release(c)
 		return
 	}
-	if t.call == callDelete && t.heirs != nil {
-		r.aim(ctx, t)
+	if c.call == callDelete && c.heirs != nil {
+		r.aim(ctx, c)
 		return
 	}
-	span := r.trace(&t)
+	span := r.trace(&c)
 	// gofail: var callBefore struct{}
-	o := r.findRunning(ctx, client, t)
+	o := r.findRunning(ctx, client, c)
 	if o.err == nil && o.found == nil {
-		o = call(ctx, client, t)
+		o = makeCall(ctx, client, c)
 	}
-	if o.err == nil && t.heirs != nil {
+	if o.err == nil && c.heirs != nil {
 		var err error
-		if o.carried, o.copied, err = r.carry(ctx, t); err != nil {
+		if o.carried, o.copied, err = r.carry(ctx, c); err != nil {
 			o.doubt = crm.Printable(err.Error())
 		}
 	}
@@ -174,40 +174,40 @@ func (r *run) perform(ctx context.Context, t task) {
 		return // the run is over, and its state is dropped
 	}
 	// gofail: var callAfter struct{}
-	r.report(t, o)
-	r.deps.Heard(t.record.Cluster, began, t.from.Term, t.call != callStatus, o.err)
-	r.logFailure(ctx, t, o)
+	r.report(c, o)
+	r.deps.Heard(c.record.Cluster, began, c.from.Term, c.call != callStatus, o.err)
+	r.logFailure(ctx, c, o)
 	r.mu.Lock()
-	wait, news := r.learn(t.track, t.record, &o)
+	wait, news := r.learn(c.cache, c.record, &o)
 	if news {
-		t.track.outcome = &o
+		c.cache.result = &o
 		wait = r.cfg.CoalesceDelay
 	}
 	r.mu.Unlock()
-	r.queue.addAfter(t.key, wait)
+	r.queue.addAfter(c.key, wait)
 }
 
 // outdated reports whether the desired state changed while a call was queued, which can take long
 // if a cluster hangs. An outdated call is skipped. If the unit has been given a different change
 // meanwhile, its phase is the same but its transition time differs.
-func (r *run) outdated(t task) bool {
+func (r *run) outdated(c unitCall) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return t.track.phase != t.record.Phase || !t.track.began.of(t.record.LastTransitionTime)
+	return c.cache.phase != c.record.Phase || !c.cache.began.of(c.record.LastTransitionTime)
 }
 
 // release drops a call that was not made, and queues its deployment.
-func (r *run) release(t task) {
+func (r *run) release(c unitCall) {
 	r.mu.Lock()
-	t.track.busy, t.track.due = false, time.Time{}
+	c.cache.busy, c.cache.due = false, time.Time{}
 	r.mu.Unlock()
-	r.queue.add(t.key)
+	r.queue.add(c.key)
 }
 
 // report passes the result of a call to the circuit breaker.
-func (r *run) report(t task, o outcome) {
+func (r *run) report(c unitCall, o callResult) {
 	if says, err := aboutCluster(o.err); says {
-		r.deps.Gate.Report(t.record.Cluster, err)
+		r.deps.Gate.Report(c.record.Cluster, err)
 	}
 }
 
@@ -226,7 +226,7 @@ func aboutCluster(err error) (says bool, failure error) {
 }
 
 // logFailure logs a failed call, at a higher level if an operator may have to act.
-func (r *run) logFailure(ctx context.Context, t task, o outcome) {
+func (r *run) logFailure(ctx context.Context, c unitCall, o callResult) {
 	level := slog.LevelDebug
 	switch crm.ClassOf(o.err) {
 	case crm.ClassOK:
@@ -234,88 +234,88 @@ func (r *run) logFailure(ctx context.Context, t task, o outcome) {
 	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced:
 		level = slog.LevelWarn
 	}
-	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", t.key, "unit", t.record.ID, "correlation_id", t.from.CorrelationID, "error", o.err)
+	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "error", o.err)
 }
 
-func call(ctx context.Context, client crm.Client, t task) outcome {
-	o := outcome{call: t.call, content: t.record.Content()}
-	id := t.record.CRMID
+func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
+	o := callResult{call: c.call, content: c.record.Content()}
+	id := c.record.CRMID
 	if id == "" {
-		id = t.record.ID // never accepted, or the response was lost
+		id = c.record.ID // never accepted, or the response was lost
 	}
-	if volumes, able := client.(crm.Volumes); able && t.claimUsed && (t.call == callDeploy || t.call == callChange) {
-		if o.err = volumes.RequireClaim(ctx, t.from, t.record.Volume.Claim); o.err != nil {
+	if volumes, able := client.(crm.Volumes); able && c.claimUsed && (c.call == callDeploy || c.call == callChange) {
+		if o.err = volumes.RequireClaim(ctx, c.from, c.record.Volume.Claim); o.err != nil {
 			return o
 		}
 	}
-	switch t.call {
+	switch c.call {
 	case callDeploy:
-		if _, able := client.(crm.Volumes); t.unit.Volume != nil && !able {
-			o.err = errNoAccess(t)
+		if _, able := client.(crm.Volumes); c.unit.Volume != nil && !able {
+			o.err = errNoAccess(c)
 			return o
 		}
 		var response model.CRMResponse
-		response, o.err = client.Deploy(ctx, t.from, t.unit)
+		response, o.err = client.Deploy(ctx, c.from, c.unit)
 		o.noVolume = crm.NoVolume(o.err)
 		if o.crmID = response.ID; o.crmID == "" {
-			o.crmID = t.unit.ID
+			o.crmID = c.unit.ID
 		}
 	case callChange:
 		changer, able := client.(crm.Changer)
 		if !able {
 			// Access to Kubernetes was removed. The call waits for access, and the unit keeps
 			// running.
-			o.err = errNoAccess(t)
+			o.err = errNoAccess(c)
 			return o
 		}
-		unit := t.unit
+		unit := c.unit
 		unit.ID = id
-		o.err = changer.Change(ctx, t.from, unit)
+		o.err = changer.Change(ctx, c.from, unit)
 	case callStatus:
 		var state crm.UnitState
-		if state, o.err = statusOf(ctx, client, t, id); o.err == nil {
-			o = answered(t.record.Cluster, state.Status, textOf(state.Message))
+		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
+			o = answered(c.record.Cluster, state.Status, textOf(state.Message))
 			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
-			if t.record.GridPod == "" {
+			if c.record.GridPod == "" {
 				o.shardType = state.ShardType
 			}
 		}
 	case callDelete:
-		o.err = client.Delete(ctx, t.from, id)
+		o.err = client.Delete(ctx, c.from, id)
 	}
 	return o
 }
 
-// statusOf fetches a unit's status with the best method that the client supports.
-func statusOf(ctx context.Context, client crm.Client, t task, id string) (state crm.UnitState, err error) {
+// syncUnit fetches a unit's status with the best method that the client supports.
+func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (state crm.UnitState, err error) {
 	watcher, watches := client.(crm.Watcher)
 	volumes, onVolume := client.(crm.Volumes)
-	onVolume = onVolume && t.record.Volume != nil
+	onVolume = onVolume && c.record.Volume != nil
 	switch {
-	case watches && t.unit.ID != "":
-		state, err = watcher.StatusOf(ctx, t.from, id, t.unit, t.note)
+	case watches && c.unit.ID != "":
+		state, err = watcher.SyncUnit(ctx, c.from, id, c.unit, c.note)
 	case onVolume:
-		state, err = volumes.StandBy(ctx, t.from, id, t.record.Volume)
+		state, err = volumes.StandBy(ctx, c.from, id, c.record.Volume)
 	default:
-		state.CRMStatus, err = client.Status(ctx, t.from, id)
-		if !watches && (t.record.Message == crm.AwaitsFunctions || t.record.Volume != nil && !t.record.Served) {
+		state.CRMStatus, err = client.Status(ctx, c.from, id)
+		if !watches && (c.record.Message == crm.AwaitsFunctions || c.record.Volume != nil && !c.record.Served) {
 			state.Status, state.Message = string(model.UnitDeploying), new("its data grid waits for access to the cluster's Kubernetes")
 		}
 	}
-	if state.Serves && t.record.Phase == model.UnitRunning && t.record.Runs == "" {
-		state.Status, state.Message = string(t.record.Phase), &t.record.Message
+	if state.Serves && c.record.Phase == model.UnitRunning && c.record.Runs == "" {
+		state.Status, state.Message = string(c.record.Phase), &c.record.Message
 	}
-	if err == nil && onVolume && state.Grid != "" && state.Grid != t.record.GridPod {
+	if err == nil && onVolume && state.Grid != "" && state.Grid != c.record.GridPod {
 		// Each process of the data grid is checked once.
-		if checked, err := volumes.VerifyGrid(ctx, t.from, id, t.record.Volume); err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
+		if checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume); err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
 			return checked, err
 		}
 	}
 	return state, err
 }
 
-func errNoAccess(t task) error {
-	return &crm.CallError{Cluster: t.record.Cluster, Call: t.call, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
+func errNoAccess(c unitCall) error {
+	return &crm.CallError{Cluster: c.record.Cluster, Call: c.call, Class: crm.ClassRetryable, Reason: noAccessText, NotSent: true}
 }
 
 const noAccessText = "there is no access to the cluster's Kubernetes, see oprc-pm clusters access"

@@ -14,26 +14,26 @@ import (
 // state from the next. So a leader change can lengthen a wait but never shorten it, and needs no
 // write. A node that becomes leader again continues from what it saw before.
 
-// sighting is a recorded state and when it was first seen.
-type sighting struct {
+// seenState is a recorded state and when it was first seen.
+type seenState struct {
 	// recorded is when the state began, by the clock of the node that recorded it.
 	recorded time.Time
 	seen     time.Time
 }
 
 // of reports whether the sighting belongs to the state that began at the given time.
-func (s sighting) of(recorded time.Time) bool {
+func (s seenState) of(recorded time.Time) bool {
 	return !s.seen.IsZero() && s.recorded.Equal(recorded)
 }
 
-// standing is the sighting of a rollout in progress.
-type standing struct {
+// seenRollout is the sighting of a rollout in progress.
+type seenRollout struct {
 	generation, revision uint64
-	sighting
+	seenState
 }
 
-func (s standing) of(status model.RolloutStatus) bool {
-	return s.generation == status.Generation && s.revision == status.Revision && s.sighting.of(status.Since)
+func (s seenRollout) of(status model.RolloutStatus) bool {
+	return s.generation == status.Generation && s.revision == status.Revision && s.seenState.of(status.Since)
 }
 
 // insight is what a run knows about a deployment in addition to the records. Decisions use it.
@@ -72,11 +72,11 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 }
 
 // sight tracks the recorded rollout, if one is in progress. The caller holds mu.
-func (r *run) sight(k *knowledge, key string, status *model.RolloutStatus, now time.Time) {
+func (r *run) sight(k *deploymentCache, key string, status *model.RolloutStatus, now time.Time) {
 	k.looked = true
 	switch {
 	case status == nil || status.Phase != model.RolloutProgressing:
-		k.rollout = standing{}
+		k.rollout = seenRollout{}
 		return
 	case k.rollout.of(*status):
 		return
@@ -85,7 +85,7 @@ func (r *run) sight(k *knowledge, key string, status *model.RolloutStatus, now t
 		k.rollout = before
 		return
 	}
-	k.rollout = standing{status.Generation, status.Revision, sighting{status.Since, now}}
+	k.rollout = seenRollout{status.Generation, status.Revision, seenState{status.Since, now}}
 }
 
 // recorded is called after a decision was recorded. The waits that the decision starts are measured
@@ -97,21 +97,21 @@ func (r *run) recorded(key string, d decision) {
 }
 
 // firstSeen returns the sighting of a unit in its recorded phase. The caller holds mu.
-func (r *run) firstSeen(k *knowledge, key string, unit model.UnitStatus, now time.Time) sighting {
+func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, now time.Time) seenState {
 	if t, known := k.units[refOf(unit)]; known && t.began.of(unit.LastTransitionTime) {
 		return t.began
 	}
 	if before := r.remembered[key].units[refOf(unit)]; before.of(unit.LastTransitionTime) {
 		return before
 	}
-	return sighting{unit.LastTransitionTime, now}
+	return seenState{unit.LastTransitionTime, now}
 }
 
-// recollection holds the sightings of a deployment between runs, as long as its rollout is in
+// rolloutCache holds the sightings of a deployment between runs, as long as its rollout is in
 // progress.
-type recollection struct {
-	rollout standing
-	units   map[storage.UnitRef]sighting
+type rolloutCache struct {
+	rollout seenRollout
+	units   map[storage.UnitRef]seenState
 	// looked is the end of the last run that reconciled the deployment.
 	looked time.Time
 }
@@ -121,13 +121,13 @@ const rememberedFor = 24 * time.Hour
 
 // remember returns the sightings to pass on to the next run of this process. This run must have
 // ended.
-func (r *run) remember() map[string]recollection {
+func (r *run) remember() map[string]rolloutCache {
 	now := time.Now()
 	r.mu.Lock() // a caller may have obtained the run just before it ended
 	defer r.mu.Unlock()
-	kept := map[string]recollection{}
+	kept := map[string]rolloutCache{}
 	maps.Copy(kept, r.remembered)
-	maps.DeleteFunc(kept, func(_ string, m recollection) bool { return now.Sub(m.looked) > rememberedFor })
+	maps.DeleteFunc(kept, func(_ string, m rolloutCache) bool { return now.Sub(m.looked) > rememberedFor })
 	for key, k := range r.deployments {
 		if k.looked {
 			delete(kept, key)
@@ -135,7 +135,7 @@ func (r *run) remember() map[string]recollection {
 		if k.rollout.seen.IsZero() {
 			continue
 		}
-		m := recollection{rollout: k.rollout, units: map[storage.UnitRef]sighting{}, looked: now}
+		m := rolloutCache{rollout: k.rollout, units: map[storage.UnitRef]seenState{}, looked: now}
 		for ref, t := range k.units {
 			if t.phase == model.UnitRunning {
 				m.units[ref] = t.began

@@ -225,8 +225,8 @@ func TestRolloutFinishesWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// TestSightingsAreForgotten: what is kept between runs is what is rolled out.
-func TestSightingsAreForgotten(t *testing.T) {
+// TestSeenStatesAreForgotten: what is kept between runs is what is rolled out.
+func TestSeenStatesAreForgotten(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {
 		d := w.dispatcher(metrics.NewSet())

@@ -101,8 +101,8 @@ func (c fusedChanger) Change(ctx context.Context, from crm.Origin, unit model.De
 	return err
 }
 
-func (c fusedChanger) StatusOf(ctx context.Context, from crm.Origin, id string, unit model.DeploymentUnit, note crm.Note) (crm.UnitState, error) {
-	return c.changer.StatusOf(ctx, from, id, unit, note)
+func (c fusedChanger) SyncUnit(ctx context.Context, from crm.Origin, id string, unit model.DeploymentUnit, note crm.Note) (crm.UnitState, error) {
+	return c.changer.SyncUnit(ctx, from, id, unit, note)
 }
 
 func (c fusedChanger) Notes(ctx context.Context, from crm.Origin, class string) ([]crm.Note, error) {

@@ -8,19 +8,19 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// question holds all inputs of a decision about a deployment.
-type question struct {
-	s situation
+// input holds all inputs of a decision about a deployment.
+type input struct {
+	stored storedState
 	// units are s.units, updated with the latest outcomes.
-	units []model.UnitStatus
-	w     wish
-	cfg   Config
+	units   []model.UnitStatus
+	desired desiredState
+	cfg     Config
 	// known reports whether a cluster exists, and open whether it may be called. silence returns
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
-	silence     func(cluster string) *silence
-	// manners returns how a cluster's CRM handles units.
-	manners func(cluster string) plan.Manners
+	outage      func(cluster string) *outage
+	// capabilities returns how a cluster's CRM handles units.
+	capabilities func(cluster string) plan.Capabilities
 	// shardType is the shard type of the data grids if the deployment does not set one.
 	shardType string
 	// defaultCluster is the cluster to use if the deployment does not specify a placement.
@@ -56,81 +56,81 @@ type decision struct {
 }
 
 // decide works out what is to be done. It is pure.
-func decide(q question, l lookup) decision {
+func decide(in input, h revisionHistory) decision {
 	switch {
-	case q.w.deleting:
-		return q.decideDeletion()
-	case q.w.unplanned:
-		return q.decideWithoutPlan()
+	case in.desired.deleting:
+		return in.decideDeletion()
+	case in.desired.unplanned:
+		return in.decideWithoutPlan()
 	}
-	if s := q.s; !l.loaded && s.deployment.Revision > 0 && (s.revision == nil || s.revision.Template != q.w.plan.Template) {
+	if s := in.stored; !h.loaded && s.deployment.Revision > 0 && (s.revision == nil || s.revision.Template != in.desired.plan.Template) {
 		return decision{asksRevisions: true}
 	}
-	revision, isNew := nextRevision(q.s, q.w.plan, l, q.now)
-	haven, target := refugeOf(q.s, q.w.plan, l)
-	places, moves := settlePlaces(q.s.deployment.PlacedOn, q.w.plan.Placed, q.units)
-	roll := q.rollout(revision, haven, places)
+	revision, isNew := nextRevision(in.stored, in.desired.plan, h, in.now)
+	rollback, target := rollbackTargetOf(in.stored, in.desired.plan, h)
+	places, moves := settlePlaces(in.stored.deployment.PlacedOn, in.desired.plan.Placed, in.units)
+	roll := in.rollout(revision, rollback, places)
 	p := roll.advance()
 	rolledBack := p.status.Phase == model.RolloutRolledBack
-	if p.asksRefuge || rolledBack && haven == refugeUnknown {
+	if p.asksRollbackTarget || rolledBack && rollback == rollbackUnknown {
 		return decision{asksRevisions: true}
 	}
 	d := decision{again: p.again, name: roll.name}
-	d.units = diff(step{
-		wish: q.w, start: p.start, places: places, known: q.known, open: q.open, revision: revision.Revision, manners: q.manners,
-		hold: rolledBack && haven == refugeElsewhere, withdraw: rolledBack && haven != refugeElsewhere,
-	}, q.units, q.now)
+	d.units = diff(desiredStep{
+		desiredState: in.desired, start: p.start, places: places, known: in.known, open: in.open, revision: revision.Revision, capabilities: in.capabilities,
+		hold: rolledBack && rollback == rollbackToEarlier, withdraw: rolledBack && rollback != rollbackToEarlier,
+	}, in.units, in.now)
 	if rolledBack && roll.carried(model.RolloutRolledBack) {
 		d.returnTo = target // the decision to roll back is already recorded
 	}
 	if p.status.Phase == model.RolloutComplete {
 		var news bool
-		revision, news = proven(revision, q.s, q.w.plan, q.now)
+		revision, news = proven(revision, in.stored, in.desired.plan, in.now)
 		isNew = isNew || news
 	}
 	if isNew {
 		d.revision = &revision
 	}
-	q.by = q.wantedBy(&revision)
-	d.observed = q.observe(view{records: d.units, places: places, progress: &p.status, revision: revision.Revision})
-	d.events = q.planEvents(d, moves)
+	in.by = in.wantedBy(&revision)
+	d.observed = in.observe(view{records: d.units, places: places, progress: &p.status, revision: revision.Revision})
+	d.events = in.planEvents(d, moves)
 	return d
 }
 
-func (q question) decideDeletion() decision {
-	d := decision{units: diff(step{wish: q.w, known: q.known, open: q.open}, q.units, q.now)}
+func (in input) decideDeletion() decision {
+	d := decision{units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
 	if len(d.units) == 0 {
 		d.forget = true
-		q.by = q.s.deployment.ChangedBy
-		d.events = []model.Event{q.event(model.EventNormal, ReasonDeleted, "all units are gone")}
+		in.by = in.stored.deployment.ChangedBy
+		d.events = []model.Event{in.event(model.EventNormal, ReasonDeleted, "all units are gone")}
 		return d
 	}
-	old := q.s.deployment
-	d.observed = q.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
+	old := in.stored.deployment
+	d.observed = in.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
 	return d
 }
 
-func (q question) decideWithoutPlan() decision {
-	old := q.s.deployment
-	d := decision{units: diff(step{wish: q.w, known: q.known, open: q.open}, q.units, q.now)}
-	d.observed = q.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
-	q.by = q.wantedBy(nil)
-	d.events = q.planEvents(d, nil)
+func (in input) decideWithoutPlan() decision {
+	old := in.stored.deployment
+	d := decision{units: diff(desiredStep{desiredState: in.desired, known: in.known, open: in.open}, in.units, in.now)}
+	d.observed = in.observe(view{records: d.units, places: old.PlacedOn, progress: old.RolloutStatus, revision: old.Revision})
+	in.by = in.wantedBy(nil)
+	d.events = in.planEvents(d, nil)
 	return d
 }
 
 // rollout returns the current state of the deployment's rollout.
-func (q question) rollout(revision model.Revision, haven refuge, placed []model.PlacedCluster) rollout {
-	d := q.s.deployment
+func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed []model.PlacedCluster) rollout {
+	d := in.stored.deployment
 	r := rollout{
 		before: d.RolloutStatus, generation: d.Generation, revision: revision.Revision, name: nameOf(revision, d.PackageName),
-		places: placesNow(q.w, placed, q.units, q.open, func(cluster string) bool { return q.silence != nil && q.silence(cluster) != nil }), unknown: q.w.plan.Missing(),
-		partial: q.cfg.RollbackOnPartial, deadline: q.cfg.ProgressDeadline, refuge: haven,
-		stood: q.insight.stood, now: q.now,
+		clusters: clusterStates(in.desired, placed, in.units, in.open, func(cluster string) bool { return in.outage != nil && in.outage(cluster) != nil }), unknown: in.desired.plan.Missing(),
+		partial: in.cfg.RollbackOnPartial, deadline: in.cfg.ProgressDeadline, rollback: rollback,
+		stood: in.insight.stood, now: in.now,
 	}
-	for i := range r.places {
-		p := &r.places[i]
-		p.ran, p.heard = q.insight.ran[refOf(p.unit)], q.insight.heard[refOf(p.unit)]
+	for i := range r.clusters {
+		p := &r.clusters[i]
+		p.ran, p.heard = in.insight.ran[refOf(p.unit)], in.insight.heard[refOf(p.unit)]
 	}
 	if d.Rollout != nil {
 		r.spec = *d.Rollout
@@ -142,22 +142,22 @@ func (q question) rollout(revision model.Revision, haven refuge, placed []model.
 }
 
 // command returns the command to record, or nil if everything is already recorded.
-func (q question) command(d decision) *storage.RecordUnitStatus {
+func (in input) command(d decision) *storage.RecordUnitStatus {
 	c := storage.RecordUnitStatus{
-		Deployment: q.s.deployment.Key, Generation: q.s.deployment.Generation,
-		Forget: d.forget, Revision: d.revision, Events: d.events, ChangedBy: q.s.deployment.ChangedBy,
+		Deployment: in.stored.deployment.Key, Generation: in.stored.deployment.Generation,
+		Forget: d.forget, Revision: d.revision, Events: d.events, ChangedBy: in.stored.deployment.ChangedBy,
 	}
-	if made := q.s.deployment.CreatedAt; made != nil {
+	if made := in.stored.deployment.CreatedAt; made != nil {
 		c.Created = *made
 	}
-	c.Put, c.Remove = changes(q.s.units, d.units)
+	c.Put, c.Remove = changes(in.stored.units, d.units)
 	if d.forget {
 		return &c
 	}
 	if d.revision != nil && d.revision.Revision > keptRevisions {
 		c.KeepRevisionsFrom = d.revision.Revision - keptRevisions + 1
 	}
-	if !sameObserved(d.observed, q.s.deployment.DeploymentObserved) {
+	if !sameObserved(d.observed, in.stored.deployment.DeploymentObserved) {
 		c.Observed = &d.observed
 	}
 	if len(c.Put) == 0 && len(c.Remove) == 0 && c.Observed == nil && c.Revision == nil && len(c.Events) == 0 {

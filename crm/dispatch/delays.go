@@ -71,7 +71,7 @@ func doubled(low, high time.Duration, times int) time.Duration {
 
 // learn processes the outcome of a call for a record and returns the time until the next call is
 // due. news reports whether the outcome must be recorded. The caller holds mu.
-func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Duration, news bool) {
+func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
 	wait = r.delay(t, record, o, now)
@@ -100,7 +100,7 @@ func (r *run) learn(t *track, record model.UnitStatus, o *outcome) (wait time.Du
 		t.corrected = record.Content()
 	}
 	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold)
-	next, gone := applyOutcome(record, *o, r.now())
+	next, gone := applyResult(record, *o, r.now())
 	t.listen(record, next, *o, now)
 	return wait, gone || o.noVolume != "" || !sameUnit(record, next)
 }
@@ -113,7 +113,7 @@ const (
 )
 
 // listen tracks a cluster's message about a unit, and when it was recorded.
-func (t *track) listen(record, next model.UnitStatus, o outcome, now time.Time) {
+func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time.Time) {
 	if o.call == callStatus && o.err == nil {
 		t.heard = ""
 		if says(o) {
@@ -130,7 +130,7 @@ func (t *track) listen(record, next model.UnitStatus, o outcome, now time.Time) 
 }
 
 // delay returns the time until the next call, based on the outcome of the last one.
-func (r *run) delay(t *track, record model.UnitStatus, o *outcome, now time.Time) time.Duration {
+func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.err); {
 	case crm.Refused(o.err):
 		t.failures++
@@ -159,7 +159,7 @@ func (r *run) delay(t *track, record model.UnitStatus, o *outcome, now time.Time
 	return r.delayAfterSuccess(t, record, o, now)
 }
 
-func (r *run) delayAfterSuccess(t *track, record model.UnitStatus, o *outcome, now time.Time) time.Duration {
+func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
 	switch o.call {
 	case callDeploy, callChange:
 		t.polls, t.failures = 0, 0
@@ -204,7 +204,7 @@ const looksPerSecond = 20
 // is a third of the usual interval, because nothing else reports that they are gone.
 func (r *run) settledWait(cluster string) time.Duration {
 	view, known := r.deps.Inventory.Cluster(cluster)
-	if !known || !view.Manners().Seen() {
+	if !known || !view.Capabilities().Seen() {
 		return r.cfg.SettledPollInterval
 	}
 	return max(r.cfg.SettledPollInterval/3, time.Duration(view.Units)*time.Second/looksPerSecond)
@@ -227,7 +227,7 @@ func (r *run) pollWait(polls int) time.Duration {
 const fencedMax = time.Minute
 
 // failureKind classifies a failure. A failure is recorded again only if its kind changes.
-func failureKind(o *outcome) string {
+func failureKind(o *callResult) string {
 	var call *crm.CallError
 	if errors.As(o.err, &call) {
 		return fmt.Sprintf("%s %s %d", o.call, call.Class, call.Status)

@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// step is the target of diff: the desired state, as far as the rollout has progressed.
-type step struct {
-	wish
+// desiredStep is the target of diff: the desired state, as far as the rollout has progressed.
+type desiredStep struct {
+	desiredState
 	// hold means that everything stays as it is.
 	hold bool
 	// withdraw means that the plan was abandoned. Its units are deleted, the other units stay.
@@ -26,8 +26,8 @@ type step struct {
 	known, open func(cluster string) bool
 	// revision is the revision of new units.
 	revision uint64
-	// manners returns how a cluster's CRM handles units.
-	manners func(cluster string) plan.Manners
+	// capabilities returns how a cluster's CRM handles units.
+	capabilities func(cluster string) plan.Capabilities
 }
 
 // diff moves unit records toward the desired state: it returns the records to store before any call
@@ -38,7 +38,7 @@ type step struct {
 // new record. One old unit stays until its replacement runs, in the same cluster or in the cluster
 // that takes its place. Other old units are deleted at once. A unit whose deletion would lose
 // objects stays, see plan.Stake.
-func diff(s step, have []model.UnitStatus, now time.Time) []model.UnitStatus {
+func diff(s desiredStep, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 	next := make([]model.UnitStatus, 0, len(have)+len(s.plan.Units))
 	wanted, selected := s.wanted()
 	if !s.deleting && !s.unplanned && !s.hold && !s.withdraw {
@@ -62,14 +62,14 @@ func diff(s step, have []model.UnitStatus, now time.Time) []model.UnitStatus {
 
 // crowded reports whether a new unit must wait until the old units in a cluster are gone. Two data
 // grids of one collection in a cluster permanently confuse the platform's gateways.
-func (s step) crowded(have []model.UnitStatus, cluster string) bool {
+func (s desiredStep) crowded(have []model.UnitStatus, cluster string) bool {
 	return s.oneAtATime(have, cluster) && slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Adoption == "" })
 }
 
 // oneAtATime reports whether a cluster may have only one unit of the deployment, because its class
 // has or had state. Units that share a volume may overlap, since the volume accepts one pod at a
 // time.
-func (s step) oneAtATime(have []model.UnitStatus, cluster string) bool {
+func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
 	if !slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return !s.plan.TakesOver(&u) }) {
 		return false
 	}
@@ -78,15 +78,15 @@ func (s step) oneAtATime(have []model.UnitStatus, cluster string) bool {
 }
 
 // treats returns how a cluster's CRM handles units.
-func (s step) treats(cluster string) plan.Manners {
-	if s.manners == nil {
-		return plan.Manners{}
+func (s desiredStep) treats(cluster string) plan.Capabilities {
+	if s.capabilities == nil {
+		return plan.Capabilities{}
 	}
-	return s.manners(cluster)
+	return s.capabilities(cluster)
 }
 
 // wanted returns the units and the clusters of the plan.
-func (s step) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
+func (s desiredStep) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, clusters map[string]bool) {
 	units, clusters = map[storage.UnitRef]*model.DeploymentUnit{}, map[string]bool{}
 	for i := range s.plan.Units {
 		unit := &s.plan.Units[i]
@@ -97,7 +97,7 @@ func (s step) wanted() (units map[storage.UnitRef]*model.DeploymentUnit, cluster
 }
 
 // move computes the next state of one record.
-func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
+func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool, kept map[string]string, now time.Time) model.UnitStatus {
 	unit := wanted[refOf(record)]
 	isWanted := unit != nil
 	switch {
@@ -140,7 +140,7 @@ func (s step) move(record model.UnitStatus, wanted map[storage.UnitRef]*model.De
 
 // keptUnits returns the old unit to keep for now in each cluster: a running unit, or else the
 // oldest accepted one. It keeps at most one, or a series of failed updates would fill the cluster.
-func (s step) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool) map[string]string {
+func (s desiredStep) keptUnits(have []model.UnitStatus, wanted map[storage.UnitRef]*model.DeploymentUnit, selected map[string]bool) map[string]string {
 	runs := map[string]bool{}
 	for _, record := range have {
 		if wanted[refOf(record)] != nil && record.Phase == model.UnitRunning {
@@ -187,7 +187,7 @@ const (
 
 // note updates the message of a unit that needs a call, to show whether it is waiting for its
 // cluster.
-func (s step) note(record model.UnitStatus) model.UnitStatus {
+func (s desiredStep) note(record model.UnitStatus) model.UnitStatus {
 	if !s.known(record.Cluster) {
 		record.LastError = notRegistered
 		return record

@@ -69,7 +69,7 @@ func TestDiff(t *testing.T) {
 		return []model.PlacedCluster{{Cluster: cluster, Replaces: replaces}}
 	}
 	cases := map[string]struct {
-		wish           wish
+		wish           desiredState
 		places         []model.PlacedCluster
 		held           []string
 		hold, withdraw bool
@@ -78,139 +78,139 @@ func TestDiff(t *testing.T) {
 	}{
 		"nothing": {},
 		"new": {
-			wish: wish{plan: planOf("b", "u2", "a", "u1")},
+			wish: desiredState{plan: planOf("b", "u2", "a", "u1")},
 			want: []string{"a/u1 PENDING", "b/u2 PENDING"},
 		},
 		"steady": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", running)},
 			want: []string{"a/u1 RUNNING"},
 		},
 		"down stays wanted": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", down)},
 			want: []string{"a/u1 DOWN"},
 		},
 		"changed: the new one is made first": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{rec("a", "u1", running)},
 			want: []string{"a/u1 RUNNING", "a/u2 PENDING"},
 		},
 		"changed: the old one stays while the new one comes up": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", deploying)},
 			want: []string{"a/u1 RUNNING", "a/u2 DEPLOYING"},
 		},
 		"changed: the old one stays when the new one is down": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", down)},
 			want: []string{"a/u1 RUNNING", "a/u2 DOWN"},
 		},
 		"changed: the old one goes when the new one runs": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", running)},
 			want: []string{"a/u1 DELETING", "a/u2 RUNNING"},
 		},
 		"changed: a new one elsewhere does not count": {
-			wish: wish{plan: planOf("a", "u2", "b", "u3")},
+			wish: desiredState{plan: planOf("a", "u2", "b", "u3")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u3", running)},
 			want: []string{"a/u1 RUNNING", "a/u2 PENDING", "b/u3 RUNNING"},
 		},
 		"changed before it was accepted": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{rec("a", "u1", pending)},
 			want: []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"changed again: of the old ones the one that runs stays": {
-			wish: wish{plan: planOf("a", "u4")},
+			wish: desiredState{plan: planOf("a", "u4")},
 			have: []model.UnitStatus{rec("a", "u1", down), rec("a", "u2", running), rec("a", "u3", deploying)},
 			want: []string{"a/u1 DELETING", "a/u2 RUNNING", "a/u3 DELETING", "a/u4 PENDING"},
 		},
 		"changed again: when no old one runs, the oldest stays": {
-			wish: wish{plan: planOf("a", "u3", "b", "u5")},
+			wish: desiredState{plan: planOf("a", "u3", "b", "u5")},
 			have: []model.UnitStatus{
 				ofGeneration(2, rec("a", "u1", deploying)), ofGeneration(1, rec("a", "u2", down)), rec("b", "u4", down),
 			},
 			want: []string{"a/u1 DELETING", "a/u2 DOWN", "a/u3 PENDING", "b/u4 DOWN", "b/u5 PENDING"},
 		},
 		"changed after it was refused": {
-			wish: wish{plan: planOf("a", "u2")},
+			wish: desiredState{plan: planOf("a", "u2")},
 			have: []model.UnitStatus{neverAccepted(rec("a", "u1", down))},
 			want: []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"target removed": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"target no longer configured": {
-			wish: wish{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			wish: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("z", "u2", running)},
 			want: []string{"a/u1 RUNNING", "z/u2 RUNNING"},
 		},
 		"no plan: everything stays": {
-			wish: wish{unplanned: true},
+			wish: desiredState{unplanned: true},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
 			want: []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 DELETING"},
 		},
 		"deleting": {
-			wish: wish{deleting: true},
+			wish: desiredState{deleting: true},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
 			want: []string{"a/u1 DELETING", "b/u2 DELETING", "c/u3 DELETING"},
 		},
 		"moved: the old one stays until the stand-in runs": {
-			wish: wish{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
 			want: []string{"a/u1 RUNNING", "b/u2 DEPLOYING"},
 		},
 		"moved: the old one goes when the stand-in runs": {
-			wish: wish{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 DELETING", "b/u2 RUNNING"},
 		},
 		"moved: another one that runs is no stand-in": {
-			wish:   wish{plan: planOf("b", "u2", "c", "u3")},
+			wish:   desiredState{plan: planOf("b", "u2", "c", "u3")},
 			places: append(replacing("b", "a"), model.PlacedCluster{Cluster: "c"}),
 			have:   []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", running)},
 			want:   []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 RUNNING"},
 		},
 		"moved: what was never accepted goes at once": {
-			wish: wish{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", pending)},
 			want: []string{"a/u1 DELETING", "b/u2 PENDING"},
 		},
 		"moved and back before it was done": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
 			want: []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"rollout: a place that is not begun keeps what it has": {
-			wish: wish{plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
+			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"rollout: a place that was begun goes on": {
-			wish: wish{plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
+			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", pending), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"given up, to return: everything stays": {
-			wish: wish{plan: planOf("a", "u3", "b", "u4")}, hold: true,
+			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, hold: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 DEPLOYING", "b/u2 RUNNING"},
 		},
 		"given up for good: what it made goes, what ran before stays": {
-			wish: wish{plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
+			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u4", running), rec("b", "u5", pending)},
 			want: []string{"a/u1 RUNNING", "a/u3 DELETING", "b/u4 DELETING", "b/u5 DELETING"},
 		},
 		"wanted again": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", deleting)},
 			want: []string{"a/u1 PENDING"},
 		},
 		"back to the old content": {
-			wish: wish{plan: planOf("a", "u1")},
+			wish: desiredState{plan: planOf("a", "u1")},
 			have: []model.UnitStatus{rec("a", "u1", deleting), rec("a", "u2", running)},
 			want: []string{"a/u1 PENDING", "a/u2 RUNNING"},
 		},
@@ -244,9 +244,9 @@ func TestDiff(t *testing.T) {
 }
 
 // stepOf is a step in which every place may be made and every cluster called.
-func stepOf(w wish) step {
-	s := step{wish: w, start: map[string]bool{}, known: yes, open: yes}
-	for _, cluster := range w.selected() {
+func stepOf(desired desiredState) desiredStep {
+	s := desiredStep{desiredState: desired, start: map[string]bool{}, known: yes, open: yes}
+	for _, cluster := range desired.selected() {
 		s.start[cluster] = true
 	}
 	return s
@@ -257,7 +257,7 @@ func no(string) bool  { return false }
 
 func TestDiffNamesMissingCluster(t *testing.T) {
 	t.Parallel()
-	s := stepOf(wish{deleting: true})
+	s := stepOf(desiredState{deleting: true})
 	s.known = no
 	got := diff(s, []model.UnitStatus{rec("z", "u1", model.UnitRunning)}, later)
 	if got[0].LastError != notRegistered || got[0].Phase != model.UnitDeleting {
@@ -271,7 +271,7 @@ func TestDiffNamesMissingCluster(t *testing.T) {
 
 func TestDiffSaysWhatWaitsForItsCluster(t *testing.T) {
 	t.Parallel()
-	s := stepOf(wish{plan: planOf("a", "u1", "b", "u2")})
+	s := stepOf(desiredState{plan: planOf("a", "u1", "b", "u2")})
 	s.open = func(cluster string) bool { return cluster != "a" }
 	have := []model.UnitStatus{rec("a", "u0", model.UnitDeleting), rec("b", "u2", model.UnitPending)}
 	got := diff(s, have, later)
@@ -327,11 +327,11 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-// TestOutcomesAreSafeToRepeat: when only a part of a command was committed, the
+// TestResultsAreSafeToRepeat: when only a part of a command was committed, the
 // same outcomes meet records that they have moved already.
-func TestOutcomesAreSafeToRepeat(t *testing.T) {
+func TestResultsAreSafeToRepeat(t *testing.T) {
 	t.Parallel()
-	outcomes := []outcome{
+	results := []callResult{
 		{call: callDeploy, crmID: "u"},
 		{call: callDeploy, err: &crm.CallError{Class: crm.ClassRetryable, Reason: "r"}},
 		{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Reason: "r"}},
@@ -342,9 +342,9 @@ func TestOutcomesAreSafeToRepeat(t *testing.T) {
 	}
 	phases := []model.UnitPhase{model.UnitPending, model.UnitDeploying, model.UnitRunning, model.UnitDown, model.UnitDeleting}
 	for _, phase := range phases {
-		for _, o := range outcomes {
-			once, _ := applyOutcome(rec("a", "u", phase), o, later)
-			twice, gone := applyOutcome(once, o, later.Add(time.Hour))
+		for _, o := range results {
+			once, _ := applyResult(rec("a", "u", phase), o, later)
+			twice, gone := applyResult(once, o, later.Add(time.Hour))
 			if gone || !sameUnit(once, twice) {
 				t.Errorf("%s, %s %s %v: got %+v after two, %+v after one", phase, o.call, o.condition, o.err, twice, once)
 			}
@@ -379,7 +379,7 @@ func TestNextCall(t *testing.T) {
 	}
 }
 
-func TestApplyOutcome(t *testing.T) {
+func TestApplyResult(t *testing.T) {
 	t.Parallel()
 	failed := func(class crm.Class) error { return &crm.CallError{Class: class, Reason: "reason"} }
 	withError := func(r model.UnitStatus, text string) model.UnitStatus { r.LastError = text; return r }
@@ -387,57 +387,57 @@ func TestApplyOutcome(t *testing.T) {
 	deploying, deleting := rec("a", "u", model.UnitDeploying), rec("a", "u", model.UnitDeleting)
 	cases := map[string]struct {
 		record  model.UnitStatus
-		outcome outcome
+		outcome callResult
 		phase   model.UnitPhase
 		err     string
 		crmID   string
 		gone    bool
 	}{
-		"accepted": {record: withError(pending, "x"), outcome: outcome{call: callDeploy, crmID: "c7"}, phase: "DEPLOYING", crmID: "c7"},
-		"deploy fails": {record: pending, outcome: outcome{call: callDeploy, err: failed(crm.ClassRetryable)},
+		"accepted": {record: withError(pending, "x"), outcome: callResult{call: callDeploy, crmID: "c7"}, phase: "DEPLOYING", crmID: "c7"},
+		"deploy fails": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassRetryable)},
 			phase: "PENDING", err: "deploy: reason"},
 		"deploy fails again, otherwise": {record: withError(pending, "old text"),
-			outcome: outcome{call: callDeploy, err: failed(crm.ClassRetryable), repeated: true}, phase: "PENDING", err: "deploy: reason"},
+			outcome: callResult{call: callDeploy, err: failed(crm.ClassRetryable), repeated: true}, phase: "PENDING", err: "deploy: reason"},
 		"cannot be asked as before": {record: withError(running, "old text"),
-			outcome: outcome{call: callStatus, err: failed(crm.ClassRetryable), repeated: true}, phase: "RUNNING", err: "old text", crmID: "u"},
-		"deploy is not supported": {record: pending, outcome: outcome{call: callDeploy, err: failed(crm.ClassNotSupported)},
+			outcome: callResult{call: callStatus, err: failed(crm.ClassRetryable), repeated: true}, phase: "RUNNING", err: "old text", crmID: "u"},
+		"deploy is not supported": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassNotSupported)},
 			phase: "DOWN", err: "deploy: reason"},
-		"deploy is refused": {record: pending, outcome: outcome{call: callDeploy, err: failed(crm.ClassTerminal)},
+		"deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassTerminal)},
 			phase: "DOWN", err: "deploy: reason"},
-		"deploy cannot be made from here": {record: pending, outcome: outcome{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Reason: "reason"}},
+		"deploy cannot be made from here": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, NotSent: true, Reason: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
-		"caller of deploy is refused": {record: pending, outcome: outcome{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Reason: "reason"}},
+		"caller of deploy is refused": {record: pending, outcome: callResult{call: callDeploy, err: &crm.CallError{Class: crm.ClassTerminal, Status: 401, Reason: "reason"}},
 			phase: "PENDING", err: "deploy: reason"},
-		"deploy is fenced": {record: pending, outcome: outcome{call: callDeploy, err: failed(crm.ClassFenced)},
+		"deploy is fenced": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassFenced)},
 			phase: "PENDING", err: "deploy: reason: " + fencedText},
-		"deploy is canceled": {record: pending, outcome: outcome{call: callDeploy, err: failed(crm.ClassCanceled)}, phase: "PENDING"},
-		"foreign error":      {record: pending, outcome: outcome{call: callDeploy, err: errors.New("odd")}, phase: "PENDING", err: "deploy: odd"},
-		"runs":               {record: deploying, outcome: outcome{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
-		"still on its way":   {record: deploying, outcome: outcome{call: callStatus, condition: "Pending"}, phase: "DEPLOYING", crmID: "u"},
-		"scales":             {record: deploying, outcome: outcome{call: callStatus, condition: "SCALING"}, phase: "RUNNING", crmID: "u"},
-		"fails":              {record: running, outcome: outcome{call: callStatus, condition: "Failed"}, phase: "DOWN", crmID: "u"},
-		"unknown condition":  {record: running, outcome: outcome{call: callStatus, condition: "Unknown"}, phase: "RUNNING", crmID: "u"},
-		"recovers":           {record: withError(running, "x"), outcome: outcome{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
-		"cannot be asked": {record: running, outcome: outcome{call: callStatus, err: failed(crm.ClassRetryable)},
+		"deploy is canceled": {record: pending, outcome: callResult{call: callDeploy, err: failed(crm.ClassCanceled)}, phase: "PENDING"},
+		"foreign error":      {record: pending, outcome: callResult{call: callDeploy, err: errors.New("odd")}, phase: "PENDING", err: "deploy: odd"},
+		"runs":               {record: deploying, outcome: callResult{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
+		"still on its way":   {record: deploying, outcome: callResult{call: callStatus, condition: "Pending"}, phase: "DEPLOYING", crmID: "u"},
+		"scales":             {record: deploying, outcome: callResult{call: callStatus, condition: "SCALING"}, phase: "RUNNING", crmID: "u"},
+		"fails":              {record: running, outcome: callResult{call: callStatus, condition: "Failed"}, phase: "DOWN", crmID: "u"},
+		"unknown condition":  {record: running, outcome: callResult{call: callStatus, condition: "Unknown"}, phase: "RUNNING", crmID: "u"},
+		"recovers":           {record: withError(running, "x"), outcome: callResult{call: callStatus, condition: "Running"}, phase: "RUNNING", crmID: "u"},
+		"cannot be asked": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassRetryable)},
 			phase: "RUNNING", err: "status: reason", crmID: "u"},
 		"is only remembered":                       {record: running, outcome: answered("a", "Terminated", ""), phase: "PENDING"},
 		"is only remembered when no longer wanted": {record: deleting, outcome: answered("a", "Deleted", ""), phase: "DELETING", crmID: "u"},
-		"was lost": {record: running, outcome: outcome{call: callStatus, err: failed(crm.ClassNotFound)}, phase: "PENDING"},
-		"deleted":  {record: deleting, outcome: outcome{call: callDelete}, phase: "DELETING", crmID: "u", gone: true},
-		"deleted, but a deploy may arrive": {record: deleting, outcome: outcome{call: callDelete, uncertain: true},
+		"was lost": {record: running, outcome: callResult{call: callStatus, err: failed(crm.ClassNotFound)}, phase: "PENDING"},
+		"deleted":  {record: deleting, outcome: callResult{call: callDelete}, phase: "DELETING", crmID: "u", gone: true},
+		"deleted, but a deploy may arrive": {record: deleting, outcome: callResult{call: callDelete, uncertain: true},
 			phase: "DELETING", crmID: "u"},
-		"delete fails": {record: deleting, outcome: outcome{call: callDelete, err: failed(crm.ClassRetryable)},
+		"delete fails": {record: deleting, outcome: callResult{call: callDelete, err: failed(crm.ClassRetryable)},
 			phase: "DELETING", err: "delete: reason", crmID: "u"},
-		"delete is refused": {record: deleting, outcome: outcome{call: callDelete, err: failed(crm.ClassTerminal)},
+		"delete is refused": {record: deleting, outcome: callResult{call: callDelete, err: failed(crm.ClassTerminal)},
 			phase: "DELETING", err: "delete: reason", crmID: "u"},
-		"accepted when no longer wanted": {record: deleting, outcome: outcome{call: callDeploy, crmID: "c7"}, phase: "DELETING", crmID: "c7"},
-		"deleted when wanted again":      {record: pending, outcome: outcome{call: callDelete}, phase: "PENDING"},
-		"asked when no longer wanted":    {record: deleting, outcome: outcome{call: callStatus, condition: "Failed"}, phase: "DELETING", crmID: "u"},
+		"accepted when no longer wanted": {record: deleting, outcome: callResult{call: callDeploy, crmID: "c7"}, phase: "DELETING", crmID: "c7"},
+		"deleted when wanted again":      {record: pending, outcome: callResult{call: callDelete}, phase: "PENDING"},
+		"asked when no longer wanted":    {record: deleting, outcome: callResult{call: callStatus, condition: "Failed"}, phase: "DELETING", crmID: "u"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, gone := applyOutcome(c.record, c.outcome, later)
+			got, gone := applyResult(c.record, c.outcome, later)
 			if got.Phase != c.phase || got.LastError != c.err || got.CRMID != c.crmID || gone != c.gone {
 				t.Errorf("got %s, error %q, crm id %q, gone %v; want %s, %q, %q, %v",
 					got.Phase, got.LastError, got.CRMID, gone, c.phase, c.err, c.crmID, c.gone)
@@ -452,8 +452,8 @@ func TestApplyOutcome(t *testing.T) {
 func TestFailedCallsAreCounted(t *testing.T) {
 	t.Parallel()
 	at := later.Add(time.Minute)
-	failure := func(call string, class crm.Class) outcome {
-		return outcome{call: call, err: &crm.CallError{Class: class, Reason: "r"}, attempt: 3, retryAt: at}
+	failure := func(call string, class crm.Class) callResult {
+		return callResult{call: call, err: &crm.CallError{Class: class, Reason: "r"}, attempt: 3, retryAt: at}
 	}
 	failing := func(phase model.UnitPhase) model.UnitStatus {
 		r := rec("a", "u", phase)
@@ -464,7 +464,7 @@ func TestFailedCallsAreCounted(t *testing.T) {
 	refused.CRMID = ""
 	cases := map[string]struct {
 		record   model.UnitStatus
-		outcome  outcome
+		outcome  callResult
 		attempts uint32
 		retryAt  *time.Time
 	}{
@@ -476,14 +476,14 @@ func TestFailedCallsAreCounted(t *testing.T) {
 		"status of one that runs is only looked at": {failing(model.UnitRunning), failure(callStatus, crm.ClassRetryable), 2, &before},
 		"delete":      {failing(model.UnitDeleting), failure(callDelete, crm.ClassRetryable), 3, &at},
 		"canceled":    {failing(model.UnitPending), failure(callDeploy, crm.ClassCanceled), 2, &before},
-		"accepted":    {failing(model.UnitPending), outcome{call: callDeploy, crmID: "u"}, 0, nil},
-		"still waits": {failing(model.UnitDeploying), outcome{call: callStatus, condition: "Pending"}, 0, nil},
+		"accepted":    {failing(model.UnitPending), callResult{call: callDeploy, crmID: "u"}, 0, nil},
+		"still waits": {failing(model.UnitDeploying), callResult{call: callStatus, condition: "Pending"}, 0, nil},
 		"lost":        {failing(model.UnitDeploying), failure(callStatus, crm.ClassNotFound), 0, nil},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, _ := applyOutcome(c.record, c.outcome, later)
+			got, _ := applyResult(c.record, c.outcome, later)
 			if got.Attempts != c.attempts || !sameTime(got.NextRetryAt, c.retryAt) {
 				t.Errorf("got %d attempts, next at %v; want %d, %v", got.Attempts, got.NextRetryAt, c.attempts, c.retryAt)
 			}

@@ -87,7 +87,7 @@ type Dispatcher struct {
 	mu         sync.Mutex
 	current    *run
 	polled     map[string]bool
-	remembered map[string]recollection
+	remembered map[string]rolloutCache
 }
 
 // New creates a dispatcher. It does no I/O.

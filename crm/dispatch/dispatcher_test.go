@@ -579,7 +579,7 @@ func TestSteadyStateWritesAndCallsNothing(t *testing.T) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for _, t := range r.deployments["cart"].units {
-			if t.busy || t.outcome != nil {
+			if t.busy || t.result != nil {
 				return false
 			}
 		}

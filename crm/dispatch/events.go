@@ -12,20 +12,20 @@ import (
 // ReasonDeleted is the reason of a deployment's last event.
 const ReasonDeleted = "DeploymentDeleted"
 
-func (q question) event(kind model.EventType, reason, format string, args ...any) model.Event {
-	by := q.s.deployment.MadeBy()
+func (in input) event(kind model.EventType, reason, format string, args ...any) model.Event {
+	by := in.stored.deployment.MadeBy()
 	return model.Event{
-		At: q.now, Type: kind, Kind: model.EventAboutDeployment, Name: q.s.deployment.Key,
+		At: in.now, Type: kind, Kind: model.EventAboutDeployment, Name: in.stored.deployment.Key,
 		Reason: reason, Message: fmt.Sprintf(format, args...), RequestID: by.ID, TraceID: tracing.IDOf(by.TraceParent),
-		ChangedBy: q.by,
+		ChangedBy: in.by,
 	}
 }
 
 // wantedBy returns the author of the change to the deployment or its package, if this decision is
 // the first to act on that change. Later decisions have no author. revision is the current
 // revision, or nil if there is no plan.
-func (q question) wantedBy(revision *model.Revision) model.ChangedBy {
-	d := q.s.deployment
+func (in input) wantedBy(revision *model.Revision) model.ChangedBy {
+	d := in.stored.deployment
 	switch {
 	case revision != nil && revision.Revision != d.Revision:
 		return revision.ChangedBy
@@ -37,59 +37,59 @@ func (q question) wantedBy(revision *model.Revision) model.ChangedBy {
 
 // planEvents returns events for the notable changes of a decision. It compares with the recorded
 // state, so each change is reported exactly once, in the command that makes it.
-func (q question) planEvents(d decision, moves []movement) []model.Event {
+func (in input) planEvents(d decision, moves []movement) []model.Event {
 	var events []model.Event
-	for _, left := range q.w.left {
-		e := q.event(model.EventWarning, "Evicted", "leaves cluster %s: %s", left.Cluster, left.Message)
+	for _, left := range in.desired.left {
+		e := in.event(model.EventWarning, "Evicted", "leaves cluster %s: %s", left.Cluster, left.Message)
 		if left.Reason == model.AvoidDrain {
 			e.Type = model.EventNormal
 		}
 		e.Cluster = left.Cluster
 		events = append(events, e)
 	}
-	events = append(events, q.placeEvents(d, moves)...)
-	events = append(events, q.fitEvents(d)...)
-	events = append(events, q.unitEvents(d)...)
-	events = append(events, q.objectEvents(d)...)
-	events = append(events, q.rolloutEvents(d.observed.RolloutStatus, d.name)...)
-	if isTrue(d.observed.Conditions, ConditionReady) && !isTrue(q.s.deployment.Conditions, ConditionReady) {
-		events = append(events, q.event(model.EventNormal, "DeploymentRunning", "runs in %s", model.NameList(q.w.selected())))
+	events = append(events, in.placeEvents(d, moves)...)
+	events = append(events, in.fitEvents(d)...)
+	events = append(events, in.unitEvents(d)...)
+	events = append(events, in.objectEvents(d)...)
+	events = append(events, in.rolloutEvents(d.observed.RolloutStatus, d.name)...)
+	if isTrue(d.observed.Conditions, ConditionReady) && !isTrue(in.stored.deployment.Conditions, ConditionReady) {
+		events = append(events, in.event(model.EventNormal, "DeploymentRunning", "runs in %s", model.NameList(in.desired.selected())))
 	}
 	return events
 }
 
 // placeEvents returns events about where the deployment was placed or moved.
-func (q question) placeEvents(d decision, moves []movement) []model.Event {
+func (in input) placeEvents(d decision, moves []movement) []model.Event {
 	var events []model.Event
 	for _, m := range moves {
 		reason, text := "Moved", "moves from cluster %s to %s"
 		if m.back {
 			reason, text = "Failback", "goes back from cluster %s to %s"
 		}
-		e := q.event(model.EventNormal, reason, text, m.from, m.to)
+		e := in.event(model.EventNormal, reason, text, m.from, m.to)
 		e.Cluster = m.to
 		events = append(events, e)
 	}
 	var came []string
 	for _, p := range d.observed.PlacedOn {
-		if !isPlaced(q.s.deployment.PlacedOn, p.Cluster) && !moved(moves, p.Cluster) {
+		if !isPlaced(in.stored.deployment.PlacedOn, p.Cluster) && !moved(moves, p.Cluster) {
 			came = append(came, p.Cluster)
 		}
 	}
 	if len(came) > 0 {
-		events = append(events, q.event(model.EventNormal, "Placed", "placed in %s", model.NameList(came)))
+		events = append(events, in.event(model.EventNormal, "Placed", "placed in %s", model.NameList(came)))
 	}
 	return events
 }
 
 // fitEvents returns an event if there is no eligible cluster to move to, or too few eligible
 // clusters.
-func (q question) fitEvents(d decision) []model.Event {
+func (in input) fitEvents(d decision) []model.Event {
 	at := slices.IndexFunc(d.observed.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned })
 	now := d.observed.Conditions[at]
 	var before model.Condition
-	if at := slices.IndexFunc(q.s.deployment.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned }); at >= 0 {
-		before = q.s.deployment.Conditions[at]
+	if at := slices.IndexFunc(in.stored.deployment.Conditions, func(c model.Condition) bool { return c.Type == ConditionPlanned }); at >= 0 {
+		before = in.stored.deployment.Conditions[at]
 	}
 	news := now.Reason != before.Reason
 	switch now.Reason {
@@ -102,14 +102,14 @@ func (q question) fitEvents(d decision) []model.Event {
 	if !news {
 		return nil
 	}
-	return []model.Event{q.event(model.EventWarning, "NoFit", "%s", now.Message)}
+	return []model.Event{in.event(model.EventWarning, "NoFit", "%s", now.Message)}
 }
 
 // unitEvents returns events about individual units.
-func (q question) unitEvents(d decision) []model.Event {
+func (in input) unitEvents(d decision) []model.Event {
 	var events []model.Event
 	for _, unit := range d.units {
-		old, exists := findUnit(q.s.units, refOf(unit))
+		old, exists := findUnit(in.stored.units, refOf(unit))
 		if !exists {
 			continue
 		}
@@ -124,7 +124,7 @@ func (q question) unitEvents(d decision) []model.Event {
 		default:
 			continue
 		}
-		e := q.event(model.EventWarning, reason, "%s", message)
+		e := in.event(model.EventWarning, reason, "%s", message)
 		e.Cluster, e.Unit = unit.Cluster, unit.ID
 		events = append(events, e)
 	}
@@ -133,8 +133,8 @@ func (q question) unitEvents(d decision) []model.Event {
 
 // rolloutEvents returns events for the steps of a rollout. A deployment's first revision does not
 // count as a rollout unless something goes wrong. name is the revision's display name.
-func (q question) rolloutEvents(now *model.RolloutStatus, name string) []model.Event {
-	before := q.s.deployment.RolloutStatus
+func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Event {
+	before := in.stored.deployment.RolloutStatus
 	if now == nil {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (q question) rolloutEvents(now *model.RolloutStatus, name string) []model.E
 	}
 	var events []model.Event
 	add := func(kind model.EventType, reason, format string, args ...any) {
-		events = append(events, q.event(kind, reason, format, args...))
+		events = append(events, in.event(kind, reason, format, args...))
 	}
 	another := before == nil || before.Generation != now.Generation || before.Revision != now.Revision
 	if now.Revision > 1 && (before == nil || before.Revision != now.Revision) {

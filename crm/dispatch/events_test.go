@@ -37,8 +37,8 @@ func TestRolloutEvents(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q := question{now: later}
-			q.s.deployment.Key, q.s.deployment.RolloutStatus = "cart", c.before
+			q := input{now: later}
+			q.stored.deployment.Key, q.stored.deployment.RolloutStatus = "cart", c.before
 			var got []string
 			for _, event := range q.rolloutEvents(c.now, "revision 2") {
 				got = append(got, event.Reason)

@@ -24,7 +24,7 @@ const (
 
 // raise upgrades the state to storage.ContentFormat. It returns false while some node cannot read
 // that format.
-func (r *run) raise(ctx context.Context, s *situation) (bool, error) {
+func (r *run) raise(ctx context.Context, s *storedState) (bool, error) {
 	if s.format >= storage.ContentFormat {
 		return true, nil
 	}
@@ -55,7 +55,7 @@ func (r *run) raise(ctx context.Context, s *situation) (bool, error) {
 
 // keep matches a plan with the recorded units, using only features that every node understands.
 // waits reports whether more will be possible later.
-func (r *run) keep(ctx context.Context, s *situation, p plan.Plan, units []model.UnitStatus) (kept plan.Plan, manners func(string) plan.Manners, waits bool, err error) {
+func (r *run) keep(ctx context.Context, s *storedState, p plan.Plan, units []model.UnitStatus) (kept plan.Plan, capabilities func(string) plan.Capabilities, waits bool, err error) {
 	kept = plan.Keep(p, units, r.manners)
 	if !kept.Renames() && len(kept.Leaving) == 0 {
 		return kept, r.manners, false, nil
@@ -64,7 +64,7 @@ func (r *run) keep(ctx context.Context, s *situation, p plan.Plan, units []model
 	if raised || err != nil {
 		return kept, r.manners, false, err
 	}
-	hindered := func(cluster string) plan.Manners {
+	hindered := func(cluster string) plan.Capabilities {
 		m := r.manners(cluster)
 		m.InPlace = false
 		if m.Platform {

@@ -38,19 +38,19 @@ func noteFor(d model.Deployment, record model.UnitStatus) crm.Note {
 // findRunning looks for a unit that already runs in a cluster, before a new one is deployed there.
 // The cluster may have been unreachable when the deployment was new. If there are several units, it
 // prefers one whose data grid can be kept.
-func (r *run) findRunning(ctx context.Context, client crm.Client, t task) (o outcome) {
+func (r *run) findRunning(ctx context.Context, client crm.Client, c unitCall) (o callResult) {
 	watcher, able := client.(crm.Watcher)
-	if !able || !t.first || t.call != callDeploy {
-		return outcome{}
+	if !able || !c.first || c.call != callDeploy {
+		return callResult{}
 	}
-	o = outcome{call: t.call}
+	o = callResult{call: c.call}
 	var notes []crm.Note
-	notes, o.err = r.notesOf(ctx, t.record.Cluster, watcher, t.key, t.unit.PackageName+"."+t.unit.ClassKey)
+	notes, o.err = r.notesOf(ctx, c.record.Cluster, watcher, c.key, c.unit.PackageName+"."+c.unit.ClassKey)
 	for i, note := range notes {
 		switch {
-		case note.Unit == t.unit.ID:
-			return outcome{} // it is the unit that we are about to deploy
-		case o.found == nil || o.found.Grid != t.record.Grid && note.Grid == t.record.Grid:
+		case note.Unit == c.unit.ID:
+			return callResult{} // it is the unit that we are about to deploy
+		case o.found == nil || o.found.Grid != c.record.Grid && note.Grid == c.record.Grid:
 			o.found = &notes[i]
 		}
 	}
@@ -58,9 +58,9 @@ func (r *run) findRunning(ctx context.Context, client crm.Client, t task) (o out
 }
 
 // addFound adds the records of units that were found.
-func (l lesson) addFound(d model.Deployment, units []model.UnitStatus, now time.Time) []model.UnitStatus {
+func (p pendingUpdates) addFound(d model.Deployment, units []model.UnitStatus, now time.Time) []model.UnitStatus {
 	count := len(units)
-	for ref, note := range l.found() {
+	for ref, note := range p.found() {
 		if slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Cluster == ref.Cluster && u.ID == note.Unit }) {
 			continue
 		}
@@ -76,9 +76,9 @@ func (l lesson) addFound(d model.Deployment, units []model.UnitStatus, now time.
 	return units
 }
 
-func (l lesson) found() map[storage.UnitRef]*crm.Note {
+func (p pendingUpdates) found() map[storage.UnitRef]*crm.Note {
 	var all map[storage.UnitRef]*crm.Note
-	for _, heard := range []map[storage.UnitRef]outcome{l.outcomes, l.reports} {
+	for _, heard := range []map[storage.UnitRef]callResult{p.results, p.reports} {
 		for ref, o := range heard {
 			if o.found == nil {
 				continue
@@ -94,11 +94,11 @@ func (l lesson) found() map[storage.UnitRef]*crm.Note {
 
 // placeFound marks a new deployment as placed in the clusters where its units or its claim were
 // found.
-func (l lesson) placeFound(d *model.Deployment) {
+func (p pendingUpdates) placeFound(d *model.Deployment) {
 	if !isNew(*d) {
 		return
 	}
-	for ref, note := range l.found() {
+	for ref, note := range p.found() {
 		d.ShardType = note.ShardType
 		if note.Volume != nil {
 			d.VolumeClaim = note.Volume.Claim
@@ -107,8 +107,8 @@ func (l lesson) placeFound(d *model.Deployment) {
 			d.PlacedOn = append(d.PlacedOn, model.PlacedCluster{Cluster: ref.Cluster, NodeIDs: note.Nodes})
 		}
 	}
-	if len(d.PlacedOn) == 0 && l.claimIn != "" {
-		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: l.claimIn}}
+	if len(d.PlacedOn) == 0 && p.claimIn != "" {
+		d.ShardType, d.VolumeClaim, d.PlacedOn = plan.CopyingShards, plan.ClaimOf(d), []model.PlacedCluster{{Cluster: p.claimIn}}
 	}
 	slices.SortFunc(d.PlacedOn, func(a, b model.PlacedCluster) int { return cmp.Compare(a.Cluster, b.Cluster) })
 }

@@ -407,7 +407,7 @@ func (w *world) leader() (d *Dispatcher) {
 }
 
 // situation reads what is recorded, as the dispatcher does.
-func (w *world) situation(key string) (situation, bool) {
+func (w *world) situation(key string) (storedState, bool) {
 	w.t.Helper()
 	r := (&Dispatcher{cfg: w.cfg, deps: Deps{Store: w.store}}).newRun(1)
 	s, exists, err := r.load(w.t.Context(), key)

@@ -9,7 +9,7 @@ import (
 )
 
 // newRecord returns the record for a unit that is to be created.
-func (s step) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStatus {
+func (s desiredStep) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	record := model.UnitStatus{
 		ID: unit.ID, DeploymentKey: unit.DeploymentKey, Cluster: unit.TargetCluster,
 		Generation: unit.Generation, Revision: s.revision, Phase: model.UnitPending, LastTransitionTime: now,
@@ -20,7 +20,7 @@ func (s step) newRecord(unit model.DeploymentUnit, now time.Time) model.UnitStat
 // describe adds to a record the facts that later changes depend on: the unit's content, the
 // settings of its data grid, and whether the data grid holds objects. Only the platform's units are
 // changed in place, so other records stay as they are.
-func (s step) describe(record model.UnitStatus, unit model.DeploymentUnit) model.UnitStatus {
+func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit) model.UnitStatus {
 	record.StandsFor = unit.Content()
 	if record.StandsFor == record.ID {
 		record.StandsFor = "" // as in the records of earlier releases
@@ -34,7 +34,7 @@ func (s step) describe(record model.UnitStatus, unit model.DeploymentUnit) model
 
 // settle moves the record of a desired unit toward the desired content, once the rollout has
 // reached its cluster. The unit keeps its id and its data grid.
-func (s step) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
+func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
 		if s.treats(record.Cluster).Platform && (record.Grid == "" || s.plan.Stateful && !record.Stateful) {
@@ -83,7 +83,7 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 
 // holdsObjects reports whether deleting a unit that has run would lose objects without the user's
 // permission.
-func (s step) holdsObjects(record model.UnitStatus) bool {
+func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
 	of := s.treats(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served) && of.Platform &&
 		plan.HoldsObjects(s.plan, record, of) && !s.plan.Allows(record)

@@ -10,12 +10,12 @@ import (
 
 // failure returns why the rollout cannot continue, or "" if nothing has failed yet.
 func (r rollout) failure(p *progress) string {
-	var refused, late []place
+	var refused, late []clusterState
 	limit := r.limit()
 	left := limit - r.stalled()
-	for _, place := range r.places {
+	for _, place := range r.clusters {
 		switch {
-		case place.state != placeMoving:
+		case place.stage != stageMoving:
 		case place.refused:
 			refused = append(refused, place)
 		default:
@@ -40,8 +40,8 @@ func (r rollout) failure(p *progress) string {
 func (r rollout) blocked() []string {
 	var clusters []string
 	late := r.stalled() >= r.limit()
-	for _, place := range r.places {
-		if place.state != placeMoving {
+	for _, place := range r.clusters {
+		if place.stage != stageMoving {
 			continue
 		}
 		if r.spec.OnFailure == model.OnFailureContinue && (place.refused || late) {
@@ -67,8 +67,8 @@ func (r rollout) stalled() time.Duration {
 // yet.
 func (r rollout) youngest() time.Duration {
 	age := time.Duration(math.MaxInt64)
-	for _, place := range r.places {
-		if place.state == placeFresh {
+	for _, place := range r.clusters {
+		if place.stage == stageFresh {
 			age = min(age, place.ran)
 		}
 	}

@@ -52,7 +52,7 @@ func TestCrashBetweenIntentAndCall(t *testing.T) {
 	w.oneOfEach("a", "b")
 }
 
-func TestCrashBetweenCallAndOutcome(t *testing.T) {
+func TestCrashBetweenCallAndResult(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.sims["a"].SetFaults(sim.Faults{Calls: []string{"deploy"}, HangReply: true})

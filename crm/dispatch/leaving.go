@@ -21,9 +21,9 @@ const carriedText = "others have its objects"
 // leaving returns the units that wait for their objects to be copied, or are being deleted because
 // the copy is complete. heirs are the receiving units that are running and reachable. late reports
 // whether another heir is still expected.
-func (q question) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, heirs []model.UnitStatus, late bool) {
+func (in input) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef]bool, heirs []model.UnitStatus, late bool) {
 	leaving = map[storage.UnitRef]bool{}
-	for _, stake := range q.w.plan.Leaving {
+	for _, stake := range in.desired.plan.Leaving {
 		leaving[storage.UnitRef{Cluster: stake.Cluster, Unit: stake.Unit}] = true
 	}
 	for _, unit := range units {
@@ -34,10 +34,10 @@ func (q question) leaving(units []model.UnitStatus) (leaving map[storage.UnitRef
 	if len(leaving) == 0 {
 		return nil, nil, false
 	}
-	for _, unit := range wantedRecords(q.w, units) {
+	for _, unit := range wantedRecords(in.desired, units) {
 		switch {
-		case !q.manners(unit.Cluster).Seen():
-		case unit.Phase == model.UnitRunning && q.open(unit.Cluster):
+		case !in.capabilities(unit.Cluster).Seen():
+		case unit.Phase == model.UnitRunning && in.open(unit.Cluster):
 			heirs = append(heirs, unit)
 		default:
 			late = true
@@ -54,17 +54,17 @@ const (
 )
 
 // compare waits for a free slot and then checks a leaving unit.
-func (r *run) compare(ctx context.Context, t task) {
+func (r *run) compare(ctx context.Context, c unitCall) {
 	select {
 	case r.comparing <- struct{}{}:
 		defer func() { <-r.comparing }()
 	case <-ctx.Done():
 	}
-	r.perform(ctx, t)
+	r.perform(ctx, c)
 }
 
 // carry compares the data grid of a unit with those of its heirs.
-func (r *run) carry(ctx context.Context, t task) (done bool, copied time.Time, err error) {
+func (r *run) carry(ctx context.Context, t unitCall) (done bool, copied time.Time, err error) {
 	c, err := r.openCopies(ctx, t)
 	if err != nil {
 		return false, time.Time{}, err
@@ -76,8 +76,8 @@ func (r *run) carry(ctx context.Context, t task) (done bool, copied time.Time, e
 // aim finds out when the data grids copy, before a leaving unit is deleted. The time is unknown if
 // the leader changed, if nothing had been written yet, or if the cluster could not be called at the
 // chosen time. If the heirs have lost objects meanwhile, the unit is not deleted yet.
-func (r *run) aim(ctx context.Context, t task) {
-	copied, err := r.carriedStill(ctx, t)
+func (r *run) aim(ctx context.Context, c unitCall) {
+	copied, err := r.carriedStill(ctx, c)
 	if ctx.Err() != nil {
 		return
 	}
@@ -85,24 +85,24 @@ func (r *run) aim(ctx context.Context, t task) {
 	var wait time.Duration
 	r.mu.Lock()
 	if err == nil {
-		t.track.busy, t.track.aimed = false, true
-		t.track.due = endAfterCopy(copied, now, r.cfg.CopyPeriod)
-		wait = t.track.due.Sub(now)
+		c.cache.busy, c.cache.aimed = false, true
+		c.cache.due = endAfterCopy(copied, now, r.cfg.CopyPeriod)
+		wait = c.cache.due.Sub(now)
 	} else {
 		// Whatever the error is, it must not be mistaken for a response to the delete call.
-		o := outcome{call: t.call, err: errors.New(crm.Printable(err.Error()))}
+		o := callResult{call: c.call, err: errors.New(crm.Printable(err.Error()))}
 		var news bool
-		if wait, news = r.learn(t.track, t.record, &o); news {
-			t.track.outcome, wait = &o, r.cfg.CoalesceDelay
+		if wait, news = r.learn(c.cache, c.record, &o); news {
+			c.cache.result, wait = &o, r.cfg.CoalesceDelay
 		}
 	}
 	r.mu.Unlock()
-	r.queue.addAfter(t.key, max(0, wait))
+	r.queue.addAfter(c.key, max(0, wait))
 }
 
 // carriedStill returns when a unit's heirs were seen to receive its objects. It returns an error
 // unless they have all of them.
-func (r *run) carriedStill(ctx context.Context, t task) (copied time.Time, err error) {
+func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, err error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {
 		if crm.ClassOf(err) == crm.ClassRetryable {
@@ -129,7 +129,7 @@ func (r *run) carriedStill(ctx context.Context, t task) (copied time.Time, err e
 }
 
 // openCopies connects to the data grids of a unit and of its heirs. The caller must close them.
-func (r *run) openCopies(ctx context.Context, t task) (*copies, error) {
+func (r *run) openCopies(ctx context.Context, t unitCall) (*copies, error) {
 	own, err := r.dataGrid(ctx, t, t.record)
 	if err != nil {
 		return nil, err
@@ -146,13 +146,13 @@ func (r *run) openCopies(ctx context.Context, t task) (*copies, error) {
 	return c, nil
 }
 
-func (r *run) dataGrid(ctx context.Context, t task, unit model.UnitStatus) (crm.DataGrid, error) {
+func (r *run) dataGrid(ctx context.Context, c unitCall, unit model.UnitStatus) (crm.DataGrid, error) {
 	client, _ := r.deps.Fleet.Client(unit.Cluster)
 	watcher, able := client.(crm.Watcher)
 	if !able {
 		return nil, fmt.Errorf("look at the data grid in %s: %s", unit.Cluster, noAccessText)
 	}
-	grid, err := watcher.DataGrid(ctx, t.from, cmp.Or(unit.CRMID, unit.ID))
+	grid, err := watcher.DataGrid(ctx, c.from, cmp.Or(unit.CRMID, unit.ID))
 	if err != nil {
 		return nil, fmt.Errorf("look at the data grid in %s: %w", unit.Cluster, err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// situation is everything that is recorded about a deployment.
-type situation struct {
+// storedState is everything that is recorded about a deployment.
+type storedState struct {
 	deployment model.Deployment
 	// pkg is nil when the package is gone.
 	pkg   *model.Package
@@ -23,18 +23,18 @@ type situation struct {
 	format int
 }
 
-// documents are the undecoded parts of a situation.
-type documents struct {
+// rawState are the undecoded parts of a situation.
+type rawState struct {
 	deployment, pkg, revision []byte
 	units                     [][]byte
 }
 
 // load reads everything that is recorded about a deployment in one view. As much as possible is
 // decoded after the view has ended.
-func (r *run) load(ctx context.Context, key string) (s situation, exists bool, err error) {
-	var docs documents
+func (r *run) load(ctx context.Context, key string) (s storedState, exists bool, err error) {
+	var docs rawState
 	s.index, err = r.view(ctx, func(reader storage.Reader) error {
-		docs = documents{}
+		docs = rawState{}
 		if s.format, err = storage.FormatOfContent(reader); err != nil {
 			return err
 		}
@@ -50,18 +50,18 @@ func (r *run) load(ctx context.Context, key string) (s situation, exists bool, e
 		return docs.read(reader, s.deployment)
 	})
 	if err != nil {
-		return situation{}, false, fmt.Errorf("load deployment %s: %w", key, err)
+		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
 	if docs.deployment == nil {
-		return situation{}, false, nil
+		return storedState{}, false, nil
 	}
 	if err := s.decode(docs); err != nil {
-		return situation{}, false, fmt.Errorf("load deployment %s: %w", key, err)
+		return storedState{}, false, fmt.Errorf("load deployment %s: %w", key, err)
 	}
 	return s, true, nil
 }
 
-func (docs *documents) read(reader storage.Reader, d model.Deployment) error {
+func (docs *rawState) read(reader storage.Reader, d model.Deployment) error {
 	err := storage.ScanPrefix(reader, storage.UnitsOf(d.Key), func(_, value []byte) (bool, error) {
 		docs.units = append(docs.units, bytes.Clone(value))
 		return true, nil
@@ -81,7 +81,7 @@ func (docs *documents) read(reader storage.Reader, d model.Deployment) error {
 	return err
 }
 
-func (s *situation) decode(docs documents) error {
+func (s *storedState) decode(docs rawState) error {
 	if docs.pkg != nil {
 		pkg, err := model.ParsePackage(docs.pkg)
 		if err != nil {

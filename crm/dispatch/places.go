@@ -73,24 +73,24 @@ func moved(moves []movement, to string) bool {
 	return slices.ContainsFunc(moves, func(m movement) bool { return m.to == to })
 }
 
-// placeState is how close a place is to its desired state.
-type placeState int
+// rolloutStage is how close a place is to its desired state.
+type rolloutStage int
 
 const (
-	// placeEmpty: there is nothing yet.
-	placeEmpty placeState = iota
-	// placeStale: there is an older unit only.
-	placeStale
-	// placeMoving: the desired unit was started but is not running.
-	placeMoving
-	// placeFresh: the desired unit is running.
-	placeFresh
+	// stageEmpty: there is nothing yet.
+	stageEmpty rolloutStage = iota
+	// stageStale: there is an older unit only.
+	stageStale
+	// stageMoving: the desired unit was started but is not running.
+	stageMoving
+	// stageFresh: the desired unit is running.
+	stageFresh
 )
 
-// place is a selected cluster as a rollout sees it.
-type place struct {
+// clusterState is a selected cluster as a rollout sees it.
+type clusterState struct {
 	cluster string
-	state   placeState
+	stage   rolloutStage
 	// serves means that an old or new unit is running there.
 	serves bool
 	// refused means that the cluster refused the desired unit with a permanent error.
@@ -106,25 +106,25 @@ type place struct {
 	reachable bool
 }
 
-// placesNow returns the state of each place of a plan. placed are the places, each with the place
+// clusterStates returns the state of each place of a plan. placed are the places, each with the place
 // that it replaces. lost reports whether a cluster is recorded as unreachable.
-func placesNow(w wish, placed []model.PlacedCluster, units []model.UnitStatus, open, lost func(string) bool) []place {
-	places := make([]place, len(w.plan.Units))
-	for i, unit := range w.plan.Units {
-		p := place{cluster: unit.TargetCluster, reachable: open(unit.TargetCluster)}
+func clusterStates(desired desiredState, placed []model.PlacedCluster, units []model.UnitStatus, open, lost func(string) bool) []clusterState {
+	places := make([]clusterState, len(desired.plan.Units))
+	for i, unit := range desired.plan.Units {
+		p := clusterState{cluster: unit.TargetCluster, reachable: open(unit.TargetCluster)}
 		for _, other := range unitsIn(units, p.cluster) {
 			p.serves = p.serves || other.Phase == model.UnitRunning
 			if couldServe(other) {
-				p.state = placeStale
+				p.stage = stageStale
 			}
 		}
 		record, exists := findUnit(units, storage.UnitRef{Cluster: p.cluster, Unit: unit.ID})
-		p.held = !exists && heldFor(w.plan, placed, p.cluster, lost)
+		p.held = !exists && heldFor(desired.plan, placed, p.cluster, lost)
 		if exists && record.Content() == unit.Content() {
-			p.state, p.unit = placeMoving, record
+			p.stage, p.unit = stageMoving, record
 			p.refused = isRefused(record)
 			if record.Phase == model.UnitRunning && record.Runs == "" {
-				p.state = placeFresh
+				p.stage = stageFresh
 			}
 		}
 		places[i] = p
@@ -153,7 +153,7 @@ func heldFor(p plan.Plan, placed []model.PlacedCluster, cluster string, lost fun
 
 // why returns why the desired unit is not running, if known, and whether the text comes from the
 // cluster.
-func (p place) why() (text string, quoted bool) {
+func (p clusterState) why() (text string, quoted bool) {
 	heard := p.heard
 	if heard == "" && (p.unit.Phase == model.UnitDeploying || p.unit.Phase == model.UnitDown) {
 		heard = p.unit.Message
@@ -168,7 +168,7 @@ func (p place) why() (text string, quoted bool) {
 }
 
 // reasons lists why units are not running. It omits duplicates and limits the number of reasons.
-func reasons(places []place) string {
+func reasons(places []clusterState) string {
 	const enough = 3
 	var known, texts []string
 	for _, p := range places {

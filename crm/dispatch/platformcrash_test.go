@@ -63,7 +63,7 @@ func crashOnPlatform(t *testing.T, change func(*world), step int) (blown bool) {
 }
 
 // follows tells whether cart's units run what its package says.
-func (w *world) follows(s situation) bool {
+func (w *world) follows(s storedState) bool {
 	image := *s.pkg.Functions[0].ProvisionConfig.ContainerImage
 	for _, unit := range s.units {
 		answer, err := w.sims[unit.Cluster].Gateway().Invoke(cartClass, "o1", "add")

@@ -13,7 +13,7 @@ import (
 // confirmed.
 func (o observer) reachable() model.Condition {
 	units := o.wanted
-	if o.w.deleting || o.w.unplanned || o.givenUp() {
+	if o.desired.deleting || o.desired.unplanned || o.givenUp() {
 		units = o.records
 	}
 	var silent, unheard []string
@@ -49,7 +49,7 @@ func (o observer) reachable() model.Condition {
 // hears reports whether a cluster has been reachable for long enough. If not, text describes its
 // state.
 func (o observer) hears(cluster string) (text string, answers bool) {
-	silent := o.silence(cluster)
+	silent := o.outage(cluster)
 	switch {
 	case !o.known(cluster):
 		return cluster + " is not registered", false
@@ -77,9 +77,9 @@ func canBeAsked(h model.ClusterHealth) bool {
 	return true
 }
 
-// silence is an outage of a cluster. It lasts until the cluster has answered for a while, because
+// outage is an outage of a cluster. It lasts until the cluster has answered for a while, because
 // each start and end causes a write for every deployment there, and a cluster may flap all day.
-type silence struct {
+type outage struct {
 	// since comes from the cluster's recorded health; it is nil if the cluster never answered.
 	// cause is why the cluster was unreachable at that time.
 	since *time.Time
@@ -93,13 +93,13 @@ type silence struct {
 	wavers bool
 }
 
-func silenceOf(h model.ClusterHealth) *silence {
-	return &silence{since: h.Since, cause: h.Message}
+func outageOf(h model.ClusterHealth) *outage {
+	return &outage{since: h.Since, cause: h.Message}
 }
 
 // text describes the outage; it follows the cluster's name in a message. calm is how long the
 // cluster must answer.
-func (s *silence) text(calm time.Duration) string {
+func (s *outage) text(calm time.Duration) string {
 	at := func(t *time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case s.since != nil && s.wavers:
@@ -118,15 +118,15 @@ func (s *silence) text(calm time.Duration) string {
 }
 
 // silence returns the outage of a cluster, or nil if it is reachable.
-func (r *run) silence(cluster string) *silence {
+func (r *run) silence(cluster string) *outage {
 	r.mu.Lock()
-	known := r.silences[cluster]
+	known := r.outages[cluster]
 	r.mu.Unlock()
 	if known != nil {
 		return known
 	}
 	if view, exists := r.deps.Inventory.Cluster(cluster); exists && !canBeAsked(view.Health) {
-		return silenceOf(view.Health)
+		return outageOf(view.Health)
 	}
 	return nil
 }
@@ -135,27 +135,27 @@ func (r *run) silence(cluster string) *silence {
 // The caller holds mu.
 func (r *run) listen(c inventory.Change) (news bool) {
 	if c.Before == nil || c.After == nil {
-		delete(r.silences, c.Cluster)
+		delete(r.outages, c.Cluster)
 		return false // adding or removing a cluster already triggers a reconcile
 	}
-	known := r.silences[c.Cluster]
+	known := r.outages[c.Cluster]
 	before, now := c.Before.Health, c.After.Health
 	switch was, is := canBeAsked(before), canBeAsked(now); {
 	case !is && known == nil:
-		r.silences[c.Cluster] = silenceOf(now)
+		r.outages[c.Cluster] = outageOf(now)
 		return was || !sameTime(before.Since, now.Since)
 	case !is && known.answering.IsZero(), is && was:
 		return false
 	case !is:
-		r.silences[c.Cluster] = &silence{since: known.since, cause: known.cause, wavers: true}
+		r.outages[c.Cluster] = &outage{since: known.since, cause: known.cause, wavers: true}
 		return !known.wavers
 	case isUnprobed(before.Reason), before.LastSeen.IsZero():
-		delete(r.silences, c.Cluster) // its first answer
+		delete(r.outages, c.Cluster) // its first answer
 		return true
 	case known == nil:
-		known = silenceOf(before)
+		known = outageOf(before)
 	}
-	r.silences[c.Cluster] = &silence{since: known.since, cause: known.cause, answering: time.Now(), back: now.Since, wavers: known.wavers}
+	r.outages[c.Cluster] = &outage{since: known.since, cause: known.cause, answering: time.Now(), back: now.Since, wavers: known.wavers}
 	return !known.wavers
 }
 
@@ -166,7 +166,7 @@ func (r *run) endSilences() (clusters []string, next time.Duration) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for cluster, s := range r.silences {
+	for cluster, s := range r.outages {
 		if s.answering.IsZero() {
 			continue
 		}
@@ -175,7 +175,7 @@ func (r *run) endSilences() (clusters []string, next time.Duration) {
 			next = min(next, left)
 			continue
 		}
-		delete(r.silences, cluster)
+		delete(r.outages, cluster)
 		clusters = append(clusters, cluster)
 	}
 	return clusters, next

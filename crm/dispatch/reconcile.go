@@ -31,17 +31,17 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if r.seek(ctx, s) {
 		return 0, nil // the search queues the deployment again when it ends
 	}
-	learnt := r.take(key)
-	q, err := r.question(ctx, s, learnt)
+	pending := r.take(key)
+	in, err := r.question(ctx, s, pending)
 	if err != nil {
 		return r.backoff(key), err
 	}
-	d, err := r.decide(ctx, q)
+	d, err := r.decide(ctx, in)
 	if err != nil {
 		return r.backoff(key), err
 	}
 	// If recording fails, the outcomes are kept for the next reconcile.
-	if err := r.carryOut(ctx, q, d); err != nil {
+	if err := r.carryOut(ctx, in, d); err != nil {
 		return r.backoff(key), err
 	}
 	if d.forget {
@@ -50,30 +50,30 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil
 	}
 	r.recorded(key, d)
-	learnt.settle(q.w)
+	pending.settle(in.desired)
 	if d.returnTo != nil {
-		if err := r.returnTo(ctx, q.s, *d.returnTo); err != nil {
+		if err := r.returnTo(ctx, in.stored, *d.returnTo); err != nil {
 			return r.backoff(key), err
 		}
 		return 0, nil // the change itself triggers another reconcile
 	}
-	again = sooner(d.again, r.dispatch(ctx, q, d.units))
-	if q.waits {
+	again = sooner(d.again, r.dispatch(ctx, in, d.units))
+	if in.waits {
 		again = sooner(again, formatRetry)
 	}
-	if d.recordsReturn(q) {
+	if d.recordsReturn(in) {
 		r.queue.add(key) // the rollback itself is the next step
 	}
-	return sooner(again, r.note(key, q.w, d)), nil
+	return sooner(again, r.note(key, in.desired, d)), nil
 }
 
 // question collects the inputs of a decision.
-func (r *run) question(ctx context.Context, s situation, learnt lesson) (question, error) {
+func (r *run) question(ctx context.Context, s storedState, pending pendingUpdates) (input, error) {
 	now := r.now()
-	units := learnt.apply(s, now)
-	learnt.placeFound(&s.deployment)
-	q := question{
-		s: s, units: units, cfg: r.cfg, now: now,
+	units := pending.apply(s, now)
+	pending.placeFound(&s.deployment)
+	in := input{
+		stored: s, units: units, cfg: r.cfg, now: now,
 		known: func(cluster string) bool {
 			_, exists := r.deps.Inventory.Cluster(cluster)
 			return exists
@@ -83,61 +83,61 @@ func (r *run) question(ctx context.Context, s situation, learnt lesson) (questio
 			return callable && r.deps.Gate.Allow(cluster)
 		},
 	}
-	q.silence = r.silence
-	q.insight = r.insight(s.deployment, q.units)
-	if q.shardType = shardType(s.deployment); q.shardType != s.deployment.ShardType {
-		raised, err := r.raise(ctx, &q.s)
+	in.outage = r.silence
+	in.insight = r.insight(s.deployment, in.units)
+	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType {
+		raised, err := r.raise(ctx, &in.stored)
 		if err != nil {
-			return question{}, err
+			return input{}, err
 		}
 		if !raised {
-			q.shardType = "" // permanent: it is not changed later
+			in.shardType = "" // permanent: it is not changed later
 		}
 	}
-	q.defaultCluster = r.defaultCluster(s.deployment)
-	err := r.desire(ctx, &q, learnt)
-	if shardType := learnt.legacyShardType(&s.deployment); err == nil && shardType != "" {
-		if units := reopenAdoption(&q.w.plan, q.units); units != nil {
-			q.shardType, q.units = shardType, units
-			err = r.desire(ctx, &q, learnt)
+	in.defaultCluster = r.defaultCluster(s.deployment)
+	err := r.desire(ctx, &in, pending)
+	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
+		if units := reopenAdoption(&in.desired.plan, in.units); units != nil {
+			in.shardType, in.units = shardType, units
+			err = r.desire(ctx, &in, pending)
 		}
 	}
 	if err != nil {
-		return question{}, err
+		return input{}, err
 	}
-	q.w.plan, q.manners, q.waits, err = r.keep(ctx, &q.s, q.w.plan, q.units)
-	return q, err
+	in.desired.plan, in.capabilities, in.waits, err = r.keep(ctx, &in.stored, in.desired.plan, in.units)
+	return in, err
 }
 
 // desire plans the deployment of q.
-func (r *run) desire(ctx context.Context, q *question, learnt lesson) error {
-	planner, err := r.planner(ctx, q.s, q.shardType, learnt.noVolume(&q.s.deployment, q.units))
+func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) error {
+	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
 	if err != nil {
 		return err
 	}
-	q.w = wisher{
-		s: q.s, asked: learnt.asked, stuck: learnt.stuck, now: q.now, make: planner,
+	in.desired = desiredBuilder{
+		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
 		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
 	}.wish()
-	if !q.w.unplanned && !q.w.deleting {
-		q.units, q.shardType = plan.Adopt(q.w.plan, q.units), q.w.plan.ShardType
+	if !in.desired.unplanned && !in.desired.deleting {
+		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
 	}
 	return nil
 }
 
 // manners returns how a cluster's CRM handles units, or the zero value if the cluster does not
 // exist.
-func (r *run) manners(cluster string) plan.Manners {
+func (r *run) manners(cluster string) plan.Capabilities {
 	view, exists := r.deps.Inventory.Cluster(cluster)
 	if !exists {
-		return plan.Manners{}
+		return plan.Capabilities{}
 	}
-	return view.Manners()
+	return view.Capabilities()
 }
 
 // planner returns a function that plans a deployment. The function returns the cached plan if the
 // inputs have not changed.
-func (r *run) planner(ctx context.Context, s situation, shardType, noVolume string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
+func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume string) (func([]model.AvoidedCluster) (plan.Plan, error), error) {
 	if s.pkg == nil || s.deployment.DeletionRequestedAt != nil {
 		return nil, nil
 	}
@@ -179,28 +179,28 @@ func (r *run) planner(ctx context.Context, s situation, shardType, noVolume stri
 }
 
 // decide makes the decision, and loads the revisions if they turn out to be needed.
-func (r *run) decide(ctx context.Context, q question) (decision, error) {
-	d := decide(q, lookup{})
+func (r *run) decide(ctx context.Context, in input) (decision, error) {
+	d := decide(in, revisionHistory{})
 	if !d.asksRevisions {
 		return d, nil
 	}
-	revisions, err := r.loadRevisions(ctx, q.s.deployment.Key)
+	revisions, err := r.loadRevisions(ctx, in.stored.deployment.Key)
 	if err != nil {
 		return decision{}, err
 	}
-	return decide(q, lookup{loaded: true, revisions: revisions}), nil
+	return decide(in, revisionHistory{loaded: true, revisions: revisions}), nil
 }
 
 // recordsReturn reports whether a decision is the first step of a rollback. The second step follows
 // at once.
-func (d decision) recordsReturn(q question) bool {
-	before, now := q.s.deployment.RolloutStatus, d.observed.RolloutStatus
+func (d decision) recordsReturn(in input) bool {
+	before, now := in.stored.deployment.RolloutStatus, d.observed.RolloutStatus
 	return now != nil && now.Phase == model.RolloutRolledBack && !sameRollout(before, now)
 }
 
 // carryOut records a decision.
-func (r *run) carryOut(ctx context.Context, q question, d decision) error {
-	command := q.command(d)
+func (r *run) carryOut(ctx context.Context, in input, d decision) error {
+	command := in.command(d)
 	if command == nil {
 		return nil
 	}
@@ -256,7 +256,7 @@ func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) erro
 // returnTo replaces a deployment's document with an earlier one. The decision is already recorded,
 // so the next leader carries it out if this run does not. It never overwrites a change that a user
 // made in the meantime.
-func (r *run) returnTo(ctx context.Context, s situation, d model.Deployment) error {
+func (r *run) returnTo(ctx context.Context, s storedState, d model.Deployment) error {
 	document, err := model.EncodeDeployment(d)
 	if err != nil {
 		return fmt.Errorf("encode deployment %s: %w", s.deployment.Key, err)
@@ -279,8 +279,8 @@ func (r *run) returnTo(ctx context.Context, s situation, d model.Deployment) err
 
 // note remembers whether a deployment would use another cluster if it could. It returns when to
 // plan it again even without a change, or 0 for never.
-func (r *run) note(key string, w wish, d decision) time.Duration {
-	another, soon := w.wants(d.observed)
+func (r *run) note(key string, desired desiredState, d decision) time.Duration {
+	another, soon := desired.wants(d.observed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.knowledgeOf(key)

@@ -13,17 +13,17 @@ import (
 // good one.
 const keptRevisions = 10
 
-// lookup holds a deployment's revisions. They are read only when needed.
-type lookup struct {
+// revisionHistory holds a deployment's revisions. They are read only when needed.
+type revisionHistory struct {
 	loaded    bool
 	revisions []model.Revision // the oldest first
 }
 
 // good returns the newest revision that ran in all its clusters, or nil if none did.
-func (l lookup) good() *model.Revision {
-	for i := len(l.revisions) - 1; i >= 0; i-- {
-		if l.revisions[i].GoodSince != nil {
-			return &l.revisions[i]
+func (h revisionHistory) good() *model.Revision {
+	for i := len(h.revisions) - 1; i >= 0; i-- {
+		if h.revisions[i].GoodSince != nil {
+			return &h.revisions[i]
 		}
 	}
 	return nil
@@ -31,13 +31,13 @@ func (l lookup) good() *model.Revision {
 
 // nextRevision returns the revision that a plan belongs to: the newest one, or a new one if the
 // desired state has changed.
-func nextRevision(s situation, p plan.Plan, l lookup, now time.Time) (revision model.Revision, isNew bool) {
+func nextRevision(s storedState, p plan.Plan, h revisionHistory, now time.Time) (revision model.Revision, isNew bool) {
 	if s.revision != nil && s.revision.Template == p.Template {
 		return *s.revision, false
 	}
 	revision = model.Revision{
 		Revision: s.deployment.Revision + 1, DeploymentKey: s.deployment.Key, Generation: s.deployment.Generation,
-		Template: p.Template, CreatedAt: now, Deployment: wishOf(s.deployment, p), Bindings: p.Bindings,
+		Template: p.Template, CreatedAt: now, Deployment: resolvedSpec(s.deployment, p), Bindings: p.Bindings,
 	}
 	if s.pkg != nil {
 		revision.PackageResourceVersion = s.pkg.ResourceVersion
@@ -47,14 +47,14 @@ func nextRevision(s situation, p plan.Plan, l lookup, now time.Time) (revision m
 		revision.RequestID = s.deployment.MadeBy().ID
 	}
 	revision.ChangedBy = senderOf(s, revision.Changed)
-	revision.Cause = causeOf(s, revision, l)
+	revision.Cause = causeOf(s, revision, h)
 	return revision, true
 }
 
 // senderOf returns the author of a new revision: the last user to change the deployment or its
 // package, depending on which changed. A revision that only comes from planning again has no
 // author.
-func senderOf(s situation, changed string) model.ChangedBy {
+func senderOf(s storedState, changed string) model.ChangedBy {
 	d := s.deployment
 	switch {
 	case changed == model.RevisionPackage && s.pkg != nil:
@@ -69,9 +69,9 @@ func senderOf(s situation, changed string) model.ChangedBy {
 
 // causeOf describes how a new revision relates to an identical earlier one. It counts as a rollback
 // only if one was requested, not if a user just applies an old document again.
-func causeOf(s situation, revision model.Revision, l lookup) string {
+func causeOf(s storedState, revision model.Revision, h revisionHistory) string {
 	same := uint64(0)
-	for _, earlier := range l.revisions {
+	for _, earlier := range h.revisions {
 		if earlier.Template != revision.Template {
 			continue
 		}
@@ -89,7 +89,7 @@ func causeOf(s situation, revision model.Revision, l lookup) string {
 
 // changedSince returns which change led to a new revision. A generation that was already acted on
 // does not count as a change.
-func changedSince(s situation, revision model.Revision) string {
+func changedSince(s storedState, revision model.Revision) string {
 	if s.revision == nil {
 		return ""
 	}
@@ -122,7 +122,7 @@ func nameOf(revision model.Revision, pkg string) string {
 
 // proven marks a revision that runs everywhere as good, and reports whether this changed it. The
 // revision also stores the clusters that it now runs in, for a later rollback.
-func proven(revision model.Revision, s situation, p plan.Plan, now time.Time) (model.Revision, bool) {
+func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) (model.Revision, bool) {
 	if revision.GoodSince != nil && revision.Generation == s.deployment.Generation {
 		return revision, false
 	}
@@ -130,17 +130,17 @@ func proven(revision model.Revision, s situation, p plan.Plan, now time.Time) (m
 		revision.GoodSince = &now
 	}
 	revision.Generation = s.deployment.Generation
-	revision.Deployment, revision.Bindings = wishOf(s.deployment, p), p.Bindings
+	revision.Deployment, revision.Bindings = resolvedSpec(s.deployment, p), p.Bindings
 	if s.pkg != nil {
 		revision.PackageResourceVersion = s.pkg.ResourceVersion
 	}
 	return revision, true
 }
 
-// wishOf returns the user's document with everything that its plan depended on, and without the
+// resolvedSpec returns the user's document with everything that its plan depended on, and without the
 // fields written by the control plane. It is never paused, because a rollback to it should take
 // effect.
-func wishOf(d model.Deployment, p plan.Plan) model.Deployment {
+func resolvedSpec(d model.Deployment, p plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}
 	d.Functions, d.ODGM = p.Functions, p.Grid
 	if d.Rollout != nil && d.Rollout.Paused {
@@ -153,24 +153,24 @@ func wishOf(d model.Deployment, p plan.Plan) model.Deployment {
 	return d
 }
 
-// refugeOf finds the target of a rollback, and the document to restore.
-func refugeOf(s situation, p plan.Plan, l lookup) (refuge, *model.Deployment) {
-	if !l.loaded {
-		return refugeUnknown, nil
+// rollbackTargetOf finds the target of a rollback, and the document to restore.
+func rollbackTargetOf(s storedState, p plan.Plan, h revisionHistory) (rollbackTarget, *model.Deployment) {
+	if !h.loaded {
+		return rollbackUnknown, nil
 	}
-	good := l.good()
+	good := h.good()
 	if good == nil {
-		return refugeNone, nil
+		return rollbackNone, nil
 	}
-	if sameWish(good.Deployment, wishOf(s.deployment, p)) {
-		return refugeHere, nil
+	if sameSpec(good.Deployment, resolvedSpec(s.deployment, p)) {
+		return rollbackToCurrent, nil
 	}
 	target := good.Deployment
 	target.MarkReturn(good.Revision)
-	return refugeElsewhere, &target
+	return rollbackToEarlier, &target
 }
 
-func sameWish(a, b model.Deployment) bool {
+func sameSpec(a, b model.Deployment) bool {
 	one, err := model.EncodeDeployment(a)
 	if err != nil {
 		return false

@@ -16,33 +16,33 @@ type rollout struct {
 	// generation and revision identify what is being rolled out.
 	generation, revision uint64
 	// name is the revision's display name.
-	name   string
-	places []place
+	name     string
+	clusters []clusterState
 	// unknown lists the targets that have no place.
 	unknown []string
 	// partial means that a revision is abandoned unless it comes up everywhere.
 	partial bool
 	// deadline applies if the spec sets none.
 	deadline time.Duration
-	// refuge is the target of a rollback.
-	refuge refuge
+	// rollback is the target of a rollback.
+	rollback rollbackTarget
 	// stood is how long before has been unchanged; now is the time to record.
 	stood time.Duration
 	now   time.Time
 }
 
-// refuge says whether there is a revision to roll back to.
-type refuge int
+// rollbackTarget says whether there is a revision to roll back to.
+type rollbackTarget int
 
 const (
-	// refugeUnknown: the revisions have not been read yet.
-	refugeUnknown refuge = iota
-	// refugeNone: no revision ever ran everywhere.
-	refugeNone
-	// refugeHere: the last good revision is the one being rolled out.
-	refugeHere
-	// refugeElsewhere: the last good revision is a different one.
-	refugeElsewhere
+	// rollbackUnknown: the revisions have not been read yet.
+	rollbackUnknown rollbackTarget = iota
+	// rollbackNone: no revision ever ran everywhere.
+	rollbackNone
+	// rollbackToCurrent: the last good revision is the one being rolled out.
+	rollbackToCurrent
+	// rollbackToEarlier: the last good revision is a different one.
+	rollbackToEarlier
 )
 
 // progress is how far a rollout may go now.
@@ -52,8 +52,8 @@ type progress struct {
 	start map[string]bool
 	// again is the time until the result may change without an outside event; 0 means never.
 	again time.Duration
-	// asksRefuge means that the rollback target must be known before deciding.
-	asksRefuge bool
+	// asksRollbackTarget means that the rollback target must be known before deciding.
+	asksRollbackTarget bool
 }
 
 // advance decides how far the rollout may go. It is pure.
@@ -61,7 +61,7 @@ func (r rollout) advance() progress {
 	p := progress{start: map[string]bool{}}
 	p.status = model.RolloutStatus{
 		Generation: r.generation, Revision: r.revision,
-		Updated: uint32(r.count(placeFresh)), Total: uint32(len(r.places) + len(r.unknown)),
+		Updated: uint32(r.count(stageFresh)), Total: uint32(len(r.clusters) + len(r.unknown)),
 	}
 	switch {
 	case r.carried(model.RolloutRolledBack):
@@ -69,16 +69,16 @@ func (r rollout) advance() progress {
 		return p
 	case p.status.Updated == p.status.Total:
 		p.status.Phase = model.RolloutComplete
-	case r.carried(model.RolloutComplete) && (r.parallel() || r.count(placeStale) == 0):
+	case r.carried(model.RolloutComplete) && (r.parallel() || r.count(stageStale) == 0):
 		// Any missing unit was lost or has moved, and is restored at once.
 		p.status.Phase = model.RolloutComplete
-		p.startAll(r.places)
+		p.startAll(r.clusters)
 	case r.spec.Paused:
 		p.status.Phase = model.RolloutPaused
 		p.status.Message = fmt.Sprintf("paused with %d of %d clusters done", p.status.Updated, p.status.Total)
 	default:
 		r.goOn(&p)
-		if p.status.Phase == model.RolloutProgressing && len(p.started(r.places)) > 0 {
+		if p.status.Phase == model.RolloutProgressing && len(p.started(r.clusters)) > 0 {
 			p.sooner(r.limit()) // check at the deadline, in case no response ever arrives
 		}
 	}
@@ -91,13 +91,13 @@ func (r rollout) advance() progress {
 // the status, and a user must decide how to continue.
 func (r rollout) hold(p *progress) {
 	held := 0
-	for _, place := range r.places {
+	for _, place := range r.clusters {
 		if place.held {
 			held++
 			delete(p.start, place.cluster)
 		}
 	}
-	if held == 0 || r.count(placeMoving) > 0 || len(p.started(r.places)) > 0 {
+	if held == 0 || r.count(stageMoving) > 0 || len(p.started(r.clusters)) > 0 {
 		return
 	}
 	if p.status.Phase == model.RolloutProgressing || p.status.Phase == model.RolloutComplete {
@@ -121,13 +121,13 @@ func (r rollout) goOn(p *progress) {
 		r.giveUp(p, failure)
 	case action == model.OnFailureContinue && !wasFailed:
 		r.nextWave(p)
-		if r.count(placeStale)+r.count(placeEmpty) == 0 && len(r.blocked()) == 0 {
+		if r.count(stageStale)+r.count(stageEmpty) == 0 && len(r.blocked()) == 0 {
 			p.status.Phase, p.status.Message = model.RolloutFailed, failure
 		}
 	default:
 		p.status.Phase, p.status.Message = model.RolloutFailed, failure
 		if r.parallel() || action == model.OnFailureContinue {
-			p.startAll(r.places)
+			p.startAll(r.clusters)
 		}
 	}
 }
@@ -135,10 +135,10 @@ func (r rollout) goOn(p *progress) {
 // giveUp turns a failure into a rollback. If the rollback target is the revision that just failed,
 // the rollout simply fails.
 func (r rollout) giveUp(p *progress, failure string) {
-	switch r.refuge {
-	case refugeUnknown:
-		p.asksRefuge = true
-	case refugeHere:
+	switch r.rollback {
+	case rollbackUnknown:
+		p.asksRollbackTarget = true
+	case rollbackToCurrent:
 		p.status.Phase, p.status.Message = model.RolloutFailed, failure
 	default:
 		p.status.Phase = model.RolloutRolledBack
@@ -148,9 +148,9 @@ func (r rollout) giveUp(p *progress, failure string) {
 
 // nextWave starts the next wave once the previous one is running and has soaked.
 func (r rollout) nextWave(p *progress) {
-	if r.parallel() || r.count(placeStale) == 0 {
+	if r.parallel() || r.count(stageStale) == 0 {
 		// Without old units there is nothing for waves to protect.
-		p.startAll(r.places)
+		p.startAll(r.clusters)
 		p.status.Message = waitsFor(r.blocked(), r.unknown)
 		return
 	}
@@ -167,7 +167,7 @@ func (r rollout) nextWave(p *progress) {
 	r.pick(p)
 	switch {
 	case len(p.start) > 0:
-		p.status.Message = waitsFor(p.started(r.places), nil)
+		p.status.Message = waitsFor(p.started(r.clusters), nil)
 	case p.status.Message == "":
 		p.status.Message = waitsFor(nil, r.unknown)
 	}
@@ -176,18 +176,18 @@ func (r rollout) nextWave(p *progress) {
 // pick chooses the places of the next wave, in plan order: reachable, serving places first, then
 // the rest. It skips serving places while too many places are down.
 func (r rollout) pick(p *progress) {
-	total := len(r.places)
+	total := len(r.clusters)
 	size := r.spec.Wave.Of(total, 1, 1)
 	spare := r.spec.MaxUnavailable.Of(total, 1, 1)
 	down := 0
-	for _, place := range r.places {
+	for _, place := range r.clusters {
 		if !place.serves {
 			down++
 		}
 	}
 	for _, wanted := range []struct{ reachable, serves bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
-		for _, place := range r.places {
-			open := place.state == placeStale || place.state == placeEmpty
+		for _, place := range r.clusters {
+			open := place.stage == stageStale || place.stage == stageEmpty
 			if !open || place.held || place.reachable != wanted.reachable || place.serves != wanted.serves || len(p.start) >= size {
 				continue
 			}
@@ -207,7 +207,7 @@ func (r rollout) date(p *progress) {
 		return
 	}
 	gotOn := p.status.Phase == model.RolloutProgressing &&
-		(p.status.Updated > r.before.Updated || len(p.started(r.places)) > 0)
+		(p.status.Updated > r.before.Updated || len(p.started(r.clusters)) > 0)
 	if !gotOn {
 		p.status.Since = r.before.Since
 	}
@@ -229,25 +229,25 @@ func (r rollout) parallel() bool {
 	return r.spec.Wave == nil && r.spec.MaxUnavailable == nil && r.spec.Soak == nil
 }
 
-func (r rollout) count(state placeState) (n int) {
-	for _, place := range r.places {
-		if place.state == state {
+func (r rollout) count(state rolloutStage) (n int) {
+	for _, place := range r.clusters {
+		if place.stage == state {
 			n++
 		}
 	}
 	return n
 }
 
-func (p *progress) startAll(places []place) {
+func (p *progress) startAll(places []clusterState) {
 	for _, place := range places {
 		p.start[place.cluster] = true
 	}
 }
 
 // started returns the clusters that start now.
-func (p *progress) started(places []place) (clusters []string) {
+func (p *progress) started(places []clusterState) (clusters []string) {
 	for _, place := range places {
-		if p.start[place.cluster] && (place.state == placeEmpty || place.state == placeStale) {
+		if p.start[place.cluster] && (place.stage == stageEmpty || place.stage == stageStale) {
 			clusters = append(clusters, place.cluster)
 		}
 	}

@@ -13,14 +13,14 @@ import (
 // placesFrom reads places such as "a:fresh b:stale c:moving d:empty e:refused".
 // One that ends in "!" serves, besides fresh and stale ones, which do unless they
 // end in "?"; one that ends in "~" cannot be reached. Fresh ones run since before.
-func placesFrom(text string) []place {
-	var places []place
+func placesFrom(text string) []clusterState {
+	var places []clusterState
 	for _, field := range strings.Fields(text) {
 		name, word, _ := strings.Cut(field, ":")
 		state := strings.TrimRight(word, "!?~")
-		p := place{cluster: name, reachable: !strings.Contains(word, "~")}
-		p.state = map[string]placeState{
-			"empty": placeEmpty, "stale": placeStale, "moving": placeMoving, "refused": placeMoving, "fresh": placeFresh,
+		p := clusterState{cluster: name, reachable: !strings.Contains(word, "~")}
+		p.stage = map[string]rolloutStage{
+			"empty": stageEmpty, "stale": stageStale, "moving": stageMoving, "refused": stageMoving, "fresh": stageFresh,
 		}[state]
 		p.serves = (state == "fresh" || state == "stale" || strings.Contains(word, "!")) && !strings.Contains(word, "?")
 		if state == "refused" {
@@ -64,7 +64,7 @@ func TestRollout(t *testing.T) {
 		places  string
 		unknown []string
 		partial bool
-		refuge  refuge
+		refuge  rollbackTarget
 
 		phase   model.RolloutPhase
 		start   string
@@ -131,13 +131,13 @@ func TestRollout(t *testing.T) {
 			elapsed: time.Minute, places: "a:fresh b:refused! c:stale", phase: progressing, again: 4 * time.Minute},
 
 		"return: is there anything to return to?": {spec: returning, was: progressing, places: "a:refused! b:stale", phase: progressing, asks: true},
-		"return":                                                 {spec: returning, was: progressing, places: "a:refused! b:stale", refuge: refugeElsewhere, phase: rolledBack, message: "refused by a"},
-		"return: nothing ever ran, so all goes":                  {spec: returning, was: progressing, places: "a:refused b:fresh", refuge: refugeNone, phase: rolledBack},
-		"return: what failed is the last good one":               {spec: returning, was: progressing, places: "a:refused! b:stale", refuge: refugeHere, phase: failed},
-		"return: a failure that was told before stays a failure": {spec: returning, was: failed, places: "a:refused! b:stale", refuge: refugeElsewhere, phase: failed},
-		"partial":       {partial: true, was: progressing, places: "a:fresh b:refused", refuge: refugeNone, phase: rolledBack},
-		"partial: late": {partial: true, was: progressing, elapsed: limit, places: "a:fresh b:moving", refuge: refugeElsewhere, phase: rolledBack},
-		"partial: not yet late": {partial: true, was: progressing, elapsed: limit - time.Second, places: "a:fresh b:moving", refuge: refugeElsewhere,
+		"return":                                                 {spec: returning, was: progressing, places: "a:refused! b:stale", refuge: rollbackToEarlier, phase: rolledBack, message: "refused by a"},
+		"return: nothing ever ran, so all goes":                  {spec: returning, was: progressing, places: "a:refused b:fresh", refuge: rollbackNone, phase: rolledBack},
+		"return: what failed is the last good one":               {spec: returning, was: progressing, places: "a:refused! b:stale", refuge: rollbackToCurrent, phase: failed},
+		"return: a failure that was told before stays a failure": {spec: returning, was: failed, places: "a:refused! b:stale", refuge: rollbackToEarlier, phase: failed},
+		"partial":       {partial: true, was: progressing, places: "a:fresh b:refused", refuge: rollbackNone, phase: rolledBack},
+		"partial: late": {partial: true, was: progressing, elapsed: limit, places: "a:fresh b:moving", refuge: rollbackToEarlier, phase: rolledBack},
+		"partial: not yet late": {partial: true, was: progressing, elapsed: limit - time.Second, places: "a:fresh b:moving", refuge: rollbackToEarlier,
 			phase: progressing, start: "a b", again: time.Second},
 		"partial: lost after it ran everywhere": {partial: true, was: complete, elapsed: time.Hour, places: "a:fresh b:refused", phase: complete, start: "a b"},
 		"given up stays given up":               {spec: waves, was: rolledBack, elapsed: time.Hour, places: "a:empty b:empty", phase: rolledBack},
@@ -146,18 +146,18 @@ func TestRollout(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := rollout{
-				spec: c.spec, generation: 3, revision: 2, places: placesFrom(c.places), unknown: c.unknown,
-				partial: c.partial, deadline: limit, refuge: c.refuge, stood: c.elapsed, now: before.Add(c.elapsed),
+				spec: c.spec, generation: 3, revision: 2, clusters: placesFrom(c.places), unknown: c.unknown,
+				partial: c.partial, deadline: limit, rollback: c.refuge, stood: c.elapsed, now: before.Add(c.elapsed),
 			}
-			for i := range r.places {
-				r.places[i].ran = c.elapsed
+			for i := range r.clusters {
+				r.clusters[i].ran = c.elapsed
 			}
 			if c.was != "" {
-				r.before = &model.RolloutStatus{Phase: c.was, Generation: 3, Revision: 2, Since: before, Message: "told before", Total: uint32(len(r.places))}
+				r.before = &model.RolloutStatus{Phase: c.was, Generation: 3, Revision: 2, Since: before, Message: "told before", Total: uint32(len(r.clusters))}
 			}
 			p := r.advance()
-			if p.asksRefuge != c.asks {
-				t.Fatalf("asks for the refuge: got %v, want %v", p.asksRefuge, c.asks)
+			if p.asksRollbackTarget != c.asks {
+				t.Fatalf("asks for the refuge: got %v, want %v", p.asksRollbackTarget, c.asks)
 			}
 			if c.asks {
 				return
@@ -165,7 +165,7 @@ func TestRollout(t *testing.T) {
 			if got := strings.Join(slices.Sorted(maps.Keys(p.start)), " "); got != c.start {
 				t.Errorf("start: got %q, want %q", got, c.start)
 			}
-			if c.phase == progressing && c.again == 0 && len(p.started(r.places)) > 0 {
+			if c.phase == progressing && c.again == 0 && len(p.started(r.clusters)) > 0 {
 				c.again = limit // until what begins now is late
 			}
 			if p.status.Phase != c.phase || p.again != c.again || !strings.Contains(p.status.Message, c.message) {
@@ -174,7 +174,7 @@ func TestRollout(t *testing.T) {
 			if c.was == rolledBack {
 				return
 			}
-			begins := len(p.started(r.places)) > 0
+			begins := len(p.started(r.clusters)) > 0
 			if moved := !p.status.Since.Equal(before); c.was == c.phase && moved && !begins && c.phase != progressing {
 				t.Errorf("since: got %v, want it kept: nothing changed", p.status.Since)
 			}
@@ -199,7 +199,7 @@ func TestRolloutDeadlineCountsFromProgress(t *testing.T) {
 	}
 	look := func(places string, wait time.Duration) progress {
 		r.now = r.now.Add(wait)
-		r.places = placesFrom(places)
+		r.clusters = placesFrom(places)
 		if r.before != nil {
 			r.stood = r.now.Sub(r.before.Since)
 		}
@@ -223,7 +223,7 @@ func TestPlacesNow(t *testing.T) {
 	t.Parallel()
 	refused := neverAccepted(rec("e", "u5", model.UnitDown))
 	refused.LastError = "deploy: no"
-	w := wish{plan: planOf("a", "u1", "b", "u2", "c", "u3", "d", "u4", "e", "u5", "f", "u6")}
+	w := desiredState{plan: planOf("a", "u1", "b", "u2", "c", "u3", "d", "u4", "e", "u5", "f", "u6")}
 	units := []model.UnitStatus{
 		rec("a", "u1", model.UnitRunning),
 		rec("b", "old", model.UnitRunning), rec("b", "u2", model.UnitDeploying),
@@ -235,8 +235,8 @@ func TestPlacesNow(t *testing.T) {
 	}
 	want := "a fresh true, b moving true, c stale false, d empty false, e moving false, f empty false"
 	var got []string
-	for _, p := range placesNow(w, nil, units, yes, func(string) bool { return false }) {
-		state := map[placeState]string{placeEmpty: "empty", placeStale: "stale", placeMoving: "moving", placeFresh: "fresh"}[p.state]
+	for _, p := range clusterStates(w, nil, units, yes, func(string) bool { return false }) {
+		state := map[rolloutStage]string{stageEmpty: "empty", stageStale: "stale", stageMoving: "moving", stageFresh: "fresh"}[p.stage]
 		serves := " false"
 		if p.serves {
 			serves = " true"

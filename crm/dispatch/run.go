@@ -23,7 +23,7 @@ type run struct {
 	// clustersNow tells runClusters that clusters changed.
 	clustersNow chan struct{}
 	// remembered holds the sightings of earlier runs of this process. It is read-only.
-	remembered map[string]recollection
+	remembered map[string]rolloutCache
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
 	comparing chan struct{}
@@ -32,7 +32,7 @@ type run struct {
 
 	// mu guards the fields below and everything that they point to.
 	mu          sync.Mutex
-	deployments map[string]*knowledge
+	deployments map[string]*deploymentCache
 	phases      map[model.UnitPhase]int
 	lanes       map[string]*lane
 	// wanting are the deployments that would use another cluster if they could, or
@@ -49,9 +49,9 @@ type run struct {
 	unraised time.Time
 	// notes caches the notes on the units of each cluster.
 	notes map[string]*clusterNotes
-	// silences holds the outages of clusters. An entry stays until the cluster has answered for a
+	// outages holds the outages of clusters. An entry stays until the cluster has answered for a
 	// while.
-	silences map[string]*silence
+	outages map[string]*outage
 }
 
 func (d *Dispatcher) newRun(term uint64) *run {
@@ -62,13 +62,13 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		resyncNow:   make(chan struct{}, 1),
 		clustersNow: make(chan struct{}, 1),
 		comparing:   make(chan struct{}, maxComparing),
-		deployments: map[string]*knowledge{},
+		deployments: map[string]*deploymentCache{},
 		phases:      map[model.UnitPhase]int{},
 		lanes:       map[string]*lane{},
 		wanting:     map[string]bool{},
 		waiting:     map[string]map[string]bool{},
 		changed:     map[string]clusterNews{},
-		silences:    map[string]*silence{},
+		outages:     map[string]*outage{},
 		notes:       map[string]*clusterNotes{},
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestOwnChangesAreNoNews(t *testing.T) {
 	t.Parallel()
 	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
-	r.deployments["cart"] = &knowledge{written: 5, generation: 2}
+	r.deployments["cart"] = &deploymentCache{written: 5, generation: 2}
 	document := func(generation uint64) []byte {
 		return storage.BuildDocument(storage.Stamp{ResourceVersion: 5, Generation: generation}, nil, []byte(`"key":"cart"}`))
 	}

@@ -39,7 +39,7 @@ const (
 // seek looks for units of a new deployment in all clusters with Kubernetes access. It returns true
 // while the search is in progress; nothing is planned until then. When the search ends, it queues
 // the deployment again.
-func (r *run) seek(ctx context.Context, s situation) bool {
+func (r *run) seek(ctx context.Context, s storedState) bool {
 	d := s.deployment
 	if !isNew(d) || len(s.units) > 0 || d.DeletionRequestedAt != nil {
 		return false
@@ -63,7 +63,7 @@ func (r *run) seek(ctx context.Context, s situation) bool {
 	return k.sought == seeking
 }
 
-func (r *run) search(ctx context.Context, s situation, clusters []string) {
+func (r *run) search(ctx context.Context, s storedState, clusters []string) {
 	d := s.deployment
 	var group errgroup.Group
 	group.SetLimit(seekingAtOnce)
@@ -104,7 +104,7 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 		return
 	}
 	for _, note := range notes {
-		r.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, outcome{found: &note})
+		r.observe(d.Key, storage.UnitRef{Cluster: cluster, Unit: note.Unit}, callResult{found: &note})
 	}
 }
 

@@ -13,11 +13,11 @@ import (
 func (o observer) ready() model.Condition {
 	kind := ConditionReady
 	switch {
-	case o.w.deleting:
+	case o.desired.deleting:
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
-	case o.w.unplanned && o.unplannedCondition() == model.DeploymentRunning:
+	case o.desired.unplanned && o.unplannedCondition() == model.DeploymentRunning:
 		return verdict(kind, model.ConditionTrue, "Running", "%s", o.withServing("there is no plan to carry out"))
-	case o.w.unplanned:
+	case o.desired.unplanned:
 		return verdict(kind, model.ConditionFalse, "NotPlanned", "%s", o.withServing("there is no plan to carry out"))
 	case o.givenUp():
 		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.withServing(fmt.Sprintf("revision %d was given up", o.progress.Revision)))
@@ -28,7 +28,7 @@ func (o observer) ready() model.Condition {
 			running++
 		}
 	}
-	total := len(o.w.plan.Units) + len(o.w.plan.Missing())
+	total := len(o.desired.plan.Units) + len(o.desired.plan.Missing())
 	if running < total {
 		return verdict(kind, model.ConditionFalse, "UnitsNotRunning", "%s", o.withServing(fmt.Sprintf("%d of %d units run", running, total)))
 	}
@@ -71,11 +71,11 @@ func (o observer) serving() string {
 // unit is running but the desired unit is not, the status is DEPLOYING.
 func (o observer) condition() model.DeploymentCondition {
 	switch {
-	case o.w.deleting:
+	case o.desired.deleting:
 		return model.DeploymentDeleted
-	case o.w.unplanned:
+	case o.desired.unplanned:
 		return o.unplannedCondition()
-	case len(o.w.plan.Missing()) > 0:
+	case len(o.desired.plan.Missing()) > 0:
 		return model.DeploymentDown
 	}
 	places := map[string]model.PlacedCluster{}
@@ -87,7 +87,7 @@ func (o observer) condition() model.DeploymentCondition {
 		wanted[unit.Cluster] = unit
 	}
 	worst := model.DeploymentRunning
-	for _, cluster := range o.w.selected() {
+	for _, cluster := range o.desired.selected() {
 		unit, exists := wanted[cluster]
 		c := o.conditionIn(unit, exists, o.serves(cluster, places[cluster].Replaces))
 		if severity(c) > severity(worst) {
@@ -117,7 +117,7 @@ func (o observer) conditionIn(unit model.UnitStatus, exists, served bool) model.
 // serves reports whether a unit is running in a cluster, or in the cluster that it replaces. Units
 // left in an unreachable cluster do not count, since they may well be the reason for the move.
 func (o observer) serves(cluster, replaced string) bool {
-	return runsIn(o.records, cluster) || replaced != "" && o.silence(replaced) == nil && runsIn(o.records, replaced)
+	return runsIn(o.records, cluster) || replaced != "" && o.outage(replaced) == nil && runsIn(o.records, replaced)
 }
 
 func runsIn(records []model.UnitStatus, cluster string) bool {
@@ -129,14 +129,14 @@ func runsIn(records []model.UnitStatus, cluster string) bool {
 // if the units match this generation.
 func (o observer) unplannedCondition() model.DeploymentCondition {
 	down := model.DeploymentDown
-	if o.w.awaits() {
+	if o.desired.awaits() {
 		down = model.DeploymentPending
 	}
 	unserved := func(p model.PlacedCluster) bool { return !o.serves(p.Cluster, p.Replaces) }
 	if len(o.places) == 0 || slices.ContainsFunc(o.places, unserved) {
 		return down
 	}
-	if p := o.progress; p != nil && p.Generation == o.s.deployment.Generation && p.Phase == model.RolloutComplete {
+	if p := o.progress; p != nil && p.Generation == o.stored.deployment.Generation && p.Phase == model.RolloutComplete {
 		return model.DeploymentRunning
 	}
 	return model.DeploymentDeploying

@@ -13,11 +13,11 @@ import (
 
 // legacyShardType returns the shard type that was read. It returns "" if none was read or the
 // deployment already has one.
-func (l lesson) legacyShardType(d *model.Deployment) string {
+func (p pendingUpdates) legacyShardType(d *model.Deployment) string {
 	if d.ShardType != "" || d.ODGM != nil && d.ODGM.ShardType != nil {
 		return ""
 	}
-	for _, o := range l.outcomes {
+	for _, o := range p.results {
 		if o.shardType != "" {
 			return o.shardType
 		}

@@ -37,13 +37,13 @@ type view struct {
 
 // observe computes a deployment's status. It is pure and stable: if nothing changed, it returns the
 // status that the deployment already has.
-func (q question) observe(v view) model.DeploymentObserved {
-	o := observer{question: q, view: v, wanted: wantedRecords(q.w, v.records)}
-	d := q.s.deployment
+func (in input) observe(v view) model.DeploymentObserved {
+	o := observer{input: in, view: v, wanted: wantedRecords(in.desired, v.records)}
+	d := in.stored.deployment
 	claim, persistent := o.persistence()
 	verdicts := append([]model.Condition{o.planned(), o.dispatched(), o.ready(), o.progressing(), o.reachable()}, persistent...)
 	for i := range verdicts {
-		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], q.now)
+		verdicts[i].LastTransitionTime = transitionTime(d.Conditions, verdicts[i], in.now)
 	}
 	var request *model.RequestNote
 	if by := d.MadeBy(); by.ID != "" {
@@ -58,9 +58,9 @@ func (q question) observe(v view) model.DeploymentObserved {
 		Revision:           v.revision,
 		RolloutStatus:      v.progress,
 		PlacedOn:           v.places,
-		AvoidedClusters:    q.w.avoided,
-		ShardType:          q.shardType,
-		DefaultCluster:     q.defaultCluster,
+		AvoidedClusters:    in.desired.avoided,
+		ShardType:          in.shardType,
+		DefaultCluster:     in.defaultCluster,
 		VolumeClaim:        claim,
 	}
 }
@@ -76,9 +76,9 @@ func transitionTime(old []model.Condition, c model.Condition, now time.Time) tim
 }
 
 // wantedRecords returns the records of the plan's units, in the plan's order.
-func wantedRecords(w wish, units []model.UnitStatus) []model.UnitStatus {
-	records := make([]model.UnitStatus, 0, len(w.plan.Units))
-	for _, unit := range w.plan.Units {
+func wantedRecords(desired desiredState, units []model.UnitStatus) []model.UnitStatus {
+	records := make([]model.UnitStatus, 0, len(desired.plan.Units))
+	for _, unit := range desired.plan.Units {
 		if record, exists := findUnit(units, storage.UnitRef{Cluster: unit.TargetCluster, Unit: unit.ID}); exists {
 			records = append(records, record)
 		}
@@ -87,7 +87,7 @@ func wantedRecords(w wish, units []model.UnitStatus) []model.UnitStatus {
 }
 
 type observer struct {
-	question
+	input
 	view
 	// wanted are the records of the plan's units. Units that have not been started have no record.
 	wanted []model.UnitStatus
@@ -98,27 +98,27 @@ func verdict(kind string, status model.ConditionStatus, reason, format string, a
 }
 
 func (o observer) planned() model.Condition {
-	kind, p := ConditionPlanned, o.w.plan
+	kind, p := ConditionPlanned, o.desired.plan
 	switch {
-	case o.w.deleting:
+	case o.desired.deleting:
 		return verdict(kind, model.ConditionTrue, "Deleting", "all units are to be removed")
-	case o.w.planErr != nil:
-		return verdict(kind, model.ConditionFalse, o.w.planErr.Reason, "%s", o.w.planErr.Message)
+	case o.desired.planErr != nil:
+		return verdict(kind, model.ConditionFalse, o.desired.planErr.Reason, "%s", o.desired.planErr.Message)
 	case len(p.UnknownEnvs) > 0:
 		return verdict(kind, model.ConditionFalse, plan.ReasonUnknownEnvironment, "%s", unknownMessage(p.UnknownEnvs))
-	case p.Shortfall != "" && len(o.w.unprobed) > 0:
-		return verdict(kind, model.ConditionFalse, ReasonAwaitingProbes, "%s; %s", p.Shortfall, awaitingText(o.w.unprobed))
+	case p.Shortfall != "" && len(o.desired.unprobed) > 0:
+		return verdict(kind, model.ConditionFalse, ReasonAwaitingProbes, "%s; %s", p.Shortfall, awaitingText(o.desired.unprobed))
 	case p.Shortfall != "":
 		return verdict(kind, model.ConditionFalse, plan.ReasonNoFit, "%s", p.Shortfall)
-	case len(p.Stranded)+len(o.w.stuck) > 0:
-		return verdict(kind, model.ConditionTrue, ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.w.staying()))
+	case len(p.Stranded)+len(o.desired.stuck) > 0:
+		return verdict(kind, model.ConditionTrue, ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.desired.staying()))
 	}
-	return verdict(kind, model.ConditionTrue, "Planned", "one unit in each of %s", model.NameList(o.w.selected()))
+	return verdict(kind, model.ConditionTrue, "Planned", "one unit in each of %s", model.NameList(o.desired.selected()))
 }
 
 // staying returns the clusters that the deployment should leave but cannot.
-func (w wish) staying() []string {
-	clusters := slices.Concat(w.plan.Stranded, w.stuck)
+func (desired desiredState) staying() []string {
+	clusters := slices.Concat(desired.plan.Stranded, desired.stuck)
 	slices.Sort(clusters)
 	return slices.Compact(clusters)
 }
@@ -126,9 +126,9 @@ func (w wish) staying() []string {
 func (o observer) dispatched() model.Condition {
 	kind := ConditionDispatched
 	switch {
-	case o.w.deleting:
+	case o.desired.deleting:
 		return verdict(kind, model.ConditionFalse, "Deleting", "units left in %s", model.NameList(clustersOf(o.records)))
-	case o.w.unplanned:
+	case o.desired.unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
 	case o.givenUp():
 		return verdict(kind, model.ConditionFalse, "RolledBack", "%s", o.progress.Message)
@@ -151,37 +151,37 @@ func (o observer) dispatched() model.Condition {
 		return verdict(kind, model.ConditionFalse, "Dispatching", "not yet accepted by %s", model.NameList(append(waiting, held...)))
 	case len(held) > 0:
 		return verdict(kind, model.ConditionFalse, "WaitingForCluster", "waiting for %s", model.NameList(held))
-	case len(o.wanted) < len(o.w.plan.Units):
+	case len(o.wanted) < len(o.desired.plan.Units):
 		return verdict(kind, model.ConditionFalse, "RollingOut", "not yet begun in %s", model.NameList(o.notBegun()))
 	}
-	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.w.selected()))
+	return verdict(kind, model.ConditionTrue, "Accepted", "accepted by %s", model.NameList(o.desired.selected()))
 }
 
 // notBegun returns the clusters of the plan that the rollout has not reached.
 func (o observer) notBegun() []string {
-	return slices.DeleteFunc(o.w.selected(), func(cluster string) bool {
+	return slices.DeleteFunc(o.desired.selected(), func(cluster string) bool {
 		return slices.ContainsFunc(o.wanted, func(u model.UnitStatus) bool { return u.Cluster == cluster })
 	})
 }
 
 func (o observer) givenUp() bool {
-	return o.progress != nil && o.progress.Phase == model.RolloutRolledBack && o.progress.Generation == o.s.deployment.Generation
+	return o.progress != nil && o.progress.Phase == model.RolloutRolledBack && o.progress.Generation == o.stored.deployment.Generation
 }
 
 func (o observer) progressing() model.Condition {
 	kind := ConditionProgressing
 	switch {
-	case o.w.deleting:
+	case o.desired.deleting:
 		return verdict(kind, model.ConditionFalse, "Deleting", "the deployment is deleted")
-	case o.w.unplanned:
+	case o.desired.unplanned:
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
-	case len(o.w.plan.Stakes) > 0:
-		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.w.plan.StakesText())
+	case len(o.desired.plan.Stakes) > 0:
+		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.desired.plan.StakesText())
 	}
 	switch o.progress.Phase {
 	case model.RolloutComplete:
 		text := fmt.Sprintf("revision %d is rolled out", o.progress.Revision)
-		for _, unit := range o.w.plan.Leaving {
+		for _, unit := range o.desired.plan.Leaving {
 			text += fmt.Sprintf("; unit %s stays in %s until others have its objects", unit.Unit, unit.Cluster)
 		}
 		return verdict(kind, model.ConditionTrue, "Complete", "%s", text)
@@ -205,8 +205,8 @@ func (o observer) hurdle() string {
 }
 
 func (o observer) summary() *model.DeploymentStatusSummary {
-	selected := o.w.selected()
-	if o.w.deleting || o.w.unplanned || o.givenUp() {
+	selected := o.desired.selected()
+	if o.desired.deleting || o.desired.unplanned || o.givenUp() {
 		selected = clustersOf(o.records)
 	}
 	return &model.DeploymentStatusSummary{
@@ -222,14 +222,14 @@ func (o observer) summary() *model.DeploymentStatusSummary {
 // no such objects. Only units that have run hold objects, whether or not they are still wanted. It
 // is unknown whether a data grid in an unreachable cluster still has them.
 func (o observer) objectPlaces() uint32 {
-	if o.manners == nil {
+	if o.capabilities == nil {
 		return 0
 	}
 	holds := map[string]bool{}
 	for _, unit := range o.records {
-		of := o.manners(unit.Cluster)
-		if of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(o.w.plan, unit, of) {
-			holds[unit.Cluster] = o.silence(unit.Cluster) == nil
+		of := o.capabilities(unit.Cluster)
+		if of.Platform && unit.Volume == nil && (unit.Phase == model.UnitRunning || unit.Served) && plan.HoldsObjects(o.desired.plan, unit, of) {
+			holds[unit.Cluster] = o.outage(unit.Cluster) == nil
 		}
 	}
 	if len(holds) == 0 {
@@ -240,17 +240,17 @@ func (o observer) objectPlaces() uint32 {
 			holds[place.Cluster] = true // it inherits the data grid node of the place that it replaces
 		}
 	}
-	return o.w.plan.ObjectPlaces(holds)
+	return o.desired.plan.ObjectPlaces(holds)
 }
 
 // availability returns the availability that the plan achieves. Small changes are ignored, or every
 // fluctuation of a cluster's availability would cause a write to every deployment.
 func (o observer) availability() *float64 {
-	if o.w.deleting || o.w.unplanned || len(o.w.plan.Units) == 0 {
+	if o.desired.deleting || o.desired.unplanned || len(o.desired.plan.Units) == 0 {
 		return nil
 	}
-	now := math.Round(o.w.plan.Requirements.AchievedAvailability*1e6) / 1e6
-	if old := o.s.deployment.Status; old != nil && old.AchievedQuorumAvailability != nil {
+	now := math.Round(o.desired.plan.Requirements.AchievedAvailability*1e6) / 1e6
+	if old := o.stored.deployment.Status; old != nil && old.AchievedQuorumAvailability != nil {
 		before := *old.AchievedQuorumAvailability
 		if ratio := (1 - now) / (1 - before); now == before || ratio > 0.8 && ratio < 1.25 {
 			return &before
@@ -261,12 +261,12 @@ func (o observer) availability() *float64 {
 
 // lastError returns the first problem, checking the plan, the units and the rollout in this order.
 func (o observer) lastError() string {
-	if !o.w.deleting {
-		if o.w.planErr != nil && !o.w.awaits() {
-			return o.w.planErr.Message
+	if !o.desired.deleting {
+		if o.desired.planErr != nil && !o.desired.awaits() {
+			return o.desired.planErr.Message
 		}
-		if len(o.w.plan.UnknownEnvs) > 0 {
-			return unknownMessage(o.w.plan.UnknownEnvs)
+		if len(o.desired.plan.UnknownEnvs) > 0 {
+			return unknownMessage(o.desired.plan.UnknownEnvs)
 		}
 	}
 	for _, unit := range slices.Concat(o.wanted, o.records) {
@@ -274,7 +274,7 @@ func (o observer) lastError() string {
 			return unit.Cluster + ": " + unit.LastError
 		}
 	}
-	if !o.w.deleting && !o.w.unplanned && (o.givenUp() || o.progress.Phase == model.RolloutFailed) {
+	if !o.desired.deleting && !o.desired.unplanned && (o.givenUp() || o.progress.Phase == model.RolloutFailed) {
 		return o.progress.Message
 	}
 	return ""

@@ -20,7 +20,7 @@ func TestObserve(t *testing.T) {
 	refused.CRMID, refused.LastError = "", "deploy: refused"
 	changing := rec("b", "u2", model.UnitDeploying)
 	changing.Runs = "u0"
-	both := wish{plan: planOf("a", "u1", "b", "u2")}
+	both := desiredState{plan: planOf("a", "u1", "b", "u2")}
 	short, stranded := both, both
 	short.plan.Shortfall = "one is missing"
 	stranded.plan.Stranded, stranded.stuck = []string{"b"}, []string{"a", "b"}
@@ -29,7 +29,7 @@ func TestObserve(t *testing.T) {
 	}
 	runA, runB := rec("a", "u1", model.UnitRunning), rec("b", "u2", model.UnitRunning)
 	cases := map[string]struct {
-		wish      wish
+		wish      desiredState
 		units     []model.UnitStatus
 		rollout   *model.RolloutStatus
 		condition model.DeploymentCondition
@@ -59,17 +59,17 @@ func TestObserve(t *testing.T) {
 		"given up": {wish: both, units: nil, rollout: phase(model.RolloutRolledBack, "refused by b"),
 			condition: "DOWN", verdicts: "True/Planned False/RolledBack False/RolledBack False/RolledBack", lastError: "refused by b"},
 		"unknown target": {
-			wish:  wish{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			wish:  desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
 			units: []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/UnknownEnvironment True/Accepted False/UnitsNotRunning True/RollingOut", lastError: "not registered: z"},
 		"too few clusters fit": {wish: short, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "False/NoFit True/Accepted True/Running True/Complete"},
 		"stranded": {wish: stranded, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "True/Stranded True/Accepted True/Running True/Complete"},
-		"no plan": {wish: wish{unplanned: true, planErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
+		"no plan": {wish: desiredState{unplanned: true, planErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
 			units: []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/ClassNotFound False/NotPlanned False/NotPlanned False/NotPlanned", lastError: "no class"},
-		"deleting": {wish: wish{deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
+		"deleting": {wish: desiredState{deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
 			condition: "DELETED", verdicts: "True/Deleting False/Deleting False/Deleting False/Deleting"},
 	}
 	for name, c := range cases {
@@ -78,7 +78,7 @@ func TestObserve(t *testing.T) {
 			if c.rollout == nil {
 				c.rollout = phase(model.RolloutProgressing, "")
 			}
-			q := question{s: situation{deployment: d}, w: c.wish, now: before, known: yes, silence: none}
+			q := input{stored: storedState{deployment: d}, desired: c.wish, now: before, known: yes, outage: none}
 			v := view{records: c.units, progress: c.rollout, revision: 2}
 			got := q.observe(v)
 			var verdicts string
@@ -92,7 +92,7 @@ func TestObserve(t *testing.T) {
 				t.Errorf("got %s, error %q, generation %d, revision %d; want %s, %q, 4, 2",
 					got.Condition, got.Status.LastError, got.ObservedGeneration, got.Revision, c.condition, c.lastError)
 			}
-			q.s.deployment.DeploymentObserved, q.now = got, later
+			q.stored.deployment.DeploymentObserved, q.now = got, later
 			if again := q.observe(v); !sameObserved(got, again) {
 				t.Errorf("a second look differs: got %+v, want %+v", again, got)
 			}
@@ -103,11 +103,11 @@ func TestObserve(t *testing.T) {
 func TestAvailabilityIsNotRewrittenForWavering(t *testing.T) {
 	t.Parallel()
 	old := 0.999
-	q := question{w: wish{plan: planOf("a", "u1")}}
-	q.s.deployment.Status = &model.DeploymentStatusSummary{AchievedQuorumAvailability: &old}
+	q := input{desired: desiredState{plan: planOf("a", "u1")}}
+	q.stored.deployment.Status = &model.DeploymentStatusSummary{AchievedQuorumAvailability: &old}
 	for achieved, want := range map[float64]float64{0.999: 0.999, 0.9991: 0.999, 0.9989: 0.999, 0.9995: 0.9995, 0.99: 0.99, 1: 1} {
-		q.w.plan.Requirements.AchievedAvailability = achieved
-		if got := (observer{question: q}).availability(); *got != want {
+		q.desired.plan.Requirements.AchievedAvailability = achieved
+		if got := (observer{input: q}).availability(); *got != want {
 			t.Errorf("plan reaches %v: got %v, want %v", achieved, *got, want)
 		}
 	}

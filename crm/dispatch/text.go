@@ -26,14 +26,14 @@ func span(d time.Duration) string {
 }
 
 // withReasons appends to a text why units are not running, if known.
-func withReasons(text string, places []place) string {
+func withReasons(text string, places []clusterState) string {
 	if why := reasons(places); why != "" {
 		return text + ": " + why
 	}
 	return text
 }
 
-func namesOf(places []place) []string {
+func namesOf(places []clusterState) []string {
 	names := make([]string, len(places))
 	for i, p := range places {
 		names[i] = p.cluster

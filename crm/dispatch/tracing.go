@@ -17,19 +17,19 @@ func isLate(d model.Deployment, now time.Time) bool {
 
 // trace starts the span of a call, and passes it to the CRM instead of the request's span. It
 // returns nil for calls that are not traced, and for polls of running units, which go on forever.
-func (r *run) trace(t *task) *tracing.Span {
-	if r.deps.Tracer == nil || tracing.IDOf(t.from.TraceParent) == "" {
+func (r *run) trace(c *unitCall) *tracing.Span {
+	if r.deps.Tracer == nil || tracing.IDOf(c.from.TraceParent) == "" {
 		return nil
 	}
-	request := t.from.TraceParent
-	t.from.TraceParent = ""
-	if t.call == callStatus && (t.late || settled(t.record)) {
+	request := c.from.TraceParent
+	c.from.TraceParent = ""
+	if c.call == callStatus && (c.late || settled(c.record)) {
 		return nil
 	}
-	span := r.deps.Tracer.Part(request, tracing.Part{Name: "crm " + t.call, Calls: true, Late: t.late})
-	span.Text(tracing.Deployment, t.key)
-	span.Text(tracing.Cluster, t.record.Cluster)
-	span.Text(tracing.Unit, t.record.ID)
-	t.from.TraceParent = span.TraceParent()
+	span := r.deps.Tracer.Part(request, tracing.Part{Name: "crm " + c.call, Calls: true, Late: c.late})
+	span.Text(tracing.Deployment, c.key)
+	span.Text(tracing.Cluster, c.record.Cluster)
+	span.Text(tracing.Unit, c.record.ID)
+	c.from.TraceParent = span.TraceParent()
 	return span
 }

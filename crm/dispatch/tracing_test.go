@@ -43,7 +43,7 @@ func TestCallsAreTraced(t *testing.T) {
 		"not traced":        {callDeploy, model.UnitPending, time.Second, "", none},
 	} {
 		at := now.Add(-tt.ago)
-		of := task{key: name, call: tt.call, late: isLate(model.Deployment{Meta: model.Meta{UpdatedAt: &at}}, now), record: model.UnitStatus{Phase: tt.phase}}
+		of := unitCall{key: name, call: tt.call, late: isLate(model.Deployment{Meta: model.Meta{UpdatedAt: &at}}, now), record: model.UnitStatus{Phase: tt.phase}}
 		if tt.parent != "" {
 			of.from = crm.Origin{TraceParent: "00-" + trace + "-" + tt.parent + "-01"}
 		}
@@ -55,7 +55,7 @@ func TestCallsAreTraced(t *testing.T) {
 		want[name] = tt.want
 	}
 	const unsampled = "00-" + trace + "-" + request + "-00"
-	quiet := task{call: callDeploy, from: crm.Origin{TraceParent: unsampled}}
+	quiet := unitCall{call: callDeploy, from: crm.Origin{TraceParent: unsampled}}
 	if span := r.trace(&quiet); span != nil || quiet.from.TraceParent != unsampled {
 		t.Errorf("not sampled: the CRM is told %q, the span is %q", quiet.from.TraceParent, span.TraceParent())
 	}

@@ -23,7 +23,7 @@ func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 
 // searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
 // the new one is placed there. If there are several claims, the newest wins.
-func (r *run) searchClaim(ctx context.Context, s situation, cluster string) {
+func (r *run) searchClaim(ctx context.Context, s storedState, cluster string) {
 	d := &s.deployment
 	client, _ := r.deps.Fleet.Client(cluster)
 	admin, able := client.(crm.VolumeAdmin)
@@ -44,14 +44,14 @@ func (r *run) searchClaim(ctx context.Context, s situation, cluster string) {
 }
 
 // noVolume returns why a deployment falls back to memory, or "" if it does not.
-func (l lesson) noVolume(d *model.Deployment, units []model.UnitStatus) string {
+func (p pendingUpdates) noVolume(d *model.Deployment, units []model.UnitStatus) string {
 	switch {
 	case slices.ContainsFunc(units, servedOnVolume):
 		return ""
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Served }) && (d.VolumeClaim != "" || plan.NeverPlaced(d)):
 		return plan.StartedInMemory // a unit was found running
 	}
-	for ref, o := range l.outcomes {
+	for ref, o := range p.results {
 		// No earlier release accepted odgm.volume, so a deployment that sets it may wait for its
 		// volume.
 		if unit, _ := findUnit(units, ref); o.noVolume != "" && unit.Volume != nil && unit.Volume.Request == nil {
@@ -77,8 +77,8 @@ func (o observer) volume() (claim, cluster string) {
 			return unit.Volume.Claim, unit.Cluster
 		}
 	}
-	if v := o.w.plan.Volume(); v != nil {
-		return v.Claim, o.w.plan.Units[0].TargetCluster
+	if v := o.desired.plan.Volume(); v != nil {
+		return v.Claim, o.desired.plan.Units[0].TargetCluster
 	}
 	return "", ""
 }
@@ -86,12 +86,12 @@ func (o observer) volume() (claim, cluster string) {
 // persistence returns the deployment's claim, and its Persistent condition if it has one.
 func (o observer) persistence() (string, []model.Condition) {
 	const kind = model.ConditionPersistent
-	before := slices.DeleteFunc(slices.Clone(o.s.deployment.Conditions), func(c model.Condition) bool { return c.Type != kind })
+	before := slices.DeleteFunc(slices.Clone(o.stored.deployment.Conditions), func(c model.Condition) bool { return c.Type != kind })
 	claim, cluster := o.volume()
 	var c model.Condition
-	switch why := o.w.plan.NoVolume; {
-	case o.w.deleting || o.w.unplanned:
-		return o.s.deployment.VolumeClaim, before
+	switch why := o.desired.plan.NoVolume; {
+	case o.desired.deleting || o.desired.unplanned:
+		return o.stored.deployment.VolumeClaim, before
 	case claim != "" && slices.ContainsFunc(o.records, servedOnVolume):
 		c = verdict(kind, model.ConditionTrue, "OnVolume", "objects are on claim %s in cluster %s", claim, cluster)
 	case claim != "":
@@ -100,7 +100,7 @@ func (o observer) persistence() (string, []model.Condition) {
 		return "", nil
 	case why == plan.StartedInMemory && len(before) > 0 && before[0].Reason == model.ReasonNoVolume:
 		return "", before // keep the original cause
-	case o.s.deployment.SeveralClusters():
+	case o.stored.deployment.SeveralClusters():
 		c = verdict(kind, model.ConditionFalse, "SeveralClusters", "objects are in memory: %s", why)
 	default:
 		c = verdict(kind, model.ConditionFalse, model.ReasonNoVolume, "objects are in memory: %s", why)

@@ -79,7 +79,7 @@ func (r *run) clusterChanged(c inventory.Change) {
 			probed: known.probed || news.probed, reach: known.reach || news.reach,
 		}
 	}
-	recovers := r.silences[c.Cluster] != nil
+	recovers := r.outages[c.Cluster] != nil
 	r.mu.Unlock()
 	if news.none() && !recovers {
 		return
@@ -216,12 +216,12 @@ func (r *run) wakeWanting() {
 
 // wants reports whether a deployment would use another cluster if it could, and whether the
 // obstacle may disappear without a change to a cluster.
-func (w wish) wants(d model.DeploymentObserved) (another, soon bool) {
-	if w.deleting {
+func (desired desiredState) wants(d model.DeploymentObserved) (another, soon bool) {
+	if desired.deleting {
 		return false, false
 	}
-	soon = w.plan.Shortfall != "" || len(w.staying()) > 0 || w.awaits() || w.planErr != nil && w.planErr.Reason == plan.ReasonNoFit
-	another = soon || w.planErr != nil || len(w.plan.UnknownEnvs) > 0 || len(w.avoided) > 0
+	soon = desired.plan.Shortfall != "" || len(desired.staying()) > 0 || desired.awaits() || desired.planErr != nil && desired.planErr.Reason == plan.ReasonNoFit
+	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0
 	for _, place := range d.PlacedOn {
 		another = another || place.For != "" || place.Unfit
 	}

@@ -69,7 +69,7 @@ func (w *world) leave(client crm.Client, deployment, id string) {
 		w.t.Fatal("there is no access to the cluster's Kubernetes")
 	}
 	until(w.t, "unit "+id+" has its note", func() bool {
-		if _, err := watcher.StatusOf(w.t.Context(), crm.Origin{}, id, content, crm.Note{Unit: id, Deployment: deployment, Grid: "g"}); err != nil {
+		if _, err := watcher.SyncUnit(w.t.Context(), crm.Origin{}, id, content, crm.Note{Unit: id, Deployment: deployment, Grid: "g"}); err != nil {
 			return false
 		}
 		notes, err := watcher.Notes(w.t.Context(), crm.Origin{}, "shop.Cart")

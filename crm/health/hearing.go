@@ -131,12 +131,12 @@ func (r *run) inquire(ctx context.Context, e *entry) {
 		a.shown = storage.FenceBelow(a.due)
 	}
 	var began time.Time
-	for try := range questionTries {
-		if try > 0 && !wait.For(ctx, questionPause) {
+	for try := range sendTermTries {
+		if try > 0 && !wait.For(ctx, sendTermPause) {
 			return
 		}
 		began = time.Now()
-		err := r.question(ctx, name, a.shown)
+		err := r.sendTerm(ctx, name, a.shown)
 		if ctx.Err() != nil {
 			return
 		}
@@ -152,12 +152,12 @@ func (r *run) inquire(ctx context.Context, e *entry) {
 // Requests can get lost when a cluster's settings are reloaded, because this replaces the client
 // and cancels its calls.
 const (
-	questionTries = 4
-	questionPause = 100 * time.Millisecond
+	sendTermTries = 4
+	sendTermPause = 100 * time.Millisecond
 )
 
-// question sends a minimal request to a CRM, so that it checks the term.
-func (r *run) question(ctx context.Context, name string, shown uint64) error {
+// sendTerm sends a minimal request to a CRM, so that it checks the term.
+func (r *run) sendTerm(ctx context.Context, name string, shown uint64) error {
 	client, known := r.m.deps.Fleet.Client(name)
 	if !known {
 		return &crm.CallError{Class: crm.ClassRetryable, Reason: "there is no client"}

@@ -60,9 +60,9 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 		Name: name, Labels: v.Spec.Labels, Environments: v.Spec.Environments, Weight: v.weight(),
 		Status: v.Health.Status, Reason: v.Health.Reason, Message: v.Health.Message, Since: v.Health.Since,
 		Availability: v.Health.Availability, Nodes: v.Health.NodeCount, ReadyNodes: v.Health.ReadyNodes,
-		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Manners: v.Manners(),
+		Cordoned: v.Spec.Cordoned, Draining: v.Spec.Draining, CPU: -1, Memory: -1, Capabilities: v.Capabilities(),
 	}
-	cluster.Undetected = cluster.Manners.Platform && !cluster.Manners.InPlace && (v.Health.LastSeen.IsZero() || v.Health.InPlace)
+	cluster.Undetected = cluster.Capabilities.Platform && !cluster.Capabilities.InPlace && (v.Health.LastSeen.IsZero() || v.Health.InPlace)
 	if load := v.Health.Load; load != nil {
 		cluster.CPU, cluster.Memory = hundredths(load.CPU), hundredths(load.Memory)
 	}
@@ -74,12 +74,12 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 	return cluster
 }
 
-// Manners returns how the cluster's CRM handles its units. Only a CRM that has answered over HTTP
+// Capabilities returns how the cluster's CRM handles its units. Only a CRM that has answered over HTTP
 // is known to implement our own contract, in which a change simply replaces the unit. Until then a
 // CRM is assumed to be the platform's.
-func (v *ClusterView) Manners() plan.Manners {
+func (v *ClusterView) Capabilities() plan.Capabilities {
 	spoken := !v.Health.LastSeen.IsZero()
-	return plan.Manners{
+	return plan.Capabilities{
 		Platform: v.Spec.Protocol == model.ProtocolGRPC || !spoken,
 		InPlace:  v.Spec.Protocol == model.ProtocolGRPC && v.Spec.Kubernetes != nil || v.Spec.Protocol != model.ProtocolGRPC && v.Health.InPlace,
 	}

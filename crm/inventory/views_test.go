@@ -104,9 +104,9 @@ func TestPlanClusters(t *testing.T) {
 		Units: 2, Capacity: 9, CPU: 26, Memory: 100,
 	}
 	unprobed := "the cluster has not been probed yet"
-	unheard := plan.Manners{Platform: true} // whose CRM it is, nobody knows
-	b := plan.Cluster{Name: "b", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, Units: 3, CPU: -1, Memory: -1, Manners: unheard, Undetected: true}
-	c := plan.Cluster{Name: "c", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, CPU: -1, Memory: -1, Cordoned: true, Manners: unheard, Undetected: true}
+	unheard := plan.Capabilities{Platform: true} // whose CRM it is, nobody knows
+	b := plan.Cluster{Name: "b", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, Units: 3, CPU: -1, Memory: -1, Capabilities: unheard, Undetected: true}
+	c := plan.Cluster{Name: "c", Weight: 100, Status: model.ClusterUnknown, Reason: ReasonNotProbed, Message: unprobed, CPU: -1, Memory: -1, Cordoned: true, Capabilities: unheard, Undetected: true}
 	if diff := cmp.Diff([]plan.Cluster{a, b, c}, w.inventory.PlanClusters("")); diff != "" {
 		t.Errorf("all units: want -, got +:\n%s", diff)
 	}

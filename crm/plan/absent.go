@@ -43,7 +43,7 @@ func (w *work) registered(name string) int {
 
 // isVacant reports whether a place is only kept open: its cluster is not registered, so it has no
 // unit.
-func (w *work) isVacant(p *place) bool { return w.states[p.cluster].absent }
+func (w *work) isVacant(p *selection) bool { return w.states[p.cluster].absent }
 
 // isGone reports whether the cluster of a recorded place is not registered.
 func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Cluster)].absent }
@@ -74,7 +74,7 @@ func (w *work) lostTarget(name string) (cluster, environment bool) {
 
 // keepOpen keeps the place of a cluster that is not registered.
 func (w *work) keepOpen(at int, standsFor, wish string) {
-	p := place{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, wish: wish}
+	p := selection{cluster: w.find(w.d.PlacedOn[at].Cluster), why: whyOpen, was: at, from: -1, wish: wish}
 	if name := w.clusters[p.cluster].Name; name != standsFor {
 		p.standsFor = standsFor
 	}

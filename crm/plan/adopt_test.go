@@ -18,7 +18,7 @@ func TestAdopt(t *testing.T) {
 	}
 	p.Vacant = []model.DeploymentUnit{{ID: "cart-vacantvacant2222", TargetCluster: "c", Generation: 3}}
 	pending := model.UnitStatus{ID: ours, Cluster: "a", Phase: model.UnitPending, Generation: 3}
-	platform := func(cluster string) Manners { return Manners{Platform: cluster != "c"} }
+	platform := func(cluster string) Capabilities { return Capabilities{Platform: cluster != "c"} }
 	for name, test := range map[string]struct {
 		have, want []model.UnitStatus
 		// kept is the id of the plan's unit afterwards.

@@ -87,7 +87,7 @@ type work struct {
 	failover, failback bool
 	namedWish          string
 
-	places   []place
+	places   []selection
 	stranded []string
 	// dropped are named targets that cannot be used.
 	dropped []int

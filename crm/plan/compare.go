@@ -107,7 +107,7 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		}
 	}
 	switch {
-	case change.Action != ChangeRemove, !HoldsObjects(p, record, Manners{}), slices.ContainsFunc(p.Leaving, isRecord):
+	case change.Action != ChangeRemove, !HoldsObjects(p, record, Capabilities{}), slices.ContainsFunc(p.Leaving, isRecord):
 	case p.TakesOver(&record):
 		change.Reason += ", which keeps its objects"
 	case record.Volume != nil:

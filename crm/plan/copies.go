@@ -23,8 +23,8 @@ func Copies(unit *model.DeploymentUnit) bool {
 // objects. This requires that other units of the plan receive its objects, and that we can query
 // both sides. It does not work within one cluster: gateways would keep calling the deleted data
 // grid.
-func (p *Plan) carries(record *model.UnitStatus, manners func(string) Manners) bool {
-	if !record.Copies || !manners(record.Cluster).Seen() {
+func (p *Plan) carries(record *model.UnitStatus, capabilities func(string) Capabilities) bool {
+	if !record.Copies || !capabilities(record.Cluster).Seen() {
 		return false
 	}
 	heirs := false
@@ -33,7 +33,7 @@ func (p *Plan) carries(record *model.UnitStatus, manners func(string) Manners) b
 		if unit.TargetCluster == record.Cluster {
 			return false
 		}
-		heirs = heirs || Copies(unit) && manners(unit.TargetCluster).Seen()
+		heirs = heirs || Copies(unit) && capabilities(unit.TargetCluster).Seen()
 	}
 	return heirs
 }

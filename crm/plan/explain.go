@@ -63,7 +63,7 @@ func (w *work) settledScopes() []scope {
 	return scopes
 }
 
-func (w *work) whyHere(p *place, scopes []scope) (float64, []string) {
+func (w *work) whyHere(p *selection, scopes []scope) (float64, []string) {
 	c, s := &w.clusters[p.cluster], &w.states[p.cluster]
 	value := s.score
 	var reasons []string

@@ -31,7 +31,7 @@ func (w *work) settleGroup(g *group) {
 	}
 	for _, at := range standing {
 		i := w.find(w.d.PlacedOn[at].Cluster)
-		p := place{cluster: i, why: whyKept, was: at, from: -1, wish: g.wish}
+		p := selection{cluster: i, why: whyKept, was: at, from: -1, wish: g.wish}
 		if w.isStanding(g, at) {
 			p.standsFor = g.environment
 		}
@@ -171,7 +171,7 @@ func (w *work) present(g *group) int {
 }
 
 // counts reports whether a place counts toward a group. A named target that is being left does not.
-func (w *work) counts(g *group, p place) bool {
+func (w *work) counts(g *group, p selection) bool {
 	switch {
 	case p.standsFor != "":
 		return p.standsFor == g.environment
@@ -202,7 +202,7 @@ func (w *work) fill(g *group) {
 		if i < 0 {
 			return
 		}
-		p := place{cluster: i, why: whyPicked, was: -1, from: w.predecessor(g), wish: g.wish, detail: w.compared(i, g.scope)}
+		p := selection{cluster: i, why: whyPicked, was: -1, from: w.predecessor(g), wish: g.wish, detail: w.compared(i, g.scope)}
 		if onlyHealthy {
 			p.why = whyFailback
 		}
@@ -255,7 +255,7 @@ func (w *work) keepGroup(g *group) {
 
 func (w *work) takeStanding(g *group, at int) {
 	i := w.find(w.d.PlacedOn[at].Cluster)
-	w.take(place{cluster: i, why: whyKept, was: at, from: -1, standsFor: g.environment, wish: g.wish})
+	w.take(selection{cluster: i, why: whyKept, was: at, from: -1, standsFor: g.environment, wish: g.wish})
 }
 
 func (w *work) takeBackup(g *group) bool {
@@ -263,7 +263,7 @@ func (w *work) takeBackup(g *group) bool {
 	if i < 0 {
 		return false
 	}
-	p := place{cluster: i, why: whyStandIn, was: -1, from: -1, wish: g.wish}
+	p := selection{cluster: i, why: whyStandIn, was: -1, from: -1, wish: g.wish}
 	if !g.has(i) {
 		p.standsFor = g.environment
 	}
@@ -285,7 +285,7 @@ func (w *work) strandLast(g *group) {
 	g.leaving = g.leaving[:len(g.leaving)-1]
 	record := &w.d.PlacedOn[at]
 	i := w.find(record.Cluster)
-	p := place{cluster: i, was: at, from: -1, wish: g.wish}
+	p := selection{cluster: i, was: at, from: -1, wish: g.wish}
 	if w.isStanding(g, at) {
 		p.standsFor = g.environment
 	}

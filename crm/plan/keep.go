@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// Manners describes how the CRM of a cluster handles its units.
-type Manners struct {
+// Capabilities describes how the CRM of a cluster handles its units.
+type Capabilities struct {
 	// Platform means that the units' data grids hold their objects in memory, and that deploying an
 	// existing unit again never changes it.
 	Platform bool
@@ -22,7 +22,7 @@ type Manners struct {
 }
 
 // Seen reports whether units and their data grids are visible in Kubernetes.
-func (m Manners) Seen() bool { return m.Platform && m.InPlace }
+func (m Capabilities) Seen() bool { return m.Platform && m.InPlace }
 
 // Stake is a recorded unit that a plan would delete along with the objects in its data grid. The
 // unit stays, and its replacement waits, until a user allows the loss.
@@ -39,7 +39,7 @@ type Stake struct {
 // has the same content, or that can be changed in place because its data grid stays the same. Units
 // whose deletion would lose objects are listed in the plan's Stakes, or in Leaving if other units
 // receive the objects first. The given plan is not modified.
-func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners) Plan {
+func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Capabilities) Plan {
 	long := func(u model.DeploymentUnit) bool { return len(u.ID) > maxGridUnitID }
 	if len(p.Units) == 0 || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
 		return p
@@ -55,11 +55,11 @@ func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners)
 		unit := &p.Units[i]
 		var id string
 		there := unitsIn(have, unit.TargetCluster)
-		if record := predecessor(unit, there, manners); record != nil {
+		if record := predecessor(unit, there, capabilities); record != nil {
 			id = record.ID
 			kept[unit.TargetCluster] = id
 		} else {
-			id = freeID(unit, there, manners(unit.TargetCluster))
+			id = freeID(unit, there, capabilities(unit.TargetCluster))
 		}
 		if id != unit.ID {
 			if &units[0] == &p.Units[0] {
@@ -75,14 +75,14 @@ func Keep(p Plan, have []model.UnitStatus, manners func(cluster string) Manners)
 			continue
 		}
 		switch {
-		case !manners(record.Cluster).Platform || !HoldsObjects(p, *record, manners(record.Cluster)):
-		case p.carries(record, manners):
+		case !capabilities(record.Cluster).Platform || !HoldsObjects(p, *record, capabilities(record.Cluster)):
+		case p.carries(record, capabilities):
 			p.Leaving = append(p.Leaving, Stake{Cluster: record.Cluster, Unit: record.ID})
 		case p.Allows(*record), p.TakesOver(record):
 		case record.Volume != nil:
 			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Claim: record.Volume.Claim, Why: p.whyNotTakenOver(record)})
 		default:
-			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, manners)})
+			p.Stakes = append(p.Stakes, Stake{Cluster: record.Cluster, Unit: record.ID, Way: p.wayOn(record, capabilities)})
 		}
 	}
 	return p
@@ -101,7 +101,7 @@ func unitsIn(have []model.UnitStatus, cluster string) []model.UnitStatus {
 // freeID returns the id for a new unit. This is normally the id of its content. Another id is used
 // if that one is too long for the platform's names, or if it belongs to a unit that has since been
 // changed and cannot be given this content.
-func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Manners) string {
+func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Capabilities) string {
 	id := unit.ID
 	if of.Platform && of.Hindrance == "" && len(id) > maxGridUnitID {
 		hash := id[len(id)-idHashLength-1:]
@@ -117,7 +117,7 @@ func freeID(unit *model.DeploymentUnit, there []model.UnitStatus, of Manners) st
 // predecessor finds the recorded unit that a planned unit continues: one with the same content, or
 // else one that can be changed to it. It prefers a running unit. there holds the units of the
 // cluster.
-func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners func(string) Manners) *model.UnitStatus {
+func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, capabilities func(string) Capabilities) *model.UnitStatus {
 	var same, found *model.UnitStatus
 	grid := ""
 	for i := range there {
@@ -125,7 +125,7 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners f
 		if record.Adoption != "" {
 			continue // its content is unknown
 		}
-		of := manners(record.Cluster)
+		of := capabilities(record.Cluster)
 		if of.Platform && of.Hindrance == "" && record.CRMID == "" && len(record.ID) > maxGridUnitID {
 			continue // the platform refuses the id
 		}
@@ -157,7 +157,7 @@ func predecessor(unit *model.DeploymentUnit, there []model.UnitStatus, manners f
 // HoldsObjects reports whether a recorded unit may hold objects of a plan's deployment: it exists
 // in its cluster with a data grid, and is not already being deleted. A unit that is wanted again
 // during its deletion is Pending.
-func HoldsObjects(p Plan, record model.UnitStatus, of Manners) bool {
+func HoldsObjects(p Plan, record model.UnitStatus, of Capabilities) bool {
 	if record.Volume != nil {
 		return record.Served && record.Phase != model.UnitDeleting // even if its cluster has lost the unit
 	}
@@ -166,8 +166,8 @@ func HoldsObjects(p Plan, record model.UnitStatus, of Manners) bool {
 }
 
 // wayOn returns what the user could do to keep a unit while its content changes.
-func (p Plan) wayOn(record *model.UnitStatus, manners func(string) Manners) string {
-	of := manners(record.Cluster)
+func (p Plan) wayOn(record *model.UnitStatus, capabilities func(string) Capabilities) string {
+	of := capabilities(record.Cluster)
 	access := "give access to the Kubernetes of its cluster, see oprc-pm clusters access " + record.Cluster
 	for i := range p.Units {
 		unit := &p.Units[i]

@@ -17,27 +17,27 @@ func TestKeepLongIDs(t *testing.T) {
 	const other = "x-zzzzzzzzzzzzzzzz"
 	for name, test := range map[string]struct {
 		id, crmID, runs string
-		of              Manners
+		of              Capabilities
 		// same: the unit goes on under its id; waits: its end would lose objects.
 		same, waits bool
 	}{
-		"as_wanted":                {id: long, crmID: long, of: Manners{Platform: true, InPlace: true}, same: true},
-		"refused":                  {id: long, of: Manners{Platform: true, InPlace: true}},
-		"refused_by_older_nodes":   {id: long, of: Manners{Platform: true, Hindrance: "all are upgraded"}, same: true},
-		"changed":                  {id: long, crmID: long, runs: other, of: Manners{Platform: true, InPlace: true}},
-		"changed_without_access":   {id: long, crmID: long, runs: other, of: Manners{Platform: true}},
-		"changed_elsewhere":        {id: long, crmID: long, runs: other, of: Manners{InPlace: true}, same: true},
-		"short_and_changed":        {id: "short", crmID: "short", runs: other, of: Manners{Platform: true, InPlace: true}, same: true},
-		"short_without_access":     {id: "short", crmID: "short", runs: other, of: Manners{Platform: true}, waits: true},
-		"between_without_access":   {id: long[:58], crmID: long[:58], runs: other, of: Manners{Platform: true}, waits: true},
-		"between_changed_in_place": {id: long[:58], crmID: long[:58], runs: other, of: Manners{Platform: true, InPlace: true}, same: true},
+		"as_wanted":                {id: long, crmID: long, of: Capabilities{Platform: true, InPlace: true}, same: true},
+		"refused":                  {id: long, of: Capabilities{Platform: true, InPlace: true}},
+		"refused_by_older_nodes":   {id: long, of: Capabilities{Platform: true, Hindrance: "all are upgraded"}, same: true},
+		"changed":                  {id: long, crmID: long, runs: other, of: Capabilities{Platform: true, InPlace: true}},
+		"changed_without_access":   {id: long, crmID: long, runs: other, of: Capabilities{Platform: true}},
+		"changed_elsewhere":        {id: long, crmID: long, runs: other, of: Capabilities{InPlace: true}, same: true},
+		"short_and_changed":        {id: "short", crmID: "short", runs: other, of: Capabilities{Platform: true, InPlace: true}, same: true},
+		"short_without_access":     {id: "short", crmID: "short", runs: other, of: Capabilities{Platform: true}, waits: true},
+		"between_without_access":   {id: long[:58], crmID: long[:58], runs: other, of: Capabilities{Platform: true}, waits: true},
+		"between_changed_in_place": {id: long[:58], crmID: long[:58], runs: other, of: Capabilities{Platform: true, InPlace: true}, same: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{
 				ID: test.id, CRMID: test.crmID, StandsFor: test.runs, Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: GridOf(unit),
 			}
-			got := Keep(Plan{Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Manners { return test.of })
+			got := Keep(Plan{Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
 			switch id := got.Units[0].ID; {
 			case (id == test.id) != test.same:
 				t.Errorf("unit %s goes on as %s, want the same id: %t", test.id, id, test.same)
@@ -58,19 +58,19 @@ func TestWays(t *testing.T) {
 	const drop = "drop the change: apply the former file again"
 	const lose = "lose the objects: oprc-pm rollout resume cart --lose-objects"
 	for name, test := range map[string]struct {
-		of   Manners
+		of   Capabilities
 		grid string
 		want []string
 	}{
-		"access is missing": {Manners{Platform: true}, GridOf(unit),
+		"access is missing": {Capabilities{Platform: true}, GridOf(unit),
 			[]string{"keep the objects: give access to the Kubernetes of its cluster, see oprc-pm clusters access a", drop, lose}},
-		"older nodes":               {Manners{Platform: true, Hindrance: "all are upgraded"}, GridOf(unit), []string{"keep the objects: wait until all are upgraded", drop, lose}},
-		"the data grid must be new": {Manners{Platform: true}, "other", []string{drop, lose}},
+		"older nodes":               {Capabilities{Platform: true, Hindrance: "all are upgraded"}, GridOf(unit), []string{"keep the objects: wait until all are upgraded", drop, lose}},
+		"the data grid must be new": {Capabilities{Platform: true}, "other", []string{drop, lose}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			record := model.UnitStatus{ID: "old", CRMID: "old", Cluster: "a", Phase: model.UnitRunning, Stateful: true, Grid: test.grid}
-			kept := Keep(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Manners { return test.of })
+			kept := Keep(Plan{Deployment: "cart", Stateful: true, Units: []model.DeploymentUnit{unit}}, []model.UnitStatus{record}, func(string) Capabilities { return test.of })
 			if got := kept.Ways(""); !slices.Equal(got, test.want) {
 				t.Errorf("got %q, want %q", got, test.want)
 			}

@@ -96,7 +96,7 @@ func SaysNotWhere(d model.Deployment) bool {
 
 // onPlatform reports whether a selected cluster's data grids hold their objects in memory.
 func (w *work) onPlatform() bool {
-	return slices.ContainsFunc(w.places, func(p place) bool { return w.clusters[p.cluster].Manners.Platform })
+	return slices.ContainsFunc(w.places, func(p selection) bool { return w.clusters[p.cluster].Capabilities.Platform })
 }
 
 // shardTypeText returns the shard type of a plan's units, for messages.

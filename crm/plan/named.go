@@ -110,8 +110,8 @@ func (w *work) standInOf(name string) int {
 	return gone
 }
 
-func (w *work) namedPlace(t target, because why, was, from int) place {
-	return place{cluster: t.cluster, why: because, was: was, from: from, wish: w.namedWish}
+func (w *work) namedPlace(t target, because why, was, from int) selection {
+	return selection{cluster: t.cluster, why: because, was: was, from: from, wish: w.namedWish}
 }
 
 // standIn finds a cluster for an unsettled target, and reports whether it succeeded. If a target
@@ -122,7 +122,7 @@ func (w *work) standIn(u unsettled) bool {
 	if !leaves && !w.failover {
 		return false
 	}
-	p := place{why: whyStandIn, was: -1, from: u.holder, standsFor: u.target.name, wish: w.namedWish}
+	p := selection{why: whyStandIn, was: -1, from: u.holder, standsFor: u.target.name, wish: w.namedWish}
 	if w.d.Failover != nil && len(w.d.Failover.Backups) > 0 {
 		p.cluster = w.pickBackup()
 	} else if p.cluster = w.pick(w.fitStandIns(), w.standInScope, 0, false); p.cluster >= 0 {

@@ -13,7 +13,7 @@ import (
 // Ids are unique and never 0.
 func (w *work) assignNodeIDs() {
 	taken := map[uint64]bool{0: true}
-	claim := func(p *place, ids []uint64) {
+	claim := func(p *selection, ids []uint64) {
 		for _, id := range ids {
 			if !taken[id] {
 				taken[id] = true
@@ -22,11 +22,11 @@ func (w *work) assignNodeIDs() {
 		}
 	}
 	// Sort by name, so that collisions are resolved the same way for any order of places.
-	byName := make([]*place, len(w.places))
+	byName := make([]*selection, len(w.places))
 	for n := range w.places {
 		byName[n] = &w.places[n]
 	}
-	slices.SortFunc(byName, func(a, b *place) int { return cmp.Compare(a.cluster, b.cluster) })
+	slices.SortFunc(byName, func(a, b *selection) int { return cmp.Compare(a.cluster, b.cluster) })
 
 	given := w.givenNodeIDs()
 	for _, p := range byName {
@@ -80,7 +80,7 @@ func (w *work) givenNodeIDs() map[int][]uint64 {
 }
 
 // of reports whether a place belongs to a group, as a member or as a stand-in.
-func (w *work) of(g *group, p *place) bool {
+func (w *work) of(g *group, p *selection) bool {
 	if p.standsFor == "" && w.isVacant(p) {
 		return p.wish == g.wish
 	}

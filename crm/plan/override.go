@@ -10,7 +10,7 @@ import (
 
 // wordedFor finds the user's setting for a place. It looks under the cluster's name, then under the
 // target that it stands in for, then under a targeted environment that contains it.
-func wordedFor[T any](w *work, p place, said map[string]T) (found T, given bool) {
+func wordedFor[T any](w *work, p selection, said map[string]T) (found T, given bool) {
 	if len(said) == 0 {
 		return found, false
 	}
@@ -30,7 +30,7 @@ func wordedFor[T any](w *work, p place, said map[string]T) (found T, given bool)
 
 // override gives a unit the functions that the deployment specifies for its place. It returns their
 // digest for the unit's id, or "" if they are the same as for all units.
-func (w *work) override(p place, unit *model.DeploymentUnit, resolved []model.FunctionDeploymentSpec, least uint32) (digest string, notes []string) {
+func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []model.FunctionDeploymentSpec, least uint32) (digest string, notes []string) {
 	own, given := wordedFor(w, p, w.d.EnvOverrides)
 	if !given {
 		return "", nil

@@ -22,8 +22,8 @@ const (
 	whyOpen
 )
 
-// place is a selected cluster.
-type place struct {
+// selection is a selected cluster.
+type selection struct {
 	cluster int
 	why     why
 	// was is the index of this place's record, and from is the index of the record of the place
@@ -42,7 +42,7 @@ type place struct {
 }
 
 // take selects a cluster.
-func (w *work) take(p place) {
+func (w *work) take(p selection) {
 	s := &w.states[p.cluster]
 	s.taken, s.reserved = true, false
 	s.self = p.standsFor == ""
@@ -51,7 +51,7 @@ func (w *work) take(p place) {
 }
 
 // strand keeps a place that should be left.
-func (w *work) strand(p place, left rejection) {
+func (w *work) strand(p selection, left rejection) {
 	p.why, p.left = whyStranded, left
 	p.unfit = left < rejectedAvoided
 	w.take(p)
@@ -136,7 +136,7 @@ func (w *work) remember(g *group) {
 // order keeps the places in their previous order. A successor takes its predecessor's position, and
 // new places come last.
 func (w *work) order() {
-	position := func(p place) int {
+	position := func(p selection) int {
 		switch {
 		case p.was >= 0:
 			return p.was
@@ -145,7 +145,7 @@ func (w *work) order() {
 		}
 		return len(w.d.PlacedOn)
 	}
-	slices.SortStableFunc(w.places, func(a, b place) int { return cmp.Compare(position(a), position(b)) })
+	slices.SortStableFunc(w.places, func(a, b selection) int { return cmp.Compare(position(a), position(b)) })
 }
 
 // succeed makes new places the successors of places that disappear without one. So the other units

@@ -63,8 +63,8 @@ type Cluster struct {
 	// ToLeave means that the cluster is being drained, but the deployment placed there has not been
 	// asked to leave yet. Until then the cluster counts as cordoned.
 	ToLeave bool
-	// Manners describes how its CRM handles units. It does not affect placement.
-	Manners Manners
+	// Capabilities describes how its CRM handles units. It does not affect placement.
+	Capabilities Capabilities
 	// Undetected means that access to the cluster's Kubernetes may still be detected.
 	Undetected bool
 }

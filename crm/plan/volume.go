@@ -76,12 +76,12 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 	}
 	at := slices.IndexFunc(in.Clusters, func(c Cluster) bool { return c.Name == p.Units[0].TargetCluster })
 	switch c := &in.Clusters[at]; {
-	case c.Manners.Seen(), in.Deployment.VolumeClaim != "":
+	case c.Capabilities.Seen(), in.Deployment.VolumeClaim != "":
 		return "", nil
 	case c.Undetected:
 		// Falling back to memory is final, so wait until the facts are known.
 		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
-	case !c.Manners.Platform:
+	case !c.Capabilities.Platform:
 		return fmt.Sprintf("the CRM of cluster %s is not the platform's", c.Name), nil
 	case p.Volume().Request != nil:
 		return "", nil // it waits for access

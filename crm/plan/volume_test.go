@@ -8,11 +8,11 @@ import (
 )
 
 func inputWithState(state model.StateSpecification, targets ...string) Input {
-	seen := Manners{Platform: true, InPlace: true}
+	seen := Capabilities{Platform: true, InPlace: true}
 	return Input{
 		Package:    model.Package{Name: "shop", Classes: []model.Class{{Key: "Cart", StateSpec: &state}}},
 		Deployment: model.Deployment{Key: "cart", PackageName: "shop", ClassKey: "Cart", TargetEnvs: targets},
-		Clusters:   []Cluster{{Name: "a", Manners: seen}, {Name: "b", Manners: seen}, {Name: "new", Undetected: true}},
+		Clusters:   []Cluster{{Name: "a", Capabilities: seen}, {Name: "b", Capabilities: seen}, {Name: "new", Undetected: true}},
 		ShardType:  CopyingShards,
 	}
 }

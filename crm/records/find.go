@@ -8,31 +8,31 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// place is where a unit may be, and the id by which its CRM knows it.
-type place struct{ cluster, id string }
+// location is where a unit may be, and the id by which its CRM knows it.
+type location struct{ cluster, id string }
 
 // find queries the clusters where the unit may be. The first cluster that knows it ends the search.
-func find[T any](ctx context.Context, r *Reader, id, cluster string, question func(context.Context, place, crm.Client) (T, error)) (T, error) {
+func find[T any](ctx context.Context, r *Reader, id, cluster string, question func(context.Context, location, crm.Client) (T, error)) (T, error) {
 	var none T
-	places, failed, err := r.places(id, cluster)
+	locations, failed, err := r.locations(id, cluster)
 	if err != nil {
 		return none, err
 	}
-	if len(places) == 1 {
-		o := ask(ctx, r, places[0].cluster, func(ctx context.Context, _ string, client crm.Client) (T, error) {
-			return question(ctx, places[0], client)
+	if len(locations) == 1 {
+		o := ask(ctx, r, locations[0].cluster, func(ctx context.Context, _ string, client crm.Client) (T, error) {
+			return question(ctx, locations[0], client)
 		})
 		return verdict(id, []outcome[T]{o}, failed)
 	}
-	ids := make(map[string]string, len(places))
-	names := make([]string, len(places))
-	for i, p := range places {
+	ids := make(map[string]string, len(locations))
+	names := make([]string, len(locations))
+	for i, p := range locations {
 		ids[p.cluster], names[i] = p.id, p.cluster
 	}
 	search, stop := context.WithCancel(ctx)
 	defer stop()
 	outcomes, err := askAll(search, r, names, func(ctx context.Context, name string, client crm.Client) (T, error) {
-		value, err := question(ctx, place{name, ids[name]}, client)
+		value, err := question(ctx, location{name, ids[name]}, client)
 		if err == nil {
 			stop() // cancel the other queries
 		}
@@ -83,38 +83,38 @@ func undecided(id string, failed []model.ClusterFailure) error {
 	return &f
 }
 
-// places lists where a unit may be: in the given cluster, or else where it is recorded, or else
+// locations lists where a unit may be: in the given cluster, or else where it is recorded, or else
 // anywhere.
-func (r *Reader) places(id, cluster string) (places []place, failed []model.ClusterFailure, err error) {
+func (r *Reader) locations(id, cluster string) (locations []location, failed []model.ClusterFailure, err error) {
 	for _, ref := range r.inventory.FindUnit(id) {
 		if cluster != "" && ref.Cluster != cluster {
 			continue
 		}
-		at := place{ref.Cluster, ref.CRMID}
+		at := location{ref.Cluster, ref.CRMID}
 		if at.id == "" {
 			// The CRM has not confirmed the unit, so try the id that we requested.
 			at.id = ref.Unit
 		}
-		places = append(places, at)
+		locations = append(locations, at)
 	}
-	if len(places) > 0 {
-		return unique(places), nil, nil
+	if len(locations) > 0 {
+		return unique(locations), nil, nil
 	}
 	names, err := r.asked(cluster, &failed)
 	for _, name := range names {
-		places = append(places, place{name, id})
+		locations = append(locations, location{name, id})
 	}
 	if err == nil && len(names)+len(failed) == 0 {
 		err = model.Errorf(model.CodeClusterUnavailable, "no cluster is available to query")
 	}
-	return places, failed, err
+	return locations, failed, err
 }
 
 // unique keeps one place per cluster.
-func unique(places []place) []place {
+func unique(locations []location) []location {
 	seen := map[string]bool{}
-	kept := places[:0]
-	for _, p := range places {
+	kept := locations[:0]
+	for _, p := range locations {
 		if !seen[p.cluster] {
 			seen[p.cluster] = true
 			kept = append(kept, p)

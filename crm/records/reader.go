@@ -146,7 +146,7 @@ func finished(records []model.DeploymentRecord) []model.DeploymentRecord {
 // exist; not_found if every possible cluster says that it lacks the unit; otherwise the
 // *model.ClusterFailure of a cluster that did not answer.
 func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentRecord, error) {
-	return find(ctx, r, id, cluster, func(ctx context.Context, at place, client crm.Client) (model.DeploymentRecord, error) {
+	return find(ctx, r, id, cluster, func(ctx context.Context, at location, client crm.Client) (model.DeploymentRecord, error) {
 		record, err := client.Record(ctx, crm.Origin{}, at.id)
 		return normal(record, at.cluster), err
 	})
@@ -154,7 +154,7 @@ func (r *Reader) Get(ctx context.Context, id, cluster string) (model.DeploymentR
 
 // Status returns the state of a unit as its CRM reports it. The errors are those of Get.
 func (r *Reader) Status(ctx context.Context, id, cluster string) (model.CRMStatus, error) {
-	return find(ctx, r, id, cluster, func(ctx context.Context, at place, client crm.Client) (model.CRMStatus, error) {
+	return find(ctx, r, id, cluster, func(ctx context.Context, at location, client crm.Client) (model.CRMStatus, error) {
 		return client.Status(ctx, crm.Origin{}, at.id)
 	})
 }

@@ -155,7 +155,7 @@ func (s *Sim) perform(ctx context.Context, x *exchange) (reply answer, err error
 
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	if err == nil && s.field == nil { // the platform's CRMs ignore terms
+	if err == nil && s.platform == nil { // the platform's CRMs ignore terms
 		if err = s.advance(x.call.Term); err != nil && x.call.Term < s.Term() {
 			x.seen = s.Term()
 		}

@@ -31,10 +31,10 @@ func NewPlatform(cfg PlatformConfig) *Platform { return field.New(cfg) }
 
 // Gateway returns the cluster's gateway. It panics if the simulator has no platform.
 func (s *Sim) Gateway() Gateway {
-	if s.field == nil {
+	if s.platform == nil {
 		panic("sim: a gateway needs a platform")
 	}
-	return s.field.Gateway()
+	return s.platform.Gateway()
 }
 
 // ImageFault is a fault of the images on a platform that match a pattern (see path.Match).
@@ -70,7 +70,7 @@ func (f ImageFault) validate() error {
 // fieldUnits are the units of a simulator with a platform.
 func (s *Sim) fieldUnits() []Unit {
 	units := []Unit{}
-	for _, u := range s.field.Units() {
+	for _, u := range s.platform.Units() {
 		units = append(units, Unit{Unit: u.Unit, AcceptedAt: u.Accepted})
 	}
 	return units
@@ -78,7 +78,7 @@ func (s *Sim) fieldUnits() []Unit {
 
 // fieldDeploy deploys a unit to the platform, regardless of capacity.
 func (s *Sim) fieldDeploy(unit model.DeploymentUnit) (Effect, error) {
-	created, err := s.field.Deploy(unit)
+	created, err := s.platform.Deploy(unit)
 	switch {
 	case err != nil:
 		return EffectRefused, fieldRefusal(err)
@@ -91,9 +91,9 @@ func (s *Sim) fieldDeploy(unit model.DeploymentUnit) (Effect, error) {
 // DeleteObject deletes an object in the cluster's Kubernetes behind the control plane's back, as a
 // kubectl user would. kind is deployments, pods or classruntimes.
 func (s *Sim) DeleteObject(kind, name string) error {
-	_, err := s.field.API(field.Request{Verb: "delete", Kind: kind, Name: name, Grace: -1})
+	_, err := s.platform.API(field.Request{Verb: "delete", Kind: kind, Name: name, Grace: -1})
 	return err
 }
 
 // CrashGrid restarts the container of a unit's data grid.
-func (s *Sim) CrashGrid(id string) error { return s.field.CrashGrid(id) }
+func (s *Sim) CrashGrid(id string) error { return s.platform.CrashGrid(id) }

@@ -33,7 +33,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 		if r.PathValue("namespace") != s.cfg.Name {
 			return answer{}, &refusal{http.StatusForbidden, "Forbidden", "pods is forbidden: there are no rights in that namespace"}
 		}
-		unit, err := s.field.GridOf(pod)
+		unit, err := s.platform.GridOf(pod)
 		call.Unit = unit
 		if refused := (*field.Refusal)(nil); errors.As(err, &refused) {
 			return answer{}, &refusal{refused.Status, refused.Reason, refused.Message}
@@ -60,7 +60,7 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
-		serveGrid(s.field, pod, stream)
+		serveGrid(s.platform, pod, stream)
 	case <-conn.CloseChan():
 	}
 }

@@ -47,7 +47,7 @@ func (d fieldService) Deploy(ctx context.Context, req *crmpb.DeployRequest) (*cr
 
 func (d fieldService) GetDeploymentStatus(ctx context.Context, req *crmpb.GetDeploymentStatusRequest) (*crmpb.GetDeploymentStatusResponse, error) {
 	return callGRPC(ctx, d.sim, callStatus, req.GetDeploymentId(), func(call *Call) (*crmpb.GetDeploymentStatusResponse, Effect, error) {
-		unit, err := d.sim.field.Unit(call.Unit)
+		unit, err := d.sim.platform.Unit(call.Unit)
 		if err != nil {
 			return nil, EffectNone, fieldRefusal(err)
 		}
@@ -62,10 +62,10 @@ func (d fieldService) GetDeploymentStatus(ctx context.Context, req *crmpb.GetDep
 
 func (d fieldService) DeleteDeployment(ctx context.Context, req *crmpb.DeleteDeploymentRequest) (*crmpb.DeleteDeploymentResponse, error) {
 	return callGRPC(ctx, d.sim, callDelete, req.GetDeploymentId(), func(call *Call) (*crmpb.DeleteDeploymentResponse, Effect, error) {
-		if unit, err := d.sim.field.Unit(call.Unit); err == nil && unit.Unit.DeploymentKey != "" {
+		if unit, err := d.sim.platform.Unit(call.Unit); err == nil && unit.Unit.DeploymentKey != "" {
 			call.Deployment = unit.Unit.DeploymentKey
 		}
-		if err := d.sim.field.Delete(call.Unit); err != nil {
+		if err := d.sim.platform.Delete(call.Unit); err != nil {
 			return nil, EffectAbsent, fieldRefusal(err)
 		}
 		message := "deleted"
@@ -76,7 +76,7 @@ func (d fieldService) DeleteDeployment(ctx context.Context, req *crmpb.DeleteDep
 func (d fieldService) ListClassRuntimes(ctx context.Context, req *crmpb.ListClassRuntimesRequest) (*crmpb.ListClassRuntimesResponse, error) {
 	return callGRPC(ctx, d.sim, callRecords, "", func(*Call) (*crmpb.ListClassRuntimesResponse, Effect, error) {
 		items := []*crmpb.ClassRuntimeSummary{}
-		for _, unit := range d.sim.field.Units() {
+		for _, unit := range d.sim.platform.Units() {
 			if req.Status == nil || unit.Message == req.GetStatus() {
 				items = append(items, d.summary(unit))
 			}
@@ -91,7 +91,7 @@ func (d fieldService) ListClassRuntimes(ctx context.Context, req *crmpb.ListClas
 
 func (d fieldService) GetClassRuntime(ctx context.Context, req *crmpb.GetClassRuntimeRequest) (*crmpb.GetClassRuntimeResponse, error) {
 	return callGRPC(ctx, d.sim, callRecord, req.GetDeploymentId(), func(call *Call) (*crmpb.GetClassRuntimeResponse, Effect, error) {
-		unit, err := d.sim.field.Unit(call.Unit)
+		unit, err := d.sim.platform.Unit(call.Unit)
 		if err != nil {
 			return nil, EffectNone, fieldRefusal(err)
 		}

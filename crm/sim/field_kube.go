@@ -77,7 +77,7 @@ func serveLog(w http.ResponseWriter, r *http.Request) {
 	x.call.Object = "pods/" + pod + "/log"
 	x.shown.verified = r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 	x.do = func(*Call) (_ answer, err error) {
-		lines, err = s.field.Log(pod, r.URL.Query().Get("previous") == "true")
+		lines, err = s.platform.Log(pod, r.URL.Query().Get("previous") == "true")
 		if refused, is := errors.AsType[*field.Refusal](err); is {
 			err = &refusal{refused.Status, refused.Reason, refused.Message}
 		}
@@ -166,7 +166,7 @@ func (s *Sim) callKube(call *Call, namespace string, request field.Request) (ans
 	if namespace != s.cfg.Name {
 		return answer{}, &refusal{http.StatusForbidden, "Forbidden", request.Kind + " is forbidden: there are no rights in namespace " + strconv.Quote(namespace)}
 	}
-	result, err := s.field.API(request)
+	result, err := s.platform.API(request)
 	call.Unit = result.Unit
 	if refused := (*field.Refusal)(nil); errors.As(err, &refused) {
 		return answer{}, &refusal{refused.Status, refused.Reason, refused.Message}

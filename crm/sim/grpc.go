@@ -27,7 +27,7 @@ func (s *Sim) newGRPCServer() *grpc.Server {
 		options = append(options, grpc.Creds(credentials.NewTLS(s.cfg.TLS.Clone())))
 	}
 	server := grpc.NewServer(options...)
-	if s.field != nil {
+	if s.platform != nil {
 		crmpb.RegisterDeploymentServiceServer(server, fieldService{sim: s})
 	} else {
 		crmpb.RegisterDeploymentServiceServer(server, deploymentService{sim: s})

@@ -201,7 +201,7 @@ func (s *Sim) setSteps(steps []Step) (version uint64) {
 	if len(steps) == 0 {
 		steps = []Step{{}}
 	}
-	if s.field != nil {
+	if s.platform != nil {
 		s.cfg.Platform.Settle() // events that are due happen under the previous faults
 	}
 	return s.faults.set(steps...)

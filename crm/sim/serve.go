@@ -110,7 +110,7 @@ func (s *Sim) ports(e Endpoints) []*port {
 		}
 	}
 	add(protocolHTTP, e.HTTP, false, func() server { return newHTTPServer(s, s.cfg.TLS, s.cfg.Logger) })
-	add(protocolGRPC, e.GRPC, false, func() server { return &grpcServer{server: s.newGRPCServer(), asInField: s.field != nil} })
+	add(protocolGRPC, e.GRPC, false, func() server { return &grpcServer{server: s.newGRPCServer(), asInField: s.platform != nil} })
 	add("control", e.Control, true, func() server { return newHTTPServer(s.ControlHandler(), nil, s.cfg.Logger) })
 	return ports
 }

@@ -113,8 +113,8 @@ type Sim struct {
 	faults  *faultBox
 	journal *journal
 
-	// field is the cluster of the platform, if there is one.
-	field *field.Cluster
+	// platform is the cluster of the platform, if there is one.
+	platform *field.Cluster
 
 	openOnce sync.Once
 	openErr  error
@@ -150,7 +150,7 @@ func New(cfg Config) *Sim {
 		rng:    rand.New(rand.NewPCG(cfg.Seed, 0x6f707263)),
 	}
 	if cfg.Platform != nil {
-		s.field = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes })
+		s.platform = cfg.Platform.Join(cfg.Name, s.image, func() VolumeFault { return s.faults.get().Volumes })
 	}
 	return s
 }

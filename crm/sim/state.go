@@ -85,13 +85,13 @@ func (s *Sim) create(unit model.DeploymentUnit) (Effect, error) {
 	case exists && unit.DeploymentKey != "" && present.Unit.DeploymentKey != unit.DeploymentKey:
 		return EffectRefused, &refusal{http.StatusConflict, "already_exists", "the id belongs to a unit of another deployment"}
 	case exists && inPlace && !sameContent(present.Unit, unit):
-		return EffectChanged, s.keep(name, unit)
+		return EffectChanged, s.storeUnit(name, unit)
 	case exists:
 		return EffectUnchanged, nil
 	case capacity > 0 && count >= capacity:
 		return EffectRefused, &refusal{http.StatusInsufficientStorage, "capacity_exceeded", "the cluster has no room for another unit"}
 	}
-	return EffectCreated, s.keep(name, unit)
+	return EffectCreated, s.storeUnit(name, unit)
 }
 
 // sameContent compares what two units run.
@@ -100,8 +100,8 @@ func sameContent(a, b model.DeploymentUnit) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// keep stores a unit. The caller holds commitMu.
-func (s *Sim) keep(name string, unit model.DeploymentUnit) error {
+// storeUnit stores a unit. The caller holds commitMu.
+func (s *Sim) storeUnit(name string, unit model.DeploymentUnit) error {
 	accepted := Unit{Unit: unit, AcceptedAt: s.cfg.Now().UTC()}
 	if err := s.store.putUnit(name, accepted); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (s *Sim) unit(id string) (Unit, bool) {
 
 // Units returns the units in the order of their resource names.
 func (s *Sim) Units() []Unit {
-	if s.field != nil {
+	if s.platform != nil {
 		return s.fieldUnits()
 	}
 	s.mu.Lock()
@@ -164,7 +164,7 @@ func (s *Sim) SetTerm(term uint64) error {
 // ignores the capacity.
 func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	return s.behindTheBack(func() error {
-		if s.field != nil {
+		if s.platform != nil {
 			_, err := s.fieldDeploy(unit)
 			return err
 		}
@@ -175,7 +175,7 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 		if present, exists := s.unit(unit.ID); exists {
 			return &refusal{http.StatusConflict, "already_exists", fmt.Sprintf("unit %s is there already", present.Unit.ID)}
 		}
-		return s.keep(name, unit)
+		return s.storeUnit(name, unit)
 	})
 }
 
@@ -183,8 +183,8 @@ func (s *Sim) Inject(unit model.DeploymentUnit) error {
 // the unit existed.
 func (s *Sim) Lose(id string) (lost bool, err error) {
 	err = s.behindTheBack(func() error {
-		if s.field != nil {
-			lost = s.field.Lose(id)
+		if s.platform != nil {
+			lost = s.platform.Lose(id)
 			return nil
 		}
 		effect, err := s.remove(id)

@@ -83,8 +83,8 @@ func (s *Sim) health() model.ClusterHealth {
 	s.mu.Lock()
 	v, units := s.vitals, uint32(len(s.units))
 	s.mu.Unlock()
-	if s.field != nil {
-		units = uint32(len(s.field.Units()))
+	if s.platform != nil {
+		units = uint32(len(s.platform.Units()))
 	}
 	health := model.ClusterHealth{
 		ClusterName: s.cfg.Name, Status: v.Status, CRMVersion: &v.Version, LastSeen: s.cfg.Now().UTC(),

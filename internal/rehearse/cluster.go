@@ -186,8 +186,8 @@ func (c *cluster) Status(ctx context.Context, _ crm.Origin, id string) (model.CR
 	return state.CRMStatus, err
 }
 
-// StatusOf implements crm.Watcher.
-func (c *cluster) StatusOf(ctx context.Context, _ crm.Origin, id string, _ model.DeploymentUnit, _ crm.Note) (crm.UnitState, error) {
+// SyncUnit implements crm.Watcher.
+func (c *cluster) SyncUnit(ctx context.Context, _ crm.Origin, id string, _ model.DeploymentUnit, _ crm.Note) (crm.UnitState, error) {
 	return c.look(ctx, id)
 }
 
@@ -285,7 +285,7 @@ func (*cluster) RequireClaim(context.Context, crm.Origin, string) error { return
 
 // StandBy implements crm.Volumes.
 func (c *cluster) StandBy(ctx context.Context, from crm.Origin, id string, _ *model.UnitVolume) (crm.UnitState, error) {
-	return c.StatusOf(ctx, from, id, model.DeploymentUnit{}, crm.Note{})
+	return c.SyncUnit(ctx, from, id, model.DeploymentUnit{}, crm.Note{})
 }
 
 // copied is a data grid whose objects are replicated to the others.

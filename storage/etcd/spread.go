@@ -13,7 +13,7 @@ import (
 
 // Requests are spread over all working members. The transport's own balancer uses every connected
 // member, and a member that hangs stays connected. The sentry checks which members work; see
-// silence.go.
+// sentry.go.
 
 const (
 	spreadName   = "working_members"
@@ -88,7 +88,7 @@ type picker struct {
 
 // Pick implements balancer.Picker.
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
-	if q, asking := info.Ctx.Value(questionKey{}).(*question); asking {
+	if q, asking := info.Ctx.Value(probeKey{}).(*probe); asking {
 		return q.pick(p.endpoints)
 	}
 	if len(p.endpoints) == 0 {
@@ -136,27 +136,27 @@ type round struct {
 	asked []*endpoint
 }
 
-// question is a probe. It goes to a member that has not been asked in this round, and sticks to
+// probe is a probe. It goes to a member that has not been asked in this round, and sticks to
 // that member.
-type question struct {
+type probe struct {
 	round *round
 	to    *endpoint // nil until one is found
 }
 
-// questionKey is the context key for a request's question.
-type questionKey struct{}
+// probeKey is the context key for a request's question.
+type probeKey struct{}
 
 var errNobodyToAsk = errors.New("all members that are connected were asked")
 
-func (q *question) pick(ready []*endpoint) (balancer.PickResult, error) {
-	q.round.mu.Lock()
-	defer q.round.mu.Unlock()
+func (p *probe) pick(ready []*endpoint) (balancer.PickResult, error) {
+	p.round.mu.Lock()
+	defer p.round.mu.Unlock()
 	for _, e := range ready {
-		if q.to == nil && !slices.Contains(q.round.asked, e) {
-			q.to = e
-			q.round.asked = append(q.round.asked, e)
+		if p.to == nil && !slices.Contains(p.round.asked, e) {
+			p.to = e
+			p.round.asked = append(p.round.asked, e)
 		}
-		if q.to == e {
+		if p.to == e {
 			return balancer.PickResult{SubConn: e.conn}, nil
 		}
 	}

@@ -122,7 +122,7 @@ var _ storage.Store = (*Store)(nil)
 const (
 	// keepAlive is the interval at which the transport pings a silent connection. The transport
 	// allows no shorter interval, and etcd closes connections that ping twice as often. See
-	// silence.go.
+	// sentry.go.
 	keepAlive = 10 * time.Second
 	// connectTimeout limits the time to establish a usable connection, and the time that the peer
 	// may take to acknowledge data.

@@ -125,7 +125,7 @@ func (y *sentry) askAll(ctx context.Context) []reply {
 	)
 	for range y.store.cfg.Endpoints {
 		all.Go(func() {
-			q := &question{round: &round}
+			q := &probe{round: &round}
 			silent := y.ask(ctx, q)
 			if q.to == nil {
 				return
@@ -141,8 +141,8 @@ func (y *sentry) askAll(ctx context.Context) []reply {
 
 // ask makes one linearizable read, which a member answers only if its Raft works. It records
 // whether the member responded, and returns the connection if nothing arrived on it in time.
-func (y *sentry) ask(ctx context.Context, q *question) (silent *link) {
-	ctx, cancel := context.WithTimeout(context.WithValue(requireLeader(ctx), questionKey{}, q), silentAfter)
+func (y *sentry) ask(ctx context.Context, q *probe) (silent *link) {
+	ctx, cancel := context.WithTimeout(context.WithValue(requireLeader(ctx), probeKey{}, q), silentAfter)
 	defer cancel()
 	asked := time.Now()
 	var from peer.Peer

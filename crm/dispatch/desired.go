@@ -10,8 +10,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// wish is the desired state of a deployment.
-type wish struct {
+// desiredState is the desired state of a deployment.
+type desiredState struct {
 	// deleting means that no unit should exist.
 	deleting bool
 	// unplanned means that there is no plan (planErr says why), so everything stays as it is. A
@@ -31,22 +31,22 @@ type wish struct {
 }
 
 // awaits reports whether planning is waiting for clusters to be probed.
-func (w wish) awaits() bool {
-	return w.planErr != nil && w.planErr.Reason == ReasonAwaitingProbes
+func (desired desiredState) awaits() bool {
+	return desired.planErr != nil && desired.planErr.Reason == ReasonAwaitingProbes
 }
 
 // selected returns the clusters of the plan, in order.
-func (w wish) selected() []string {
-	clusters := make([]string, len(w.plan.Units))
-	for i, unit := range w.plan.Units {
+func (desired desiredState) selected() []string {
+	clusters := make([]string, len(desired.plan.Units))
+	for i, unit := range desired.plan.Units {
 		clusters[i] = unit.TargetCluster
 	}
 	return clusters
 }
 
-// wisher computes the desired state.
-type wisher struct {
-	s situation
+// desiredBuilder computes the desired state.
+type desiredBuilder struct {
+	stored storedState
 	// asked is the same as knowledge.asked.
 	asked map[string]*request
 	// stuck lists the clusters that the deployment could not leave when last asked.
@@ -60,74 +60,74 @@ type wisher struct {
 
 // wish computes the desired state: the plan, adjusted for pending requests. A request to leave a
 // cluster is accepted only if the new plan does not use that cluster.
-func (i wisher) wish() wish {
-	if i.s.deployment.DeletionRequestedAt != nil {
-		return wish{deleting: true, avoided: i.s.deployment.AvoidedClusters}
+func (b desiredBuilder) wish() desiredState {
+	if b.stored.deployment.DeletionRequestedAt != nil {
+		return desiredState{deleting: true, avoided: b.stored.deployment.AvoidedClusters}
 	}
-	w := wish{avoided: i.s.deployment.AvoidedClusters}
-	if i.s.pkg == nil {
-		w.unplanned = true
-		w.planErr = &plan.Error{
-			Reason: plan.ReasonPackageNotFound, Message: "package " + i.s.deployment.PackageName + " does not exist",
+	desired := desiredState{avoided: b.stored.deployment.AvoidedClusters}
+	if b.stored.pkg == nil {
+		desired.unplanned = true
+		desired.planErr = &plan.Error{
+			Reason: plan.ReasonPackageNotFound, Message: "package " + b.stored.deployment.PackageName + " does not exist",
 		}
-		return w
+		return desired
 	}
-	for cluster, wanted := range i.asked {
+	for cluster, wanted := range b.asked {
 		if wanted == nil {
-			w.avoided = without(w.avoided, cluster)
+			desired.avoided = without(desired.avoided, cluster)
 		}
 	}
-	made, err := i.make(w.avoided)
-	w.plan = made
+	made, err := b.make(desired.avoided)
+	desired.plan = made
 	if err != nil {
-		w.unplanned = true
-		w.planErr = i.tooSoon(&w, asPlanError(err))
-		return w
+		desired.unplanned = true
+		desired.planErr = b.tooSoon(&desired, asPlanError(err))
+		return desired
 	}
 	if made.Shortfall != "" {
-		w.unprobed = i.unprobed()
+		desired.unprobed = b.unprobed()
 	}
-	for _, cluster := range slices.Sorted(maps.Keys(i.asked)) {
-		if wanted := i.asked[cluster]; wanted != nil {
-			i.leave(&w, cluster, *wanted)
+	for _, cluster := range slices.Sorted(maps.Keys(b.asked)) {
+		if wanted := b.asked[cluster]; wanted != nil {
+			b.leave(&desired, cluster, *wanted)
 		}
 	}
 	// Earlier requests that could not be met must still be reported.
-	for _, cluster := range i.stuck {
-		if _, again := i.asked[cluster]; !again && slices.Contains(w.selected(), cluster) {
-			w.stuck = append(w.stuck, cluster)
+	for _, cluster := range b.stuck {
+		if _, again := b.asked[cluster]; !again && slices.Contains(desired.selected(), cluster) {
+			desired.stuck = append(desired.stuck, cluster)
 		}
 	}
-	slices.Sort(w.stuck)
-	return w
+	slices.Sort(desired.stuck)
+	return desired
 }
 
 // tooSoon replaces a NoFit error with AwaitingProbes while some clusters have not been probed yet.
-func (i wisher) tooSoon(w *wish, err *plan.Error) *plan.Error {
+func (b desiredBuilder) tooSoon(desired *desiredState, err *plan.Error) *plan.Error {
 	if err.Reason != plan.ReasonNoFit {
 		return err
 	}
-	if w.unprobed = i.unprobed(); len(w.unprobed) == 0 {
+	if desired.unprobed = b.unprobed(); len(desired.unprobed) == 0 {
 		return err
 	}
-	return plan.Errorf(ReasonAwaitingProbes, "%s", awaitingText(w.unprobed))
+	return plan.Errorf(ReasonAwaitingProbes, "%s", awaitingText(desired.unprobed))
 }
 
 // leave accepts a request to leave a cluster, if possible.
-func (i wisher) leave(w *wish, cluster string, wanted request) {
-	avoids := slices.ContainsFunc(w.avoided, func(a model.AvoidedCluster) bool { return a.Cluster == cluster })
-	if avoids || !slices.Contains(w.selected(), cluster) {
+func (b desiredBuilder) leave(desired *desiredState, cluster string, wanted request) {
+	avoids := slices.ContainsFunc(desired.avoided, func(a model.AvoidedCluster) bool { return a.Cluster == cluster })
+	if avoids || !slices.Contains(desired.selected(), cluster) {
 		return // the deployment has already left the cluster, or is already trying to
 	}
-	avoided := model.AvoidedCluster{Cluster: cluster, Reason: wanted.reason, Message: wanted.message, Since: i.now}
-	trial := append(slices.Clone(w.avoided), avoided)
-	made, err := i.make(trial)
-	moved := wish{plan: made}
+	avoided := model.AvoidedCluster{Cluster: cluster, Reason: wanted.reason, Message: wanted.message, Since: b.now}
+	trial := append(slices.Clone(desired.avoided), avoided)
+	made, err := b.make(trial)
+	moved := desiredState{plan: made}
 	if err != nil || len(made.Units) == 0 || slices.Contains(moved.selected(), cluster) {
-		w.stuck = append(w.stuck, cluster)
+		desired.stuck = append(desired.stuck, cluster)
 		return
 	}
-	w.plan, w.avoided, w.left = made, trial, append(w.left, avoided)
+	desired.plan, desired.avoided, desired.left = made, trial, append(desired.left, avoided)
 }
 
 func without(avoided []model.AvoidedCluster, cluster string) []model.AvoidedCluster {

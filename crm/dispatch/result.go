@@ -17,8 +17,8 @@ const (
 	callDelete = crm.CallDelete
 )
 
-// outcome is the result of a call to a CRM.
-type outcome struct {
+// callResult is the result of a call to a CRM.
+type callResult struct {
 	call string
 	err  error
 	// crmID is the CRM's id of a deployed unit.
@@ -59,10 +59,10 @@ type outcome struct {
 	uncertain bool
 }
 
-// applyOutcome updates a record with the outcome of a call. It is pure. gone reports that the unit
+// applyResult updates a record with the outcome of a call. It is pure. gone reports that the unit
 // no longer exists and the record can be removed. If the desired state changed meanwhile and the
 // outcome no longer matches the record's phase, only the facts learned from the call are kept.
-func applyOutcome(record model.UnitStatus, o outcome, now time.Time) (next model.UnitStatus, gone bool) {
+func applyResult(record model.UnitStatus, o callResult, now time.Time) (next model.UnitStatus, gone bool) {
 	next = record
 	if o.err == nil && o.call == callDeploy && o.found == nil {
 		next.CRMID = o.crmID
@@ -104,7 +104,7 @@ const lingersText = "deleted; its data grid may go on for half a minute, which n
 // unknownContent is recorded when we do not know what a unit runs.
 const unknownContent = "unknown"
 
-func applyFailure(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {
+func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
 	class := crm.ClassOf(o.err)
 	switch {
 	case class == crm.ClassCanceled:
@@ -145,7 +145,7 @@ func settled(record model.UnitStatus) bool {
 }
 
 // failureText describes a failure for a record. The same failure always gives the same text.
-func failureText(o outcome) string {
+func failureText(o callResult) string {
 	var call *crm.CallError
 	switch {
 	case crm.ClassOf(o.err) == crm.ClassFenced && errors.As(o.err, &call):
@@ -159,7 +159,7 @@ func failureText(o outcome) string {
 // applyCondition copies the state that a CRM reports into the record. For a unit that is not
 // running, it keeps the first message and replaces it only when retell allows: a constantly
 // changing message must not cause a write each time.
-func applyCondition(record model.UnitStatus, o outcome, now time.Time) model.UnitStatus {
+func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
 	phase := crm.PhaseOf(o.condition)
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning)
 	if record.Volume != nil && o.grid != "" {
@@ -179,12 +179,12 @@ func applyCondition(record model.UnitStatus, o outcome, now time.Time) model.Uni
 }
 
 // says reports whether a CRM's message adds anything to its condition.
-func says(o outcome) bool { return o.message != "" && !strings.EqualFold(o.message, o.condition) }
+func says(o callResult) bool { return o.message != "" && !strings.EqualFold(o.message, o.condition) }
 
 // answered returns the outcome of a status check. If the CRM only remembers that it once had the
 // unit, the unit counts as lost.
-func answered(cluster, condition, message string) outcome {
-	o := outcome{call: callStatus, condition: condition, message: crm.Printable(message)}
+func answered(cluster, condition, message string) callResult {
+	o := callResult{call: callStatus, condition: condition, message: crm.Printable(message)}
 	if crm.Gone(condition) {
 		o.err = missing(cluster, "says that the unit is "+strings.ToLower(condition))
 	}

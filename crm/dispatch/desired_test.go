@@ -10,9 +10,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// TestWish: the planner here places in a unless a is avoided, then in b, unless
+// TestDesiredState: the planner here places in a unless a is avoided, then in b, unless
 // that is avoided too; then it stays.
-func TestWish(t *testing.T) {
+func TestDesiredState(t *testing.T) {
 	t.Parallel()
 	make := func(avoided []model.AvoidedCluster) (plan.Plan, error) {
 		for _, cluster := range []string{"a", "b"} {
@@ -61,9 +61,9 @@ func TestWish(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			i := wisher{asked: c.asked, stuck: c.stuck, now: later, make: make}
-			i.s.pkg = &model.Package{}
-			i.s.deployment.AvoidedClusters = c.avoided
+			i := desiredBuilder{asked: c.asked, stuck: c.stuck, now: later, make: make}
+			i.stored.pkg = &model.Package{}
+			i.stored.deployment.AvoidedClusters = c.avoided
 			w := i.wish()
 			clusters := func(avoided []model.AvoidedCluster) (names []string) {
 				for _, a := range avoided {
@@ -86,9 +86,9 @@ func TestWish(t *testing.T) {
 	}
 }
 
-func TestWishWithoutPackage(t *testing.T) {
+func TestDesiredStateWithoutPackage(t *testing.T) {
 	t.Parallel()
-	w := wisher{s: situation{deployment: model.Deployment{PackageName: "shop"}}}.wish()
+	w := desiredBuilder{stored: storedState{deployment: model.Deployment{PackageName: "shop"}}}.wish()
 	if !w.unplanned || w.planErr == nil || w.planErr.Reason != plan.ReasonPackageNotFound {
 		t.Errorf("got %+v, want unplanned, PackageNotFound", w)
 	}

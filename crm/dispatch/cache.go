@@ -10,20 +10,20 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// knowledge is a leader run's in-memory state for a deployment: calls in flight, their outcomes,
+// deploymentCache is a leader run's in-memory state for a deployment: calls in flight, their outcomes,
 // retry times and pending requests. Losing it only costs a repeated call or request. It is guarded
 // by run.mu.
-type knowledge struct {
-	units  map[storage.UnitRef]*track
+type deploymentCache struct {
+	units  map[storage.UnitRef]*unitCache
 	phases map[model.UnitPhase]int
 	// failures counts consecutive failed reads or writes of the store.
 	failures int
 	// rollout is the first sighting of the rollout in progress; looked means that it has been
 	// checked.
-	rollout standing
+	rollout seenRollout
 	looked  bool
 	// reports holds outside observations of units until they are recorded.
-	reports map[storage.UnitRef]outcome
+	reports map[storage.UnitRef]callResult
 	// asked holds the requests to leave clusters. A nil entry readmits the cluster.
 	asked map[string]*request
 	// stuck lists clusters that the deployment could not leave because no other cluster was
@@ -53,22 +53,22 @@ type keptPlan struct {
 }
 
 // holds reports whether planning again would give the same plan.
-func (k *keptPlan) holds(s situation, avoided []model.AvoidedCluster, epoch uint64) bool {
+func (k *keptPlan) holds(s storedState, avoided []model.AvoidedCluster, epoch uint64) bool {
 	return k != nil && k.epoch == epoch && k.generation == s.deployment.Generation && k.pkg == s.pkg.ResourceVersion &&
 		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, sameAvoided)
 }
 
-// track is the in-memory state of one unit.
-type track struct {
+// unitCache is the in-memory state of one unit.
+type unitCache struct {
 	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
 	// cannot overtake each other.
 	busy bool
-	// outcome is the result of the last call. No new call starts until it is recorded.
-	outcome *outcome
+	// result is the result of the last call. No new call starts until it is recorded.
+	result *callResult
 	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
 	// phase started. No call is made before due.
 	phase model.UnitPhase
-	began sighting
+	began seenState
 	due   time.Time
 	// leaves means that the heirs were checked for the unit's objects. copied is when they were
 	// seen to receive some. The unit is deleted at ends; aimed means that this time was chosen, or
@@ -100,10 +100,10 @@ type track struct {
 }
 
 // knowledgeOf returns the in-memory state of a deployment. The caller holds mu.
-func (r *run) knowledgeOf(key string) *knowledge {
+func (r *run) knowledgeOf(key string) *deploymentCache {
 	k, exists := r.deployments[key]
 	if !exists {
-		k = &knowledge{units: map[storage.UnitRef]*track{}}
+		k = &deploymentCache{units: map[storage.UnitRef]*unitCache{}}
 		r.deployments[key] = k
 	}
 	return k
@@ -111,7 +111,7 @@ func (r *run) knowledgeOf(key string) *knowledge {
 
 // heard returns the clusters' latest messages about units that are not running. The caller holds
 // mu.
-func (k *knowledge) heard() map[storage.UnitRef]string {
+func (k *deploymentCache) heard() map[storage.UnitRef]string {
 	var texts map[storage.UnitRef]string
 	for ref, t := range k.units {
 		if t.heard == "" || t.phase != model.UnitDeploying && t.phase != model.UnitDown {
@@ -140,7 +140,7 @@ func (r *run) forget(key string) {
 }
 
 // count replaces a deployment's share of the unit counts. The caller holds mu.
-func (r *run) count(k *knowledge, phases map[model.UnitPhase]int) {
+func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
 	for phase, n := range k.phases {
 		r.phases[phase] -= n
 	}
@@ -150,70 +150,70 @@ func (r *run) count(k *knowledge, phases map[model.UnitPhase]int) {
 	k.phases = phases
 }
 
-// lesson holds new information about a deployment that is not yet recorded.
-type lesson struct {
-	r         *run
-	knowledge *knowledge
-	outcomes  map[storage.UnitRef]outcome
-	reports   map[storage.UnitRef]outcome
-	asked     map[string]*request
-	stuck     []string
-	claimIn   string
+// pendingUpdates holds new information about a deployment that is not yet recorded.
+type pendingUpdates struct {
+	r       *run
+	cache   *deploymentCache
+	results map[storage.UnitRef]callResult
+	reports map[storage.UnitRef]callResult
+	asked   map[string]*request
+	stuck   []string
+	claimIn string
 }
 
 // take copies the information that is not yet recorded; settle drops it once it is.
-func (r *run) take(key string) lesson {
+func (r *run) take(key string) pendingUpdates {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.knowledgeOf(key)
-	l := lesson{
-		r: r, knowledge: k, outcomes: map[storage.UnitRef]outcome{},
-		reports: map[storage.UnitRef]outcome{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
+	p := pendingUpdates{
+		r: r, cache: k, results: map[storage.UnitRef]callResult{},
+		reports: map[storage.UnitRef]callResult{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
 	}
 	for ref, t := range k.units {
-		if t.outcome != nil {
-			l.outcomes[ref] = *t.outcome
+		if t.result != nil {
+			p.results[ref] = *t.result
 		}
 	}
 	for ref, o := range k.reports {
-		l.reports[ref] = o
+		p.reports[ref] = o
 	}
 	for cluster, wanted := range k.asked {
-		l.asked[cluster] = wanted
+		p.asked[cluster] = wanted
 	}
-	return l
+	return p
 }
 
 // apply updates the records with the lesson. A call's own outcome is fresher than an outside
 // observation.
-func (l lesson) apply(s situation, now time.Time) []model.UnitStatus {
+func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 	moved := make([]model.UnitStatus, 0, len(s.units))
 	for _, unit := range s.units {
 		ref, gone := refOf(unit), false
-		if o, seen := l.reports[ref]; seen && o.found == nil {
-			unit, gone = applyOutcome(unit, o, now)
+		if o, seen := p.reports[ref]; seen && o.found == nil {
+			unit, gone = applyResult(unit, o, now)
 		}
-		if o, learnt := l.outcomes[ref]; learnt {
-			unit, gone = applyOutcome(unit, o, now)
+		if o, learnt := p.results[ref]; learnt {
+			unit, gone = applyResult(unit, o, now)
 		}
 		if !gone {
 			moved = append(moved, unit)
 		}
 	}
-	return l.addFound(s.deployment, moved, now)
+	return p.addFound(s.deployment, moved, now)
 }
 
 // settle drops the information that was used. Reports and requests may have been replaced
 // meanwhile. Outcomes cannot have been, because no call starts while one is pending.
-func (l lesson) settle(w wish) {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	k := l.knowledge
+func (p pendingUpdates) settle(desired desiredState) {
+	p.r.mu.Lock()
+	defer p.r.mu.Unlock()
+	k := p.cache
 	k.failures = 0
-	for ref := range l.outcomes {
-		k.units[ref].outcome = nil
+	for ref := range p.results {
+		k.units[ref].result = nil
 	}
-	for ref, o := range l.reports {
+	for ref, o := range p.reports {
 		if k.reports[ref] == o {
 			delete(k.reports, ref)
 		}
@@ -221,19 +221,19 @@ func (l lesson) settle(w wish) {
 			t.due = time.Time{} // a lost unit is handled without delay
 		}
 	}
-	for cluster, wanted := range l.asked {
+	for cluster, wanted := range p.asked {
 		if k.asked[cluster] == wanted {
 			delete(k.asked, cluster)
 		}
 	}
-	k.stuck = w.stuck
+	k.stuck = desired.stuck
 }
 
 // see aligns a deployment's in-memory state with its records and returns the track of each record.
 // loaded are the records from before this reconcile changed them. The caller holds mu.
-func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*track {
+func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
 	k := r.knowledgeOf(key)
-	tracks := make([]*track, len(units))
+	caches := make([]*unitCache, len(units))
 	phases := map[model.UnitPhase]int{}
 	present := make(map[storage.UnitRef]bool, len(units))
 	for i, unit := range units {
@@ -242,7 +242,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 		phases[unit.Phase]++
 		t, exists := k.units[ref]
 		if !exists {
-			t = &track{phase: unit.Phase}
+			t = &unitCache{phase: unit.Phase}
 			if was, inherited := findUnit(loaded, ref); inherited {
 				r.inherit(t, was, unit, now)
 			}
@@ -259,7 +259,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 				t.due, t.failures, t.failed = time.Time{}, 0, ""
 			}
 		}
-		tracks[i] = t
+		caches[i] = t
 	}
 	r.count(k, phases)
 	for ref, t := range k.units {
@@ -271,11 +271,11 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 			delete(k.units, ref)
 		}
 	}
-	return tracks
+	return caches
 }
 
 // inherit prepares the track of a unit from an earlier run; was is the record as that run left it.
-func (r *run) inherit(t *track, was, unit model.UnitStatus, now time.Time) {
+func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 	if unit.NextRetryAt != nil {
 		// Wait no longer than our own backoff, whatever the previous leader's clock said.
 		t.failures = int(unit.Attempts)
@@ -298,7 +298,7 @@ func (r *run) inherit(t *track, was, unit model.UnitStatus, now time.Time) {
 
 // enter sets a new phase. A unit that is to be deleted, or is wanted again, does not wait out the
 // delays of its previous phase.
-func (t *track) enter(phase model.UnitPhase) {
+func (t *unitCache) enter(phase model.UnitPhase) {
 	if phase == model.UnitDeleting || t.phase == model.UnitDeleting {
 		t.due, t.ends = t.ends, time.Time{}
 		t.failures, t.polls, t.lost, t.failed = 0, 0, 0, ""
