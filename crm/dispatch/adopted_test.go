@@ -83,7 +83,7 @@ func TestUnitsTakenOverGoOn(t *testing.T) {
 	w.answers("b", "img:2")
 	w.running()
 	for cluster, id := range ids {
-		if got := w.onlyUnitInField(cluster); got != id {
+		if got := w.onlyPlatformUnit(cluster); got != id {
 			t.Errorf("cluster %s: got unit %s, want still %s", cluster, got, id)
 		}
 	}

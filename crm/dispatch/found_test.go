@@ -39,7 +39,7 @@ func TestRebuiltFromDocuments(t *testing.T) {
 	stop := w.lead(1)
 	w.put(cart("a"))
 	w.running()
-	unit := w.onlyUnitInField("a")
+	unit := w.onlyPlatformUnit("a")
 	w.fill("a", 20)
 	w.putPackage(twoRoutes("img:2"))
 	w.answers("a", "img:2")
@@ -53,7 +53,7 @@ func TestRebuiltFromDocuments(t *testing.T) {
 		w.put(cart("a"))
 		w.running()
 		w.answers("a", image)
-		if got := w.onlyUnitInField("a"); got != unit {
+		if got := w.onlyPlatformUnit("a"); got != unit {
 			t.Errorf("%s: got unit %s, want still %s", name, got, unit)
 		}
 		stop()

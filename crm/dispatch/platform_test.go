@@ -71,14 +71,14 @@ func TestImageChangesInPlace(t *testing.T) {
 	w.lead(1)
 	w.put(cart("a"))
 	w.running()
-	unit := w.onlyUnitInField("a")
+	unit := w.onlyPlatformUnit("a")
 	w.fill("a", 100)
 	for round := range 6 {
 		image := fmt.Sprintf("img:%d", round+2)
 		w.putPackage(twoRoutes(image))
 		w.answers("a", image)
 		w.running()
-		if got := w.onlyUnitInField("a"); got != unit {
+		if got := w.onlyPlatformUnit("a"); got != unit {
 			t.Fatalf("round %d: got unit %s, want still %s", round, got, unit)
 		}
 	}
@@ -119,8 +119,8 @@ func TestOwnContractInPlace(t *testing.T) {
 	}
 }
 
-// onlyUnitInField returns the id of the one unit that a cluster of the platform has.
-func (w *world) onlyUnitInField(cluster string) string {
+// onlyPlatformUnit returns the id of the one unit that a cluster of the platform has.
+func (w *world) onlyPlatformUnit(cluster string) string {
 	w.t.Helper()
 	s, _ := w.situation("cart")
 	units := unitsIn(s.units, cluster)

@@ -9,7 +9,7 @@
 // any part of the control plane except package model.
 //
 // With a Platform it behaves like the real platform instead, and its units hold objects. Package
-// field models that behavior, and this package serves it.
+// platform models that behavior, and this package serves it.
 //
 // States are computed from the clock, without timers. So a simulator has no goroutines except those
 // of its server, and a Farm serves thousands of simulators with one server.

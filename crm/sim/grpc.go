@@ -28,7 +28,7 @@ func (s *Sim) newGRPCServer() *grpc.Server {
 	}
 	server := grpc.NewServer(options...)
 	if s.platform != nil {
-		crmpb.RegisterDeploymentServiceServer(server, fieldService{sim: s})
+		crmpb.RegisterDeploymentServiceServer(server, platformService{sim: s})
 	} else {
 		crmpb.RegisterDeploymentServiceServer(server, deploymentService{sim: s})
 		crmpb.RegisterRuntimeServiceServer(server, runtimeService{sim: s})

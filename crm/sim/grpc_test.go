@@ -108,8 +108,8 @@ func TestBothProtocolsShareOneState(t *testing.T) {
 	}
 }
 
-// TestGRPCBehavesAsTheFieldDoes pins what clients of the reference CRM meet.
-func TestGRPCBehavesAsTheFieldDoes(t *testing.T) {
+// TestGRPCBehavesAsThePlatformDoes pins what clients of the reference CRM meet.
+func TestGRPCBehavesAsThePlatformDoes(t *testing.T) {
 	t.Parallel()
 	clock := &testClock{now: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	v := StartFor(t, Config{Name: "edge", TimeToRunning: time.Minute, Now: clock.Now})

@@ -49,7 +49,7 @@ func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = r.WithContext(context.WithValue(r.Context(), asked{}, s))
 	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 	if s.platform != nil {
-		fieldRoutes().ServeHTTP(w, r)
+		platformRoutes().ServeHTTP(w, r)
 		return
 	}
 	routes().ServeHTTP(w, r)

@@ -110,7 +110,7 @@ func (s *Sim) ports(e Endpoints) []*port {
 		}
 	}
 	add(protocolHTTP, e.HTTP, false, func() server { return newHTTPServer(s, s.cfg.TLS, s.cfg.Logger) })
-	add(protocolGRPC, e.GRPC, false, func() server { return &grpcServer{server: s.newGRPCServer(), asInField: s.platform != nil} })
+	add(protocolGRPC, e.GRPC, false, func() server { return &grpcServer{server: s.newGRPCServer(), asPlatform: s.platform != nil} })
 	add("control", e.Control, true, func() server { return newHTTPServer(s.ControlHandler(), nil, s.cfg.Logger) })
 	return ports
 }
@@ -224,13 +224,13 @@ func (h *httpServer) stop(grace time.Duration) {
 // grpcServer serves gRPC.
 type grpcServer struct {
 	server *grpc.Server
-	// asInField: like a platform CRM, it also answers plain HTTP.
-	asInField bool
+	// asPlatform: like a platform CRM, it also answers plain HTTP.
+	asPlatform bool
 }
 
 func (g *grpcServer) serve(l net.Listener) error {
-	if g.asInField {
-		l = fieldListener{l}
+	if g.asPlatform {
+		l = platformListener{l}
 	}
 	err := g.server.Serve(l)
 	if errors.Is(err, grpc.ErrServerStopped) {

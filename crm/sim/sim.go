@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/sim/field"
+	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
 
 // Config describes a simulated cluster. The zero value of every field but Name
@@ -114,7 +114,7 @@ type Sim struct {
 	journal *journal
 
 	// platform is the cluster of the platform, if there is one.
-	platform *field.Cluster
+	platform *platform.Cluster
 
 	openOnce sync.Once
 	openErr  error

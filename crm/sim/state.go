@@ -136,7 +136,7 @@ func (s *Sim) unit(id string) (Unit, bool) {
 // Units returns the units in the order of their resource names.
 func (s *Sim) Units() []Unit {
 	if s.platform != nil {
-		return s.fieldUnits()
+		return s.platformUnits()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -165,7 +165,7 @@ func (s *Sim) SetTerm(term uint64) error {
 func (s *Sim) Inject(unit model.DeploymentUnit) error {
 	return s.behindTheBack(func() error {
 		if s.platform != nil {
-			_, err := s.fieldDeploy(unit)
+			_, err := s.platformDeploy(unit)
 			return err
 		}
 		name := resourceName(unit.ID)

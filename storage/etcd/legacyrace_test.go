@@ -124,7 +124,7 @@ func TestWrittenBeforeAPutBackIsNeedless(t *testing.T) {
 	leads(t, node)
 	err := node.RepairAfter(t.Context(), "deployments/idle", func() {
 		apply(t, node, storage.DeleteDeployment{Key: "idle"})
-		resp, err := client.Put(t.Context(), node.Key("deployments/idle"), fieldDeployment("idle", time.Now(), "a"))
+		resp, err := client.Put(t.Context(), node.Key("deployments/idle"), legacyFullDeployment("idle", time.Now(), "a"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ func TestPutAgain(t *testing.T) {
 	}
 
 	// It is about to bring up its units, and so its document is left alone for a while.
-	write(t, client, cfg.Prefix, map[string]string{"deployments/idle": fieldDeployment("idle", time.Now(), "a", "b")})
+	write(t, client, cfg.Prefix, map[string]string{"deployments/idle": legacyFullDeployment("idle", time.Now(), "a", "b")})
 	putDeployment(t, node, "idle", "shop")
 	now := stored(t, node, []byte("deployments/idle"))
 	if got := inEtcd(t, client, node, "deployments/idle"); got != string(now) || user(got) != user(string(ours)) {

@@ -62,7 +62,7 @@ func onTrial(t *testing.T, client *clientv3.Client, cfg etcd.Config) *etcd.Store
 		"packages/base":               legacyPackage("base", "1", ""),
 		"packages/lone":               legacyPackage("lone", "1", ""),
 		"packages/shop":               legacyPackage("shop", "1", "", "base"),
-		"deployments/cart":            fieldDeployment("cart", longAgo, "a", "b"),
+		"deployments/cart":            legacyFullDeployment("cart", longAgo, "a", "b"),
 		"deployments/cart/clusters/a": "cart-1a2b3c4d",
 		"deployments/cart/clusters/b": "cart-5e6f7a8b",
 		"deployments/idle":            legacyDeployment("idle", "shop"),

@@ -16,21 +16,21 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// fieldPackage is a package with a function, as the field's package manager stores it.
-const fieldPackage = `{"name":"shop","version":null,"metadata":{"author":null,"description":null,"tags":[]},` +
+// legacyFullPackage is a package with a function, as the field's package manager stores it.
+const legacyFullPackage = `{"name":"shop","version":null,"metadata":{"author":null,"description":null,"tags":[]},` +
 	`"classes":[{"key":"Cart","description":null,"state_spec":{"consistency_model":"STRONG","persistent":false,"serialization_format":""},` +
 	`"function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":false,"parameters":[]},` +
 	`{"name":"put","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":false,"parameters":[]}]}],` +
-	`"functions":[{"key":"Cart.add","function_type":"CUSTOM","description":"adds","provision_config":` + fieldProvision + `,"config":{"HTTP_PORT":"80"}}],` +
+	`"functions":[{"key":"Cart.add","function_type":"CUSTOM","description":"adds","provision_config":` + legacyProvision + `,"config":{"HTTP_PORT":"80"}}],` +
 	`"dependencies":[],"deployments":[]}`
 
-const fieldProvision = `{"container_image":"img:1","port":null,"max_concurrency":0,"need_http2":false,"cpu_request":null,` +
+const legacyProvision = `{"container_image":"img:1","port":null,"max_concurrency":0,"need_http2":false,"cpu_request":null,` +
 	`"memory_request":null,"cpu_limit":null,"memory_limit":null,"min_scale":null,"max_scale":null}`
 
-// fieldDeployment is a deployment of it: with the function copied once for each binding.
-func fieldDeployment(key string, updated time.Time, clusters ...string) string {
+// legacyFullDeployment is a deployment of it: with the function copied once for each binding.
+func legacyFullDeployment(key string, updated time.Time, clusters ...string) string {
 	function := `{"function_key":"Cart.add","description":"adds","available_location":null,"qos_requirement":null,"provision_config":` +
-		fieldProvision + `,"config":{"HTTP_PORT":"80"}}`
+		legacyProvision + `,"config":{"HTTP_PORT":"80"}}`
 	var nodes []string
 	for i, cluster := range clusters {
 		nodes = append(nodes, fmt.Sprintf(`%q:[%d]`, cluster, 91+i))
@@ -83,11 +83,11 @@ func TestTakesDeploymentsOverWithTheirUnits(t *testing.T) {
 	client := servers.Client()
 	cfg := config(servers, "/field")
 	write(t, client, cfg.Prefix, map[string]string{
-		"packages/shop":                    fieldPackage,
-		"deployments/cart":                 fieldDeployment("cart", longAgo, "a", "b"),
+		"packages/shop":                    legacyFullPackage,
+		"deployments/cart":                 legacyFullDeployment("cart", longAgo, "a", "b"),
 		"deployments/cart/clusters/a":      "cart-1a2b3c4d",
 		"deployments/cart/clusters/b":      "cart-5e6f7a8b",
-		"deployments/pinned":               strings.ReplaceAll(fieldDeployment("pinned", longAgo, "a"), "img:1", "img:0"),
+		"deployments/pinned":               strings.ReplaceAll(legacyFullDeployment("pinned", longAgo, "a"), "img:1", "img:0"),
 		"deployments/pinned/clusters/a":    "cart-99999999",
 		"deployments/pinned/clusters/gone": "cart-00000000",
 	})
@@ -209,11 +209,11 @@ func TestEarlierPackageManagerWentOn(t *testing.T) {
 	client := servers.Client()
 	cfg := config(servers, "/wenton")
 	write(t, client, cfg.Prefix, map[string]string{
-		"packages/shop": fieldPackage, "deployments/cart": fieldDeployment("cart", longAgo, "a"), "deployments/cart/clusters/a": "cart-1a2b3c4d",
+		"packages/shop": legacyFullPackage, "deployments/cart": legacyFullDeployment("cart", longAgo, "a"), "deployments/cart/clusters/a": "cart-1a2b3c4d",
 	})
 	node := open(t, cfg, "node")
 	wantUnits(t, node, "cart", "a cart-1a2b3c4d open")
-	write(t, client, cfg.Prefix, map[string]string{"deployments/new": fieldDeployment("new", time.Now(), "a", "b")})
+	write(t, client, cfg.Prefix, map[string]string{"deployments/new": legacyFullDeployment("new", time.Now(), "a", "b")})
 	write(t, client, cfg.Prefix, map[string]string{"deployments/new/clusters/a": "cart-11111111"})
 	write(t, client, cfg.Prefix, map[string]string{"deployments/cart/clusters/a": "cart-22222222"})
 	wantUnits(t, node, "cart", "a cart-1a2b3c4d held", "a cart-22222222 open")
@@ -253,8 +253,8 @@ func TestBroughtUpWhileAUserWrites(t *testing.T) {
 	cfg := config(servers, "/broughtup")
 	node := onTrial(t, client, cfg)
 	leads(t, node)
-	write(t, client, cfg.Prefix, map[string]string{"deployments/one": fieldDeployment("one", time.Now(), "a")})
-	write(t, client, cfg.Prefix, map[string]string{"deployments/two": fieldDeployment("two", time.Now(), "a")})
+	write(t, client, cfg.Prefix, map[string]string{"deployments/one": legacyFullDeployment("one", time.Now(), "a")})
+	write(t, client, cfg.Prefix, map[string]string{"deployments/two": legacyFullDeployment("two", time.Now(), "a")})
 	putDeployment(t, node, "two", "shop")
 	if got := stored(t, node, storage.DeploymentKey("one")); got != nil {
 		t.Errorf("the other one, without its unit: %s", got)
@@ -317,7 +317,7 @@ func TestUnitTurnsUpOfAPinnedDeployment(t *testing.T) {
 	servers := testetcd.Start(t, 1)
 	client := servers.Client()
 	cfg := config(servers, "/pinned")
-	write(t, client, cfg.Prefix, map[string]string{"packages/shop": fieldPackage})
+	write(t, client, cfg.Prefix, map[string]string{"packages/shop": legacyFullPackage})
 	node := open(t, cfg, "node")
 	leads(t, node)
 	eventually(t, "the package is taken over", func() bool { return whatIs(t, node, "packages/shop") == "there" })

@@ -21,12 +21,12 @@ func TestTakesManyOver(t *testing.T) {
 	servers := testetcd.Start(t, 1)
 	client := servers.Client()
 	cfg := config(servers, "/many")
-	write(t, client, cfg.Prefix, map[string]string{"packages/shop": fieldPackage})
+	write(t, client, cfg.Prefix, map[string]string{"packages/shop": legacyFullPackage})
 	for i := 0; i < many; {
 		var ops []clientv3.Op
 		for ; i < many && len(ops) < 120; i++ {
 			key := fmt.Sprintf("%s/deployments/d%04d", cfg.Prefix, i)
-			ops = append(ops, clientv3.OpPut(key, fieldDeployment(fmt.Sprintf("d%04d", i), longAgo, "a")),
+			ops = append(ops, clientv3.OpPut(key, legacyFullDeployment(fmt.Sprintf("d%04d", i), longAgo, "a")),
 				clientv3.OpPut(key+"/clusters/a", fmt.Sprintf("cart-%08d", i)))
 		}
 		if _, err := client.Txn(t.Context()).Then(ops...).Commit(); err != nil {

@@ -1,0 +1,30 @@
+package platform
+
+import "reflect"
+
+// change edits the body of a resource. edit works on copies, read rejects invalid results, and then
+// is called if anything changed.
+func (c *Cluster) change(r *resource, edit func(body tree, o owners) error, read func(body tree) error, then func()) error {
+	body := clone(r.body).(tree)
+	managers := make(owners, len(r.owners))
+	for manager, fields := range r.owners {
+		managers[manager] = clone(fields).(tree)
+	}
+	if err := edit(body, managers); err != nil {
+		return err
+	}
+	if reflect.DeepEqual(body, r.body) {
+		r.owners = managers
+		return nil
+	}
+	if err := read(body); err != nil {
+		return err
+	}
+	if !reflect.DeepEqual(body["spec"], r.body["spec"]) {
+		r.generation++
+	}
+	r.body, r.owners = body, managers
+	c.platform.touch(r)
+	then()
+	return nil
+}

@@ -1,0 +1,114 @@
+package platform
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// VolumeFault is a fault of the volumes in a cluster; empty means none.
+type VolumeFault string
+
+const (
+	// OldRelease is the platform of 12 March 2026: its CRD has no zenoh_mode, and its data grids
+	// ignore the disk options. With OldDataGrid, only the data grids are that old.
+	OldRelease  VolumeFault = "old-release"
+	OldDataGrid VolumeFault = "old-data-grid"
+	// OldRole has no rights for claims and logs.
+	OldRole        VolumeFault = "old-role"
+	NoDefaultClass VolumeFault = "no-default-class"
+	NeverBinds     VolumeFault = "never-binds"
+	// LostMachine silences the kubelets of pods that have a volume.
+	LostMachine VolumeFault = "lost-machine"
+)
+
+// Validate refuses an unknown fault.
+func (f VolumeFault) Validate() error {
+	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine}; f != "" && !slices.Contains(known, f) {
+		return fmt.Errorf("volumes must be one of %v", known)
+	}
+	return nil
+}
+
+// storageClass is the only storage class, and the default. It binds on first use.
+const storageClass = "standard"
+
+// claim is a PersistentVolumeClaim with the content of its volume.
+type claim struct {
+	resource
+	// deleted is when its deletion was requested. It remains while a pod uses it.
+	deleted time.Time
+	folders map[string]*folder
+}
+
+func (v *claim) bound() bool { return text(v.body, "spec", "volumeName") != "" }
+
+func (c *Cluster) createClaim(r Request) (Result, error) {
+	var body tree
+	if err := json.Unmarshal(r.Body, &body); err != nil {
+		return Result{}, badRequest("the body is no PersistentVolumeClaim: %v", err)
+	}
+	name := text(body, "metadata", "name")
+	if c.claims[name] != nil {
+		return Result{}, &Refusal{http.StatusConflict, "AlreadyExists", fmt.Sprintf("%s %q already exists", claims.plural, name)}
+	}
+	if name == "" || text(body, "spec", "resources", "requests", "storage") == "" {
+		return Result{}, invalid("PersistentVolumeClaim %q is invalid: name and storage are required", name)
+	}
+	if c.volumes() != NoDefaultClass {
+		setDefault(body, storageClass, "spec", "storageClassName")
+	}
+	v := &claim{resource: c.platform.newResource(claims, name, body), folders: map[string]*folder{}}
+	if !r.DryRun {
+		c.claims[name] = v
+	}
+	return Result{Body: v.render(c.name), Created: !r.DryRun}, nil
+}
+
+// inUse reports whether a scheduled pod uses the claim.
+func (c *Cluster) inUse(v *claim) bool {
+	for _, p := range c.pods {
+		if p.claim == v && !p.ended && !p.forced {
+			return true
+		}
+	}
+	return false
+}
+
+// schedule gives a pod its volume, or returns the scheduler's message about why it cannot.
+func (c *Cluster) schedule(p *pod) string {
+	if p.claim != nil || len(p.set.spec.Volumes) == 0 {
+		return ""
+	}
+	name := p.set.spec.Volumes[0].PersistentVolumeClaim.ClaimName
+	v := c.claims[name]
+	if v == nil || !v.deleted.IsZero() {
+		return fmt.Sprintf("persistentvolumeclaim %q not found", name)
+	}
+	modes, _ := at(v.body, "spec", "accessModes").([]any)
+	switch {
+	case slices.Contains(modes, any("ReadWriteOncePod")) && c.inUse(v):
+		return "1 node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode"
+	case !v.bound() && (c.volumes() == NeverBinds || text(v.body, "spec", "storageClassName") != storageClass):
+		return "pod has unbound immediate PersistentVolumeClaims"
+	}
+	setDefault(v.body, "pvc-"+v.uid, "spec", "volumeName")
+	c.platform.touch(&v.resource)
+	p.claim = v
+	return ""
+}
+
+// collect removes a deleted claim that no pod uses, and counts its objects as lost. v may be nil.
+func (c *Cluster) collect(v *claim) {
+	if v == nil || v.deleted.IsZero() || c.inUse(v) {
+		return
+	}
+	delete(c.claims, v.name)
+	for _, f := range v.folders {
+		lost := c.platform.lost[f.collection]
+		lost.Objects += len(f.objects)
+		c.platform.lost[f.collection] = lost
+	}
+}

@@ -1,0 +1,155 @@
+package platform
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Image describes how an image behaves in a cluster. The zero value starts at once.
+type Image struct {
+	// Waiting is why the image's containers do not start, such as ImagePullBackOff or
+	// CrashLoopBackOff, and Message is the accompanying message. Two reasons concern pods: with
+	// Unschedulable no node has room, and with FailedCreate a quota prevents their creation.
+	Waiting, Message string
+	// Boot is the time from the start of a container until it answers.
+	Boot time.Duration
+}
+
+// Cluster is one cluster of a platform: a Kubernetes namespace with a CRM, data grids and a
+// gateway.
+type Cluster struct {
+	platform *Platform
+	// name is also the name of the namespace.
+	name    string
+	images  func(image string) Image
+	volumes func() VolumeFault
+
+	// The platform's mutex guards the following fields.
+	runtimes    map[string]*classRuntime
+	deployments map[string]*deployment
+	pods        map[string]*pod
+	claims      map[string]*claim
+	// owned holds the Deployments of each class, and callable the pods of each service.
+	owned    map[string]map[string]*deployment
+	callable map[string]map[string]*pod
+	// blind holds the classes whose queries the gateway sends to a data grid that is gone.
+	blind map[string]bool
+	// turn chooses among the pods of a function.
+	turn int
+}
+
+// Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images
+// and volumes return the current faults; they are called with the platform locked.
+func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault) *Cluster {
+	p.enter()
+	defer p.mu.Unlock()
+	if c := p.clusters[name]; c != nil {
+		c.images, c.volumes = images, volumes
+		return c
+	}
+	c := &Cluster{
+		platform: p, name: name, images: images, volumes: volumes, claims: map[string]*claim{},
+		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
+		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{},
+	}
+	p.clusters[name] = c
+	return c
+}
+
+// Unit is a unit as the CRM of a cluster sees it.
+type Unit struct {
+	// Unit is the deployed unit, with the currently desired functions.
+	Unit     model.DeploymentUnit
+	Accepted time.Time
+	// Message is the CRM's status message.
+	Message   string
+	Functions []FunctionStatus
+}
+
+// FunctionStatus is a function's status as a CRM reports it.
+type FunctionStatus struct {
+	FunctionKey  string `json:"function_key"`
+	Service      string `json:"service"`
+	Port         uint16 `json:"port"`
+	PredictedURL string `json:"predicted_url"`
+	Template     string `json:"template"`
+	Ready        *bool  `json:"ready,omitempty"`
+}
+
+// Units returns the units by name.
+func (c *Cluster) Units() []Unit {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	units := make([]Unit, 0, len(c.runtimes))
+	for _, name := range slices.Sorted(maps.Keys(c.runtimes)) {
+		units = append(units, c.unit(c.runtimes[name]))
+	}
+	return units
+}
+
+// Unit returns the unit of an id.
+func (c *Cluster) Unit(id string) (Unit, error) {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	if r := c.runtimes[resourceName(id)]; r != nil {
+		return c.unit(r), nil
+	}
+	return Unit{}, notFound("deployment not found")
+}
+
+func (c *Cluster) unit(r *classRuntime) Unit {
+	u := Unit{Unit: r.unit, Accepted: r.created, Message: r.message(), Functions: slices.Clone(r.functions)}
+	u.Unit.Functions = r.spec.Functions
+	return u
+}
+
+// Deploy accepts a unit. It changes nothing if a unit with that id exists.
+func (c *Cluster) Deploy(unit model.DeploymentUnit) (created bool, err error) {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	name := resourceName(unit.ID)
+	if name == "" || len(name) > maxName {
+		return false, badRequest("invalid deployment_id")
+	}
+	if present := c.runtimes[name]; present != nil {
+		if text(present.labels(), idLabel) != unit.ID {
+			return false, &Refusal{Status: 409, Reason: "AlreadyExists", Message: "resource name in use by a different deployment"}
+		}
+		return false, nil
+	}
+	return true, c.create(name, unit)
+}
+
+// maxName is the longest name that a resource may have.
+const maxName = 253
+
+// Delete deletes a unit. Its pods stop asynchronously.
+func (c *Cluster) Delete(id string) error {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	r := c.runtimes[resourceName(id)]
+	if r == nil {
+		return notFound("deployment not found")
+	}
+	c.deleteRuntime(r)
+	return nil
+}
+
+// Lose drops a unit and all its pods at once, as a rebuilt cluster would. It reports whether the
+// unit existed.
+func (c *Cluster) Lose(id string) bool {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	r := c.runtimes[resourceName(id)]
+	if r == nil {
+		return false
+	}
+	for _, d := range c.children(r) {
+		c.deleteDeployment(d, 0)
+	}
+	delete(c.runtimes, r.name)
+	return true
+}

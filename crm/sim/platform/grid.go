@@ -1,0 +1,268 @@
+package platform
+
+import (
+	"encoding/json"
+	"hash/fnv"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Shard types. Shards of any other type, or without a type, never replicate.
+const (
+	typeMST  = "mst"
+	typeRaft = "raft"
+)
+
+// share is what one data grid holds of a collection, in memory.
+type share struct {
+	collection
+	cluster *Cluster
+	pod     *pod
+	// shards are the ids of its own shards, by partition.
+	shards map[uint32][]uint64
+	// copies: it may exchange objects with other data grids. joined: it has received objects from
+	// them, or was the first.
+	copies, joined bool
+	objects        map[string]object
+	// number is the number of its latest write. sent records what it and the others held when it
+	// last copied to them.
+	number uint64
+	sent   map[*share][2]uint64
+	// began is when it started; from then on it copies at a fixed interval. copying means that a
+	// copy is scheduled.
+	began   time.Time
+	copying bool
+	// folders holds the folders of its partitions on a volume, or nil if it has no volume.
+	folders map[uint32]*folder
+}
+
+// object is one state of an object. Deleted objects are remembered as long as another data grid
+// could bring them back.
+type object struct {
+	data []byte
+	// writes counts the writes that led to this state, and last is the number of the latest.
+	writes  int
+	last    uint64
+	deleted bool
+	// fromDisk: it was read at startup and has not been exchanged since.
+	fromDisk bool
+}
+
+// member is a node of the data grid that holds a collection.
+type member struct {
+	collection string
+	node       uint64
+}
+
+// startGrid starts a data grid from a pod's environment variables.
+func (c *Cluster) startGrid(p *pod) {
+	p.old = c.volumes() == OldRelease || c.volumes() == OldDataGrid
+	var collections []collection
+	if err := json.Unmarshal([]byte(p.set.spec.env("ODGM_COLLECTION")), &collections); err != nil {
+		return // it has none
+	}
+	platform := c.platform
+	node, err := strconv.ParseUint(p.set.spec.env("ODGM_NODE_ID"), 10, 64)
+	if err != nil {
+		node = 1<<40 + p.number // it invents a node id
+	}
+	var members []uint64
+	for text := range strings.SplitSeq(p.set.spec.env("ODGM_MEMBERS"), ",") {
+		if id, err := strconv.ParseUint(text, 10, 64); err == nil {
+			members = append(members, id)
+		}
+	}
+	if len(members) == 0 {
+		members = []uint64{node}
+	}
+	shard := uint64(1)
+	for _, one := range collections {
+		s := &share{collection: one, cluster: c, pod: p, shards: map[uint32][]uint64{}, objects: map[string]object{},
+			sent: map[*share][2]uint64{}, began: platform.time}
+		assignments := one.Assignments
+		if len(assignments) == 0 {
+			assignments = ownAssignments(one, members, &shard)
+		}
+		for partition, a := range assignments {
+			for i, id := range a.Shards {
+				if a.Replica[i%len(a.Replica)] == node {
+					s.shards[uint32(partition)] = append(s.shards[uint32(partition)], id)
+				}
+			}
+		}
+		c.openDisk(s)
+		known := member{one.Name, node}
+		s.copies = one.ShardType == typeMST || one.ShardType == typeRaft && !platform.members[known]
+		if one.ShardType == typeRaft {
+			platform.members[known] = true // a returning node can never rejoin
+		}
+		s.joined = !slices.ContainsFunc(platform.grids[one.Name], func(other *share) bool { return other.joined && s.meets(other) })
+		platform.grids[one.Name] = append(platform.grids[one.Name], s)
+		for _, each := range platform.grids[one.Name] {
+			platform.copyLater(each)
+		}
+		p.grid = append(p.grid, s)
+	}
+}
+
+// ownAssignments returns the assignments that a data grid creates if it is given none. A node may
+// get several shards of a partition, and then lists each object once per shard.
+func ownAssignments(c collection, members []uint64, next *uint64) []model.ShardAssignment {
+	list := make([]model.ShardAssignment, c.PartitionCount)
+	for i := range list {
+		for j := range int(c.ReplicaCount) {
+			list[i].Replica = append(list[i].Replica, members[(i+j)%len(members)])
+			list[i].Shards = append(list[i].Shards, *next)
+			*next++
+		}
+	}
+	return list
+}
+
+// pairs reports whether two data grids exchange the objects of a partition. A shard mistakes
+// messages that carry its own id for messages that it sent itself.
+func (s *share) pairs(other *share, partition uint32) bool {
+	if !s.copies || !other.copies || s.ShardType != other.ShardType {
+		return false
+	}
+	for _, id := range s.shards[partition] {
+		if slices.ContainsFunc(other.shards[partition], func(theirs uint64) bool { return theirs != id }) {
+			return true
+		}
+	}
+	return false
+}
+
+// meets reports whether two data grids exchange the objects of any partition.
+func (s *share) meets(other *share) bool {
+	for partition := range s.shards {
+		if s.pairs(other, partition) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *share) partition(id string) uint32 {
+	hash := fnv.New32a()
+	hash.Write([]byte(id))
+	return hash.Sum32() % max(1, s.PartitionCount)
+}
+
+// copyLater schedules a data grid's next copy, if it has a peer.
+func (p *Platform) copyLater(s *share) {
+	if s.copying || !slices.ContainsFunc(p.grids[s.Name], func(other *share) bool { return other != s && s.meets(other) }) {
+		return
+	}
+	every := max(p.real(p.cfg.Delays.Copy), time.Microsecond)
+	next := s.began.Add(p.time.Sub(s.began).Truncate(every) + every)
+	if earliest := p.now.Add(-maxRepeats * every); next.Before(earliest) {
+		next = earliest
+	}
+	s.copying = true
+	p.at(next, func() { p.copyOut(s) })
+}
+
+// copyOut exchanges what a data grid holds with the others of its collection.
+func (p *Platform) copyOut(s *share) {
+	s.copying = false
+	if s.pod.ended || !slices.Contains(p.grids[s.Name], s) {
+		return
+	}
+	for _, other := range p.grids[s.Name] {
+		if other == s || !s.meets(other) || s.sent[other] == [2]uint64{s.number, other.number} {
+			continue
+		}
+		for id := range s.objects {
+			p.settle(s, other, id)
+		}
+		other.joined = other.joined || s.joined
+		s.sent[other] = [2]uint64{s.number, other.number}
+	}
+	p.forgetDeleted(s.Name)
+	p.copyLater(s)
+}
+
+// settle gives two data grids the same state of an object. New objects are kept. If the states
+// differ, the older one wins one time in three, and always if it comes from a disk.
+func (p *Platform) settle(a, b *share, id string) {
+	if !a.pairs(b, a.partition(id)) {
+		return
+	}
+	x, inA := a.objects[id]
+	y, inB := b.objects[id]
+	if x.last == y.last && !x.fromDisk && !y.fromDisk {
+		return
+	}
+	newer, older := x, y
+	if y.last > x.last {
+		newer, older = y, x
+	}
+	state := newer
+	if inA && inB && x.last != y.last && (older.fromDisk || p.rng.IntN(3) == 0) {
+		state = older
+		lost := p.lost[a.Name]
+		lost.Reverted++
+		p.lost[a.Name] = lost
+	}
+	state.fromDisk = false
+	p.store(a, id, state)
+	p.store(b, id, state)
+}
+
+func (p *Platform) store(s *share, id string, state object) {
+	if _, exists := s.objects[id]; !exists {
+		p.objects++
+	}
+	s.objects[id] = state
+	s.number = max(s.number, state.last)
+}
+
+func (p *Platform) forget(s *share, id string) {
+	if _, exists := s.objects[id]; exists {
+		p.objects--
+		delete(s.objects, id)
+	}
+}
+
+// forgetDeleted forgets deleted objects once no data grid can bring them back.
+func (p *Platform) forgetDeleted(name string) {
+	for _, s := range p.grids[name] {
+		for id, state := range s.objects {
+			if state.deleted {
+				p.forgetDeletedOne(name, id)
+			}
+		}
+	}
+}
+
+// write stores a state in a data grid. With Raft, all replicas get it at once; otherwise they get
+// it with the next copy.
+func (p *Platform) write(s *share, id string, data []byte, deleted bool) {
+	p.number++
+	state := object{data: data, writes: s.objects[id].writes + 1, last: p.number, deleted: deleted}
+	partition := s.partition(id)
+	for _, other := range p.grids[s.Name] {
+		if other == s || s.ShardType == typeRaft && s.joined && other.joined && s.pairs(other, partition) {
+			p.store(other, id, state)
+		}
+	}
+	if deleted {
+		p.forgetDeletedOne(s.Name, id)
+	}
+}
+
+func (p *Platform) forgetDeletedOne(name, id string) {
+	for _, s := range p.grids[name] {
+		if state, held := s.objects[id]; held && !state.deleted {
+			return
+		}
+	}
+	for _, s := range p.grids[name] {
+		p.forget(s, id)
+	}
+}

@@ -1,0 +1,112 @@
+package platform
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Losses are what clients of a class have lost.
+type Losses struct {
+	// Objects that no data grid holds any more.
+	Objects int `json:"objects"`
+	// Writes that were acknowledged and then lost with a data grid.
+	Writes int `json:"writes"`
+	// Reverted counts objects that went back to an older state, because two data grids held
+	// different states when they began to exchange objects.
+	Reverted int `json:"reverted"`
+}
+
+// EndedGrid is a data grid that stopped while it held objects.
+type EndedGrid struct {
+	At      time.Time `json:"at"`
+	Cluster string    `json:"cluster"`
+	Unit    string    `json:"unit"`
+	Pod     string    `json:"pod"`
+	// Class is the collection, as PACKAGE.CLASS. Objects is how many objects it held, and Lost is
+	// how many of them no other data grid held.
+	Class   string `json:"class"`
+	Objects int    `json:"objects"`
+	Lost    int    `json:"lost"`
+}
+
+// keptEnded is how many stopped data grids are remembered.
+const keptEnded = 1000
+
+// Lost returns what a class (PACKAGE.CLASS) has lost in all clusters.
+func (p *Platform) Lost(class string) Losses {
+	p.enter()
+	defer p.mu.Unlock()
+	return p.lost[class]
+}
+
+// AllLost returns what was lost, by class.
+func (p *Platform) AllLost() map[string]Losses {
+	p.enter()
+	defer p.mu.Unlock()
+	return maps.Clone(p.lost)
+}
+
+// Ended returns the most recent data grids that stopped while they held objects.
+func (p *Platform) Ended() []EndedGrid {
+	p.enter()
+	defer p.mu.Unlock()
+	return append([]EndedGrid{}, p.ended...)
+}
+
+// endGrid stops the data grid of a pod and counts what is lost with it.
+func (c *Cluster) endGrid(ending *pod) {
+	p := c.platform
+	for _, s := range ending.grid {
+		c.closeDisk(s)
+		rest := slices.DeleteFunc(slices.Clone(p.grids[s.Name]), func(other *share) bool { return other == s })
+		p.grids[s.Name] = rest
+		if len(rest) == 0 {
+			delete(p.grids, s.Name)
+		}
+		ended := EndedGrid{At: p.time, Cluster: c.name, Unit: text(ending.labels(), ownerLabel), Pod: ending.name, Class: s.Name}
+		lost := p.lost[s.Name]
+		for id, state := range s.objects {
+			p.objects--
+			objects, writes := lostWith(state, id, rest)
+			lost.Objects += objects
+			lost.Writes += writes
+			ended.Lost += objects
+			if !state.deleted {
+				ended.Objects++
+			}
+		}
+		if ended.Objects > 0 {
+			p.lost[s.Name] = lost
+			p.ended = append(p.ended, ended)
+			p.ended = p.ended[max(0, len(p.ended)-keptEnded):]
+		}
+		// If a cluster had two data grids and the stopped one was a peer, the gateway keeps
+		// querying it.
+		if !ending.early && ending.set.spec.env("OPRC_ZENOH_MODE") != "client" && slices.ContainsFunc(rest, func(other *share) bool { return other.cluster == c }) {
+			c.blind[s.Name] = true
+		}
+	}
+	ending.grid = nil
+}
+
+// lostWith counts the objects and writes that are lost with a state of an object if only rest
+// remains.
+func lostWith(state object, id string, rest []*share) (objects, writes int) {
+	var best object
+	for _, other := range rest {
+		if theirs, held := other.objects[id]; held && theirs.last > best.last {
+			best = theirs
+		}
+	}
+	if best.last >= state.last {
+		return 0, 0
+	}
+	if best.last == 0 && !state.deleted {
+		objects = 1
+	}
+	if best.last == 0 && state.deleted {
+		return 0, 0 // it was deleted, so nothing is lost
+	}
+	return objects, max(1, state.writes-best.writes)
+}

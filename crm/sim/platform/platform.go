@@ -1,0 +1,184 @@
+package platform
+
+import (
+	"container/heap"
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+// Config describes a platform. The zero value matches measurements of the real platform.
+type Config struct {
+	// Second is the real duration of one platform second; default time.Second. All delays are in
+	// platform time, so tests only need to shorten this.
+	Second time.Duration
+	Delays Delays
+	// FSMOff: CRMs run without OPRC_CRM_FEATURES_FSM. They then apply each class over and over, and
+	// no class gets past Progressing.
+	FSMOff bool
+	// Surplus: CRMs apply a new class twice. With two or more routes, every second class then
+	// starts with two data grids.
+	Surplus bool
+	// Seed is the seed for random choices: the order of routes, and which of two states of an
+	// object wins.
+	Seed uint64
+	// Now is the clock; default time.Now.
+	Now func() time.Time
+}
+
+// Delays are how long things take, in platform time. 0 selects the measured value.
+type Delays struct {
+	// Look is the delay until a CRM sees a change; default 200ms. Again is its reconcile interval
+	// while work is in progress; default 5s.
+	Look, Again time.Duration
+	// Start is the time until the container of a new pod runs; default 1.5s.
+	Start time.Duration
+	// Grace is a pod's grace period, unless the pod or its deletion sets another; default 30s. Data
+	// grids use all of it.
+	Grace time.Duration
+	// Endpoints is the delay until the callers of a function learn that its pods have changed;
+	// default 500ms.
+	Endpoints time.Duration
+	// Copy is the interval at which a data grid copies new writes to the others; default 5s.
+	Copy time.Duration
+}
+
+// Validate returns all problems, joined.
+func (c Config) Validate() error {
+	d := c.Delays
+	if min(c.Second, d.Look, d.Again, d.Start, d.Grace, d.Endpoints, d.Copy) < 0 {
+		return errors.New("the length of a second and delays must not be negative")
+	}
+	return nil
+}
+
+func (c Config) withDefaults() Config {
+	if c.Second == 0 {
+		c.Second = time.Second
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	d := &c.Delays
+	for _, delay := range []struct {
+		value    *time.Duration
+		measured time.Duration
+	}{
+		{&d.Look, 200 * time.Millisecond}, {&d.Again, 5 * time.Second}, {&d.Start, 1500 * time.Millisecond},
+		{&d.Grace, 30 * time.Second}, {&d.Endpoints, 500 * time.Millisecond}, {&d.Copy, 5 * time.Second},
+	} {
+		if *delay.value == 0 {
+			*delay.value = delay.measured
+		}
+	}
+	return c
+}
+
+// Platform is the state that clusters share: the data grids of one collection find each other
+// across all clusters. All methods are safe for concurrent use.
+type Platform struct {
+	cfg Config
+
+	// mu guards the following fields and all state of the clusters.
+	mu sync.Mutex
+	// time is how far the simulation has advanced, and now is the time that it is advancing to.
+	time, now time.Time
+	due       queue
+	// number is the latest value of the counter that orders events, versions and writes.
+	number   uint64
+	rng      *rand.Rand
+	clusters map[string]*Cluster
+	// grids holds the shares of running data grids by collection, oldest first.
+	grids map[string][]*share
+	// members are the nodes that ever held a raft collection.
+	members map[member]bool
+	lost    map[string]Losses
+	ended   []EndedGrid
+	objects int
+}
+
+// New returns a platform. It panics if cfg is invalid.
+func New(cfg Config) *Platform {
+	if err := cfg.Validate(); err != nil {
+		panic("platform: " + err.Error())
+	}
+	cfg = cfg.withDefaults()
+	return &Platform{
+		cfg: cfg, time: cfg.Now(), rng: rand.New(rand.NewPCG(cfg.Seed, 0x6669656c64)),
+		clusters: map[string]*Cluster{}, grids: map[string][]*share{}, members: map[member]bool{}, lost: map[string]Losses{},
+	}
+}
+
+// enter takes the lock and runs all events that are due. The caller unlocks.
+func (p *Platform) enter() {
+	p.mu.Lock()
+	p.now = p.cfg.Now()
+	for len(p.due) > 0 && !p.due[0].at.After(p.now) {
+		next := heap.Pop(&p.due).(event)
+		p.time = next.at
+		next.do()
+	}
+	if p.now.After(p.time) {
+		p.time = p.now
+	}
+}
+
+// Settle runs all events that are due.
+func (p *Platform) Settle() {
+	p.enter()
+	p.mu.Unlock()
+}
+
+// real converts a duration from platform time to clock time.
+func (p *Platform) real(d time.Duration) time.Duration {
+	return time.Duration(float64(d) / float64(time.Second) * float64(p.cfg.Second))
+}
+
+// in schedules do after a delay in platform time.
+func (p *Platform) in(d time.Duration, do func()) { p.at(p.time.Add(p.real(d)), do) }
+
+func (p *Platform) at(at time.Time, do func()) {
+	p.number++
+	heap.Push(&p.due, event{at: at, number: p.number, do: do})
+}
+
+// maxRepeats limits how many missed runs of a recurring event are made up after a long idle time.
+const maxRepeats = 100
+
+// again returns the next time for an event that recurs at this interval.
+func (p *Platform) again(interval time.Duration) time.Time {
+	every := max(p.real(interval), time.Microsecond)
+	next := p.time.Add(every)
+	if earliest := p.now.Add(-maxRepeats * every); next.Before(earliest) {
+		return earliest
+	}
+	return next
+}
+
+// event is a scheduled action.
+type event struct {
+	at     time.Time
+	number uint64
+	do     func()
+}
+
+// queue is a heap of events, ordered by time and then by creation.
+type queue []event
+
+func (q queue) Len() int      { return len(q) }
+func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q queue) Less(i, j int) bool {
+	if !q[i].at.Equal(q[j].at) {
+		return q[i].at.Before(q[j].at)
+	}
+	return q[i].number < q[j].number
+}
+func (q *queue) Push(x any) { *q = append(*q, x.(event)) }
+func (q *queue) Pop() any {
+	last := len(*q) - 1
+	x := (*q)[last]
+	(*q)[last] = event{}
+	*q = (*q)[:last]
+	return x
+}

@@ -1,0 +1,258 @@
+package platform
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// pod is a pod with one container.
+type pod struct {
+	resource
+	set    *replicaSet
+	number uint64
+	// image is the image of its container. waiting and message explain why the container is not
+	// running.
+	image, waiting, message string
+	// restarts counts how often the container has exited; crashed is the reason for the last exit.
+	restarts int
+	crashed  string
+	// started is when its container started, answers is when it finished booting, and ready is when
+	// Kubernetes considers it ready. Zero means not yet.
+	started, answers, ready time.Time
+	// deleted is when the pod was told to stop, and ends is when it will have stopped. Both are
+	// zero until it is deleted.
+	deleted, ends time.Time
+	ended         bool
+	// orphan: its ReplicaSet was deleted without it.
+	orphan bool
+	// grid is what a data grid's pod holds, while it runs.
+	grid []*share
+	// early: the class was not available yet when the pod was told to stop.
+	early bool
+	// claim is the volume that it was given. old marks a data grid without disk support.
+	claim *claim
+	old   bool
+	// forced: it was deleted without grace, so its volume counts as free while it still runs.
+	forced bool
+	// log is the log of its current container, and lastLog the log of the previous one.
+	log, lastLog []string
+}
+
+// crashLoop is the waiting reason of a container that has exited before.
+const crashLoop = "CrashLoopBackOff"
+
+// Reasons that are about pods, not containers, see Image.Waiting.
+const (
+	unschedulable = "Unschedulable"
+	failedCreate  = "FailedCreate"
+)
+
+// podSpec is the part of a pod's spec that the simulator uses.
+type podSpec struct {
+	Containers []struct {
+		Name, Image    string
+		Env            []struct{ Name, Value string }
+		VolumeMounts   []struct{ MountPath string }
+		ReadinessProbe map[string]any
+		Lifecycle      struct {
+			PreStop struct{ Sleep struct{ Seconds int } }
+		}
+	}
+	TerminationGracePeriodSeconds *int
+	Volumes                       []struct{ PersistentVolumeClaim struct{ ClaimName string } }
+}
+
+func (s *podSpec) env(name string) string {
+	for _, v := range s.Containers[0].Env {
+		if v.Name == name {
+			return v.Value
+		}
+	}
+	return ""
+}
+
+// isGrid reports whether the pod is a data grid rather than a function.
+func (s *podSpec) isGrid() bool { return s.Containers[0].Name == "odgm" }
+
+func (p *pod) isReady(now time.Time) bool {
+	return !p.ended && !p.ready.IsZero() && !p.ready.After(now)
+}
+
+// isUp reports whether its container responds.
+func (p *pod) isUp(now time.Time) bool {
+	return !p.ended && !p.answers.IsZero() && !p.answers.After(now)
+}
+
+// startPod creates a pod for a ReplicaSet.
+func (c *Cluster) startPod(set *replicaSet) {
+	platform, owner := c.platform, set.owner
+	owner.failure = ""
+	if image := c.images(set.spec.Containers[0].Image); image.Waiting == failedCreate {
+		owner.failure = image.Message
+		platform.at(platform.again(platform.cfg.Delays.Again), func() {
+			if owner.failure != "" {
+				c.roll(owner)
+			}
+		})
+		return
+	}
+	name := fmt.Sprintf("%s-%s", set.name, shortHash(platform.number)[:5])
+	body := clone(at(set.body, "spec", "template")).(tree)
+	p := &pod{set: set, image: set.spec.Containers[0].Image, waiting: "ContainerCreating"}
+	p.resource = platform.newResource(pods, name, body)
+	p.number, p.generation = platform.number, 0
+	at(body, "metadata", "labels").(tree)["pod-template-hash"] = set.hash
+	c.pods[name], owner.pods[name] = p, p
+	index(c.callable, text(p.labels(), "app"), name, p)
+	platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	c.schedule(p)
+}
+
+// startContainer starts the container of a pod, or tries again later.
+func (c *Cluster) startContainer(p *pod) {
+	if p.ended || !p.deleted.IsZero() || !p.started.IsZero() {
+		return
+	}
+	platform := c.platform
+	image := c.images(p.image)
+	platform.touch(&p.resource)
+	if why := c.schedule(p); why != "" {
+		p.waiting, p.message = unschedulable, "0/1 nodes are available: "+why
+		platform.at(platform.again(platform.cfg.Delays.Start), func() { c.startContainer(p) })
+		return
+	}
+	c.log(p, "simulated container of %s starts", p.image)
+	if image.Waiting != "" {
+		p.waiting, p.message = image.Waiting, image.Message
+		if p.waiting == crashLoop {
+			c.crash(p, "Error")
+		}
+		platform.at(platform.again(platform.cfg.Delays.Again), func() { c.startContainer(p) })
+		return
+	}
+	p.waiting, p.message = "", ""
+	p.started = platform.time
+	p.answers = platform.time.Add(platform.real(image.Boot))
+	p.ready = p.started
+	if p.set.spec.Containers[0].ReadinessProbe != nil {
+		p.ready = p.answers
+	}
+	if p.set.spec.isGrid() {
+		c.startGrid(p)
+	}
+	began, owner := p.started, p.set.owner
+	available := p.ready.Add(platform.real(time.Duration(owner.spec.MinReadySeconds) * time.Second))
+	platform.at(available, func() {
+		if p.started.Equal(began) {
+			platform.touch(&p.resource)
+			platform.touch(&owner.resource)
+			c.roll(owner)
+		}
+	})
+}
+
+// endPod tells a pod to stop within grace, or within its own grace period if grace is negative. A
+// second call can only shorten the time.
+func (c *Cluster) endPod(p *pod, grace time.Duration) {
+	platform := c.platform
+	if grace < 0 {
+		grace = platform.cfg.Delays.Grace
+		if own := p.set.spec.TerminationGracePeriodSeconds; own != nil {
+			grace = time.Duration(*own) * time.Second
+		}
+	}
+	if p.deleted.IsZero() {
+		p.deleted, p.early = platform.time, !c.wasAvailable(p)
+		delete(p.set.owner.pods, p.name)
+	}
+	lasts := grace // a data grid ignores the request to stop
+	switch {
+	case p.started.IsZero():
+		lasts = 0
+	case !p.set.spec.isGrid():
+		lasts = min(grace, time.Duration(p.set.spec.Containers[0].Lifecycle.PreStop.Sleep.Seconds)*time.Second)
+	}
+	ends := platform.time.Add(platform.real(lasts))
+	if !p.ends.IsZero() && !ends.Before(p.ends) {
+		return
+	}
+	p.ends = ends
+	platform.touch(&p.resource)
+	if lasts == 0 {
+		c.podEnded(p)
+		return
+	}
+	platform.at(ends, func() {
+		if p.ends.Equal(ends) {
+			c.podEnded(p)
+		}
+	})
+}
+
+// wasAvailable reports whether the class of a pod has ever been available.
+func (c *Cluster) wasAvailable(p *pod) bool {
+	r := c.runtimes[text(p.labels(), ownerLabel)]
+	return r == nil || r.available
+}
+
+func (c *Cluster) podEnded(p *pod) {
+	if p.ended {
+		return
+	}
+	p.ended = true
+	c.endGrid(p)
+	c.collect(p.claim)
+	// Callers keep trying it for a while.
+	c.platform.in(c.platform.cfg.Delays.Endpoints, func() {
+		delete(c.pods, p.name)
+		unindex(c.callable, text(p.labels(), "app"), p.name)
+	})
+	c.platform.in(0, func() { c.roll(p.set.owner) })
+}
+
+// answering picks a pod to serve a call to a service. It chooses among the pods that callers
+// consider ready, which lags slightly behind Kubernetes. It returns nil if there is no such pod or
+// the chosen one does not respond.
+func (c *Cluster) answering(service string) *pod {
+	now := c.platform.time
+	then := now.Add(-c.platform.real(c.platform.cfg.Delays.Endpoints))
+	var known []*pod
+	for _, p := range c.callable[service] {
+		if p.ready.IsZero() || p.ready.After(then) || !p.deleted.IsZero() && !p.deleted.After(then) {
+			continue
+		}
+		known = append(known, p)
+	}
+	if len(known) == 0 {
+		return nil
+	}
+	slices.SortFunc(known, func(a, b *pod) int { return cmp.Compare(a.number, b.number) })
+	c.turn++
+	if p := known[c.turn%len(known)]; p.isUp(now) {
+		return p
+	}
+	return nil
+}
+
+// CrashGrid restarts the container of a unit's data grid.
+func (c *Cluster) CrashGrid(unit string) error {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	d := c.deployments[gridName(unit)]
+	if d == nil {
+		return notFound("unit %q has no data grid", unit)
+	}
+	for _, p := range podsOf(d) {
+		if p.started.IsZero() {
+			continue
+		}
+		c.endGrid(p)
+		c.crash(p, "OOMKilled")
+		p.started, p.answers, p.ready = time.Time{}, time.Time{}, time.Time{}
+		p.waiting, p.message = crashLoop, "back-off restarting failed container"
+		c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	}
+	return nil
+}
