@@ -3,36 +3,9 @@ package dispatch
 import (
 	"time"
 
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
-
-// input holds all inputs of a decision about a deployment.
-type input struct {
-	stored storedState
-	// units are s.units, updated with the latest outcomes.
-	units   []model.UnitStatus
-	desired desiredState
-	cfg     Config
-	// known reports whether a cluster exists, and open whether it may be called. silence returns
-	// its outage, or nil if it is reachable.
-	known, open func(cluster string) bool
-	outage      func(cluster string) *outage
-	// capabilities returns how a cluster's CRM handles units.
-	capabilities func(cluster string) plan.Capabilities
-	// shardType is the shard type of the data grids if the deployment does not set one.
-	shardType string
-	// defaultCluster is the cluster to use if the deployment does not specify a placement.
-	defaultCluster string
-	// waits means that more can be done once all nodes are upgraded.
-	waits bool
-	// now is the time to record. Waits are measured with the insight instead.
-	now     time.Time
-	insight insight
-	// by is the author of the change that the decision acts on, see wantedBy.
-	by model.ChangedBy
-}
 
 // decision is what is to be done about a deployment.
 type decision struct {

@@ -24,10 +24,7 @@ const (
 
 // raise upgrades the state to storage.ContentFormat. It returns false while some node cannot read
 // that format.
-func (r *run) raise(ctx context.Context, s *storedState) (bool, error) {
-	if s.format >= storage.ContentFormat {
-		return true, nil
-	}
+func (r *run) raise(ctx context.Context) (bool, error) {
 	r.mu.Lock()
 	waits := time.Since(r.unraised) < formatRetry
 	r.mu.Unlock()
@@ -39,7 +36,6 @@ func (r *run) raise(ctx context.Context, s *storedState) (bool, error) {
 	_, err := r.deps.Store.Apply(ctx, storage.Request{Command: storage.RaiseFormat{}, LeaderTerm: r.term})
 	switch {
 	case err == nil:
-		s.format = storage.ContentFormat
 		return true, nil
 	case model.CodeOf(err) != model.CodeFailedPrecondition:
 		return false, fmt.Errorf("raise the format of the state: %w", err)
@@ -53,24 +49,25 @@ func (r *run) raise(ctx context.Context, s *storedState) (bool, error) {
 	return false, nil
 }
 
-// keep matches a plan with the recorded units, using only features that every node understands.
-// waits reports whether more will be possible later.
-func (r *run) keep(ctx context.Context, s *storedState, p plan.Plan, units []model.UnitStatus) (kept plan.Plan, capabilities func(string) plan.Capabilities, waits bool, err error) {
-	kept = plan.Keep(p, units, r.manners)
-	if !kept.Renames() && len(kept.Leaving) == 0 {
-		return kept, r.manners, false, nil
+// matchUnits matches the plan of an input with its units, using only the features that the state's
+// format allows.
+func (r *run) matchUnits(in *input) {
+	in.capabilities = r.manners
+	kept := plan.Keep(in.desired.plan, in.units, in.capabilities)
+	if in.stored.format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
+		in.capabilities, in.needsFormat = r.limitedCapabilities, true
+		kept = plan.Keep(in.desired.plan, in.units, in.capabilities)
 	}
-	raised, err := r.raise(ctx, s)
-	if raised || err != nil {
-		return kept, r.manners, false, err
+	in.desired.plan = kept
+}
+
+// limitedCapabilities returns the capabilities of a cluster that may be used before the format is
+// raised.
+func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
+	c := r.manners(cluster)
+	c.InPlace = false
+	if c.Platform {
+		c.Hindrance = hindrance
 	}
-	hindered := func(cluster string) plan.Capabilities {
-		m := r.manners(cluster)
-		m.InPlace = false
-		if m.Platform {
-			m.Hindrance = hindrance
-		}
-		return m
-	}
-	return plan.Keep(p, units, hindered), hindered, true, nil
+	return c
 }

@@ -1,9 +1,92 @@
 package dispatch
 
 import (
+	"context"
+	"time"
+
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
+
+// input holds all inputs of a decision about a deployment.
+type input struct {
+	stored storedState
+	// units are s.units, updated with the latest outcomes.
+	units   []model.UnitStatus
+	desired desiredState
+	cfg     Config
+	// known reports whether a cluster exists, and open whether it may be called. silence returns
+	// its outage, or nil if it is reachable.
+	known, open func(cluster string) bool
+	outage      func(cluster string) *outage
+	// capabilities returns how a cluster's CRM handles units.
+	capabilities func(cluster string) plan.Capabilities
+	// shardType is the shard type of the data grids if the deployment does not set one.
+	shardType string
+	// defaultCluster is the cluster to use if the deployment does not specify a placement.
+	defaultCluster string
+	// needsFormat means that more can be done once the state has storage.ContentFormat.
+	needsFormat bool
+	// now is the time to record. Waits are measured with the insight instead.
+	now     time.Time
+	insight insight
+	// by is the author of the change that the decision acts on, see wantedBy.
+	by model.ChangedBy
+}
+
+// readInput collects the inputs of a decision. It commits nothing, and uses only the features that
+// the state's format allows.
+func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdates) (input, error) {
+	now := r.now()
+	units := pending.apply(s, now)
+	pending.placeFound(&s.deployment)
+	in := input{
+		stored: s, units: units, cfg: r.cfg, now: now,
+		known: func(cluster string) bool {
+			_, exists := r.deps.Inventory.Cluster(cluster)
+			return exists
+		},
+		open: func(cluster string) bool {
+			_, callable := r.deps.Fleet.Client(cluster)
+			return callable && r.deps.Gate.Allow(cluster)
+		},
+	}
+	in.outage = r.silence
+	in.insight = r.insight(s.deployment, in.units)
+	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
+		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later
+	}
+	in.defaultCluster = r.defaultCluster(s.deployment)
+	err := r.desire(ctx, &in, pending)
+	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
+		if units := reopenAdoption(&in.desired.plan, in.units); units != nil {
+			in.shardType, in.units = shardType, units
+			err = r.desire(ctx, &in, pending)
+		}
+	}
+	if err != nil {
+		return input{}, err
+	}
+	r.matchUnits(&in)
+	return in, nil
+}
+
+// desire plans the deployment of q.
+func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) error {
+	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
+	if err != nil {
+		return err
+	}
+	in.desired = desiredBuilder{
+		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
+		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
+	}.wish()
+	if !in.desired.unplanned && !in.desired.deleting {
+		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
+	}
+	return nil
+}
 
 // PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
 // can predict the plan. It may be called on any node.

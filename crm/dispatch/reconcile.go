@@ -32,9 +32,19 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil // the search queues the deployment again when it ends
 	}
 	pending := r.take(key)
-	in, err := r.question(ctx, s, pending)
+	in, err := r.readInput(ctx, s, pending)
 	if err != nil {
 		return r.backoff(key), err
+	}
+	if in.needsFormat {
+		raised, err := r.raise(ctx)
+		if raised {
+			s.format = storage.ContentFormat
+			in, err = r.readInput(ctx, s, pending)
+		}
+		if err != nil {
+			return r.backoff(key), err
+		}
 	}
 	d, err := r.decide(ctx, in)
 	if err != nil {
@@ -58,71 +68,13 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 		return 0, nil // the change itself triggers another reconcile
 	}
 	again = sooner(d.again, r.dispatch(ctx, in, d.units))
-	if in.waits {
+	if in.needsFormat {
 		again = sooner(again, formatRetry)
 	}
 	if d.recordsReturn(in) {
 		r.queue.add(key) // the rollback itself is the next step
 	}
 	return sooner(again, r.note(key, in.desired, d)), nil
-}
-
-// question collects the inputs of a decision.
-func (r *run) question(ctx context.Context, s storedState, pending pendingUpdates) (input, error) {
-	now := r.now()
-	units := pending.apply(s, now)
-	pending.placeFound(&s.deployment)
-	in := input{
-		stored: s, units: units, cfg: r.cfg, now: now,
-		known: func(cluster string) bool {
-			_, exists := r.deps.Inventory.Cluster(cluster)
-			return exists
-		},
-		open: func(cluster string) bool {
-			_, callable := r.deps.Fleet.Client(cluster)
-			return callable && r.deps.Gate.Allow(cluster)
-		},
-	}
-	in.outage = r.silence
-	in.insight = r.insight(s.deployment, in.units)
-	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType {
-		raised, err := r.raise(ctx, &in.stored)
-		if err != nil {
-			return input{}, err
-		}
-		if !raised {
-			in.shardType = "" // permanent: it is not changed later
-		}
-	}
-	in.defaultCluster = r.defaultCluster(s.deployment)
-	err := r.desire(ctx, &in, pending)
-	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
-		if units := reopenAdoption(&in.desired.plan, in.units); units != nil {
-			in.shardType, in.units = shardType, units
-			err = r.desire(ctx, &in, pending)
-		}
-	}
-	if err != nil {
-		return input{}, err
-	}
-	in.desired.plan, in.capabilities, in.waits, err = r.keep(ctx, &in.stored, in.desired.plan, in.units)
-	return in, err
-}
-
-// desire plans the deployment of q.
-func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) error {
-	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
-	if err != nil {
-		return err
-	}
-	in.desired = desiredBuilder{
-		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
-		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
-	}.wish()
-	if !in.desired.unplanned && !in.desired.deleting {
-		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
-	}
-	return nil
 }
 
 // manners returns how a cluster's CRM handles units, or the zero value if the cluster does not
