@@ -40,11 +40,12 @@ type Changer interface {
 	Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error
 }
 
-// Watcher is a Changer that can also read state that is only visible in Kubernetes.
+// Watcher is a Changer that can also read and maintain state that is only visible in Kubernetes.
 type Watcher interface {
 	Changer
-	// SyncUnit is like Status, but reports Running only if the unit runs the content of unit. If
-	// note is not empty, it is attached to the unit.
+	// SyncUnit does what a unit still needs in Kubernetes: it starts a prepared data grid, protects
+	// it from restarts, restores missing objects and attaches note, unless that is empty. Then it
+	// returns the unit's state, which is Running only if the unit runs the content of unit.
 	SyncUnit(ctx context.Context, from Origin, id string, unit model.DeploymentUnit, note Note) (UnitState, error)
 	// Notes returns the notes of the units of a class (PACKAGE.CLASS), or of all units if class is
 	// "".

@@ -14,7 +14,7 @@ import (
 )
 
 // TestHTTPClientRecognisesGRPC: a CRM that speaks gRPC only is known as such from any call, and
-// no call passes for done: a CRM in the field answers a deletion over HTTP with 200.
+// no call passes for done: a CRM of the platform answers a deletion over HTTP with 200.
 func TestHTTPClientRecognisesGRPC(t *testing.T) {
 	t.Parallel()
 	serve := func(t *testing.T, cfg sim.Config) string {

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// fenceIdentity is how CRMs identify a control plane: its name, and the base that is added to its terms
-// for all CRMs.
+// fenceIdentity is how CRMs identify a control plane: its name, and the base that is added to its
+// terms for all CRMs.
 type fenceIdentity struct {
 	self     string
 	termBase uint64
@@ -33,7 +33,7 @@ func (c *Control) fence(cluster string, term uint64) uint64 {
 	return own
 }
 
-// readIdentity reads this control plane's standing from the current state. It retries until ctx
+// readIdentity reads this control plane's identity from the current state. It retries until ctx
 // ends, and reports whether it succeeded. A restore starts a new run.
 func (c *Control) readIdentity(ctx context.Context) bool {
 	for {

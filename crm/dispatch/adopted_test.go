@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// found is cart as the field's package manager left it: a unit in each cluster, which the
+// found is cart as the legacy package manager left it: a unit in each cluster, which the
 // control plane did not make.
 func (w *world) found(ids map[string]string, clusters ...string) {
 	w.t.Helper()

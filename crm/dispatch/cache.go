@@ -10,15 +10,15 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// deploymentCache is a leader run's in-memory state for a deployment: calls in flight, their outcomes,
-// retry times and pending requests. Losing it only costs a repeated call or request. It is guarded
-// by run.mu.
+// deploymentCache is a leader run's in-memory state for a deployment: calls in flight, their
+// results, retry times and pending requests. Losing it only costs a repeated call or request. It is
+// guarded by run.mu.
 type deploymentCache struct {
 	units  map[storage.UnitRef]*unitCache
 	phases map[model.UnitPhase]int
 	// failures counts consecutive failed reads or writes of the store.
 	failures int
-	// rollout is the first sighting of the rollout in progress; looked means that it has been
+	// rollout is when the rollout in progress was first seen; looked means that it has been
 	// checked.
 	rollout seenRollout
 	looked  bool
@@ -38,7 +38,7 @@ type deploymentCache struct {
 	// written is the index of the last command about the deployment, and generation is the
 	// generation in that command.
 	written, generation uint64
-	// plan is cached while units are in transition: every outcome triggers a reconcile, but none
+	// plan is cached while units are in transition: every result triggers a reconcile, but none
 	// requires a new plan.
 	plan *keptPlan
 }
@@ -63,7 +63,7 @@ type unitCache struct {
 	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
 	// cannot overtake each other.
 	busy bool
-	// result is the result of the last call. No new call starts until it is recorded.
+	// result is what the last call returned. No new call starts until it is recorded.
 	result *callResult
 	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
 	// phase started. No call is made before due.
@@ -184,8 +184,8 @@ func (r *run) take(key string) pendingUpdates {
 	return p
 }
 
-// apply updates the records with the lesson. A call's own outcome is fresher than an outside
-// observation.
+// apply updates the records with the pending updates. A call's own result is fresher than an
+// outside observation.
 func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 	moved := make([]model.UnitStatus, 0, len(s.units))
 	for _, unit := range s.units {
@@ -204,7 +204,7 @@ func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
 }
 
 // settle drops the information that was used. Reports and requests may have been replaced
-// meanwhile. Outcomes cannot have been, because no call starts while one is pending.
+// meanwhile. Results cannot have been, because no call starts while one is pending.
 func (p pendingUpdates) settle(desired desiredState) {
 	p.r.mu.Lock()
 	defer p.r.mu.Unlock()
@@ -229,7 +229,7 @@ func (p pendingUpdates) settle(desired desiredState) {
 	k.stuck = desired.stuck
 }
 
-// see aligns a deployment's in-memory state with its records and returns the track of each record.
+// see aligns a deployment's in-memory state with its records and returns the cache of each record.
 // loaded are the records from before this reconcile changed them. The caller holds mu.
 func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
 	k := r.knowledgeOf(key)
@@ -274,7 +274,7 @@ func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) [
 	return caches
 }
 
-// inherit prepares the track of a unit from an earlier run; was is the record as that run left it.
+// inherit prepares the cache of a unit from an earlier run; was is the record as that run left it.
 func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
 	if unit.NextRetryAt != nil {
 		// Wait no longer than our own backoff, whatever the previous leader's clock said.

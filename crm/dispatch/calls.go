@@ -145,7 +145,7 @@ func (r *run) origin(d model.Deployment, call string, record model.UnitStatus, c
 	return from
 }
 
-// perform makes a call and hands its outcome to the next reconcile.
+// perform makes a call and hands its result to the next reconcile.
 func (r *run) perform(ctx context.Context, c unitCall) {
 	began := time.Now()
 	client, known := r.deps.Fleet.Client(c.record.Cluster)
@@ -286,7 +286,8 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 	return o
 }
 
-// syncUnit fetches a unit's status with the best method that the client supports.
+// syncUnit fetches a unit's status with the best method that the client supports. With access to
+// Kubernetes, that method may also change the unit, see crm.Watcher.
 func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (state crm.UnitState, err error) {
 	watcher, watches := client.(crm.Watcher)
 	volumes, onVolume := client.(crm.Volumes)

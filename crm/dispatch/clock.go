@@ -21,12 +21,12 @@ type seenState struct {
 	seen     time.Time
 }
 
-// of reports whether the sighting belongs to the state that began at the given time.
+// of reports whether s belongs to the state that began at the given time.
 func (s seenState) of(recorded time.Time) bool {
 	return !s.seen.IsZero() && s.recorded.Equal(recorded)
 }
 
-// seenRollout is the sighting of a rollout in progress.
+// seenRollout is the seenState of a rollout in progress.
 type seenRollout struct {
 	generation, revision uint64
 	seenState
@@ -48,7 +48,7 @@ type insight struct {
 }
 
 // insight collects the insight for a decision about a deployment. units are its records, updated
-// with the latest outcomes.
+// with the latest results.
 func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	now := time.Now()
 	r.mu.Lock()
@@ -96,7 +96,7 @@ func (r *run) recorded(key string, d decision) {
 	r.sight(r.knowledgeOf(key), key, d.observed.RolloutStatus, time.Now())
 }
 
-// firstSeen returns the sighting of a unit in its recorded phase. The caller holds mu.
+// firstSeen returns when a unit was first seen in its recorded phase. The caller holds mu.
 func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, now time.Time) seenState {
 	if t, known := k.units[refOf(unit)]; known && t.began.of(unit.LastTransitionTime) {
 		return t.began
@@ -107,7 +107,7 @@ func (r *run) firstSeen(k *deploymentCache, key string, unit model.UnitStatus, n
 	return seenState{unit.LastTransitionTime, now}
 }
 
-// rolloutCache holds the sightings of a deployment between runs, as long as its rollout is in
+// rolloutCache holds the seen states of a deployment between runs, as long as its rollout is in
 // progress.
 type rolloutCache struct {
 	rollout seenRollout
@@ -116,10 +116,10 @@ type rolloutCache struct {
 	looked time.Time
 }
 
-// rememberedFor is how long sightings are kept if no run of this process refreshes them.
+// rememberedFor is how long seen states are kept if no run of this process refreshes them.
 const rememberedFor = 24 * time.Hour
 
-// remember returns the sightings to pass on to the next run of this process. This run must have
+// remember returns the seen states to pass on to the next run of this process. This run must have
 // ended.
 func (r *run) remember() map[string]rolloutCache {
 	now := time.Now()

@@ -43,7 +43,7 @@ type Config struct {
 	// CalmPeriod is how long a previously unreachable cluster must answer before its deployments
 	// report it as reachable.
 	CalmPeriod time.Duration
-	// CoalesceDelay is how long the first outcome of a deployment waits for more outcomes, so that
+	// CoalesceDelay is how long the first result of a deployment waits for more results, so that
 	// one command records them all.
 	CoalesceDelay time.Duration
 	// StoreTimeout bounds one read or write of the store.

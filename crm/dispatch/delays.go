@@ -69,8 +69,8 @@ func doubled(low, high time.Duration, times int) time.Duration {
 	return low
 }
 
-// learn processes the outcome of a call for a record and returns the time until the next call is
-// due. news reports whether the outcome must be recorded. The caller holds mu.
+// learn processes the result of a call for a record and returns the time until the next call is
+// due. news reports whether the result must be recorded. The caller holds mu.
 func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait time.Duration, news bool) {
 	now := time.Now()
 	t.busy = false
@@ -129,7 +129,7 @@ func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time
 	}
 }
 
-// delay returns the time until the next call, based on the outcome of the last one.
+// delay returns the time until the next call, based on the result of the last one.
 func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.err); {
 	case crm.Refused(o.err):

@@ -10,7 +10,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// desiredState is the desired state of a deployment.
+// desiredState is what should run for a deployment.
 type desiredState struct {
 	// deleting means that no unit should exist.
 	deleting bool
@@ -47,12 +47,12 @@ func (desired desiredState) selected() []string {
 // desiredBuilder computes the desired state.
 type desiredBuilder struct {
 	stored storedState
-	// asked is the same as knowledge.asked.
+	// asked is the same as deploymentCache.asked.
 	asked map[string]*request
 	// stuck lists the clusters that the deployment could not leave when last asked.
 	stuck []string
 	now   time.Time
-	// make plans the deployment of s, avoiding the given clusters.
+	// make plans the stored deployment, avoiding the given clusters.
 	make func(avoided []model.AvoidedCluster) (plan.Plan, error)
 	// unprobed returns the clusters that have not been probed yet.
 	unprobed func() []string

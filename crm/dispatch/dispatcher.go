@@ -45,7 +45,7 @@ type Inventory interface {
 // circuit breaker of crm/health.
 type Gate interface {
 	Allow(cluster string) bool
-	// Report passes on the outcome of a call; nil means that the CRM answered.
+	// Report passes on the result of a call; nil means that the CRM answered.
 	Report(cluster string, err error)
 }
 
@@ -83,7 +83,7 @@ type Dispatcher struct {
 	metrics *dispatcherMetrics
 
 	// mu guards current (the active run), polled (the clusters whose units are polled one by one)
-	// and remembered (the sightings of earlier runs).
+	// and remembered (the states that earlier runs saw).
 	mu         sync.Mutex
 	current    *run
 	polled     map[string]bool

@@ -1,7 +1,7 @@
 // Package dispatch makes the clusters run what the deployments ask for: it is the leader's
 // reconcile loop, with rollouts in waves, revisions and rollback.
 //
-// Guarantees: The intent is stored before a CRM is called and the outcome afterward, so a crash
+// Guarantees: The intent is stored before a CRM is called and the result afterward, so a crash
 // never loses or orphans a unit. A desired unit is never deleted, and a replaced unit is deleted
 // only when its replacement runs. A steady state causes no writes and no calls. A slow or dead
 // cluster does not delay other clusters. Every call of a leader run carries the run's term and ends
@@ -10,9 +10,9 @@
 // Out of scope: how to talk to a CRM (crm), where to place a deployment (crm/plan), whether a
 // cluster is lost (crm/health, crm/failover).
 //
-// A reconcile reads one view of the store, makes pure decisions (wish, rollout.advance, diff,
-// observe), writes one command, and then starts the calls. The pure part is decide.go and the code
-// that it calls; it uses no clock and no locks.
+// A reconcile reads one view of the store, makes pure decisions (desiredBuilder, rollout.advance,
+// diff, observe), writes one command, and then starts the calls. The pure part is decide.go and the
+// code that it calls; it uses no clock and no locks.
 //
 // Goroutines: Dispatcher.Run owns all of them, calls included, and waits for them before it
 // returns. Mutexes are named mu, are declared above the fields they guard, and are never held

@@ -12,11 +12,11 @@ import (
 // input holds all inputs of a decision about a deployment.
 type input struct {
 	stored storedState
-	// units are s.units, updated with the latest outcomes.
+	// units are stored.units, updated with the latest results.
 	units   []model.UnitStatus
 	desired desiredState
 	cfg     Config
-	// known reports whether a cluster exists, and open whether it may be called. silence returns
+	// known reports whether a cluster exists, and open whether it may be called. outage returns
 	// its outage, or nil if it is reachable.
 	known, open func(cluster string) bool
 	outage      func(cluster string) *outage
@@ -72,7 +72,7 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	return in, nil
 }
 
-// desire plans the deployment of q.
+// desire plans the deployment of an input.
 func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) error {
 	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
 	if err != nil {

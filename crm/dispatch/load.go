@@ -23,7 +23,7 @@ type storedState struct {
 	format int
 }
 
-// rawState are the undecoded parts of a situation.
+// rawState holds the undecoded parts of a storedState.
 type rawState struct {
 	deployment, pkg, revision []byte
 	units                     [][]byte

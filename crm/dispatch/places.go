@@ -106,8 +106,8 @@ type clusterState struct {
 	reachable bool
 }
 
-// clusterStates returns the state of each place of a plan. placed are the places, each with the place
-// that it replaces. lost reports whether a cluster is recorded as unreachable.
+// clusterStates returns the state of each place of a plan. placed are the places, each with the
+// place that it replaces. lost reports whether a cluster is recorded as unreachable.
 func clusterStates(desired desiredState, placed []model.PlacedCluster, units []model.UnitStatus, open, lost func(string) bool) []clusterState {
 	places := make([]clusterState, len(desired.plan.Units))
 	for i, unit := range desired.plan.Units {

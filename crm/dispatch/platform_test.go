@@ -12,7 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// onPlatform makes clusters a and b those of one platform, as it is in the field, in which
+// onPlatform makes clusters a and b those of one platform, as it is in production, in which
 // a second takes 10 ms. access: their Kubernetes can be reached.
 func onPlatform(p **sim.Platform, access bool) option {
 	return func(w *world, sims map[string]*sim.Config) {

@@ -13,6 +13,9 @@ import (
 //
 // Urgent keys, which had a change, go before routine ("passing") keys, so a full resync does not
 // delay a user's change. Routine keys still get a fixed share, so they do not starve.
+//
+// client-go's workqueue does not fit: its Add takes no priority, it cannot cancel a delay, and a
+// leader run could not wait for its timer goroutine.
 type queue struct {
 	// wake tells the timer goroutine that an earlier delay was added.
 	wake chan struct{}

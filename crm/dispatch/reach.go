@@ -77,8 +77,9 @@ func canBeAsked(h model.ClusterHealth) bool {
 	return true
 }
 
-// outage is an outage of a cluster. It lasts until the cluster has answered for a while, because
-// each start and end causes a write for every deployment there, and a cluster may flap all day.
+// outage is a period in which a cluster is unreachable. It lasts until the cluster has answered for
+// a while, because each start and end causes a write for every deployment there, and a cluster may
+// flap all day.
 type outage struct {
 	// since comes from the cluster's recorded health; it is nil if the cluster never answered.
 	// cause is why the cluster was unreachable at that time.

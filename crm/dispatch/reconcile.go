@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// reconcile checks one deployment, records the intent and the latest outcomes, and then starts the
-// calls that are due. It does not wait for them: each outcome queues the deployment again. So a
+// reconcile checks one deployment, records the intent and the latest results, and then starts the
+// calls that are due. It does not wait for them: each result queues the deployment again. So a
 // hung cluster delays neither the worker nor the records of other clusters.
 //
 // again is the time until the next reconcile if nothing happens earlier; 0 means that only an event
@@ -50,7 +50,7 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if err != nil {
 		return r.backoff(key), err
 	}
-	// If recording fails, the outcomes are kept for the next reconcile.
+	// If recording fails, the results are kept for the next reconcile.
 	if err := r.carryOut(ctx, in, d); err != nil {
 		return r.backoff(key), err
 	}

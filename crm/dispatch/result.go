@@ -59,9 +59,9 @@ type callResult struct {
 	uncertain bool
 }
 
-// applyResult updates a record with the outcome of a call. It is pure. gone reports that the unit
+// applyResult updates a record with the result of a call. It is pure. gone reports that the unit
 // no longer exists and the record can be removed. If the desired state changed meanwhile and the
-// outcome no longer matches the record's phase, only the facts learned from the call are kept.
+// result no longer matches the record's phase, only the facts learned from the call are kept.
 func applyResult(record model.UnitStatus, o callResult, now time.Time) (next model.UnitStatus, gone bool) {
 	next = record
 	if o.err == nil && o.call == callDeploy && o.found == nil {
@@ -181,7 +181,7 @@ func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.
 // says reports whether a CRM's message adds anything to its condition.
 func says(o callResult) bool { return o.message != "" && !strings.EqualFold(o.message, o.condition) }
 
-// answered returns the outcome of a status check. If the CRM only remembers that it once had the
+// answered returns the result of a status check. If the CRM only remembers that it once had the
 // unit, the unit counts as lost.
 func answered(cluster, condition, message string) callResult {
 	o := callResult{call: callStatus, condition: condition, message: crm.Printable(message)}

@@ -137,8 +137,8 @@ func proven(revision model.Revision, s storedState, p plan.Plan, now time.Time) 
 	return revision, true
 }
 
-// resolvedSpec returns the user's document with everything that its plan depended on, and without the
-// fields written by the control plane. It is never paused, because a rollback to it should take
+// resolvedSpec returns the user's document with everything that its plan depended on, and without
+// the fields written by the control plane. It is never paused, because a rollback to it should take
 // effect.
 func resolvedSpec(d model.Deployment, p plan.Plan) model.Deployment {
 	d.Meta, d.DeploymentObserved = model.Meta{}, model.DeploymentObserved{}

@@ -22,7 +22,7 @@ type run struct {
 	resyncNow chan struct{}
 	// clustersNow tells runClusters that clusters changed.
 	clustersNow chan struct{}
-	// remembered holds the sightings of earlier runs of this process. It is read-only.
+	// remembered holds the states that earlier runs of this process saw. It is read-only.
 	remembered map[string]rolloutCache
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.

@@ -74,9 +74,9 @@ func (v *ClusterView) planned(name string) plan.Cluster {
 	return cluster
 }
 
-// Capabilities returns how the cluster's CRM handles its units. Only a CRM that has answered over HTTP
-// is known to implement our own contract, in which a change simply replaces the unit. Until then a
-// CRM is assumed to be the platform's.
+// Capabilities returns how the cluster's CRM handles its units. Only a CRM that has answered over
+// HTTP is known to implement our own contract, in which a change simply replaces the unit. Until
+// then a CRM is assumed to be the platform's.
 func (v *ClusterView) Capabilities() plan.Capabilities {
 	spoken := !v.Health.LastSeen.IsZero()
 	return plan.Capabilities{

@@ -7,8 +7,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
 
-// addPlatformControl adds the routes with which a user or a test accesses a platform's objects through
-// the cluster's gateway, and checks what was lost.
+// addPlatformControl adds the routes with which a user or a test accesses a platform's objects
+// through the cluster's gateway, and checks what was lost.
 //
 //	GET    /sim/objects/{class}                      the ids of the objects
 //	PUT    /sim/objects/{class}/{id}                 writes an object; the body is its content

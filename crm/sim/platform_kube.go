@@ -12,8 +12,8 @@ import (
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
 
-// platformRoutes are the routes of a simulator with a platform: the API server of its cluster, and the
-// control routes.
+// platformRoutes are the routes of a simulator with a platform: the API server of its cluster, and
+// the control routes.
 var platformRoutes = sync.OnceValue(func() http.Handler {
 	mux := http.NewServeMux()
 	for _, prefix := range []string{"/apis/oaas.io/v1alpha1", "/apis/apps/v1", "/api/v1"} {

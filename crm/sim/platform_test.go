@@ -59,7 +59,7 @@ func TestPlatformUnits(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.deploy(t, "u1", "x-oprc-term", "2"); err != nil {
-		t.Errorf("an older term: got %v, want it accepted, as CRMs of the field know no terms", err)
+		t.Errorf("an older term: got %v, want it accepted, as the platform's CRMs know no terms", err)
 	}
 	clock.advance(20 * time.Second)
 	record, err := c.deployments.GetClassRuntime(t.Context(), &crmpb.GetClassRuntimeRequest{DeploymentId: "u1"})

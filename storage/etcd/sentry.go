@@ -31,7 +31,7 @@ const (
 	connectPause = 100 * time.Millisecond
 )
 
-// reply is the outcome of a question.
+// reply is the outcome of a probe.
 type reply struct {
 	from *endpoint
 	// silent is the connection that timed out, or nil.

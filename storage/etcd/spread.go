@@ -52,7 +52,7 @@ func (s *spread) UpdateClientConnState(state balancer.ClientConnState) error {
 type endpoint struct {
 	conn balancer.SubConn
 	addr string
-	// works is true if it answered the last question.
+	// works is true if it answered the last probe.
 	works atomic.Bool
 	// used is true if requests were sent to it.
 	used atomic.Bool
@@ -130,20 +130,20 @@ func (p *picker) next() *endpoint {
 	return p.endpoints[turn%len(p.endpoints)]
 }
 
-// round is one question to each member.
+// round is one probe to each member.
 type round struct {
 	mu    sync.Mutex // guards asked
 	asked []*endpoint
 }
 
-// probe is a probe. It goes to a member that has not been asked in this round, and sticks to
+// probe is a test request. It goes to a member that has not been asked in this round, and sticks to
 // that member.
 type probe struct {
 	round *round
 	to    *endpoint // nil until one is found
 }
 
-// probeKey is the context key for a request's question.
+// probeKey is the context key for a request's probe.
 type probeKey struct{}
 
 var errNobodyToAsk = errors.New("all members that are connected were asked")

@@ -16,7 +16,7 @@ import (
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-// legacyFullPackage is a package with a function, as the field's package manager stores it.
+// legacyFullPackage is a package with a function, as the legacy package manager stores it.
 const legacyFullPackage = `{"name":"shop","version":null,"metadata":{"author":null,"description":null,"tags":[]},` +
 	`"classes":[{"key":"Cart","description":null,"state_spec":{"consistency_model":"STRONG","persistent":false,"serialization_format":""},` +
 	`"function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":false,"parameters":[]},` +

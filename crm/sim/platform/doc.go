@@ -1,7 +1,7 @@
-// Package platform simulates the real platform: the CRM of each cluster, the Kubernetes that it writes
-// to, data grids that hold objects in memory, and the gateways through which clients reach them. It
-// reproduces the platform's quirks on purpose, so that tests of the control plane can count what
-// would have been lost.
+// Package platform simulates the real platform: the CRM of each cluster, the Kubernetes that it
+// writes to, data grids that hold objects in memory, and the gateways through which clients reach
+// them. It reproduces the platform's quirks on purpose, so that tests of the control plane can
+// count what would have been lost.
 //
 // It is a model, not a server: package sim adds gRPC, HTTP, faults and a journal. It must not
 // depend on any part of the control plane except package model.
