@@ -225,8 +225,8 @@ func TestRolloutFinishesWhileLeadersChange(t *testing.T) {
 	})
 }
 
-// TestSightingsAreForgotten: only sightings of active rollouts are kept between runs.
-func TestSightingsAreForgotten(t *testing.T) {
+// TestSeenStatesAreForgotten: only the states of active rollouts are kept between runs.
+func TestSeenStatesAreForgotten(t *testing.T) {
 	t.Parallel()
 	inBubble(t, func(t *testing.T, w *world) {
 		d := w.dispatcher(metrics.NewSet())

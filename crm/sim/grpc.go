@@ -27,8 +27,8 @@ func (s *Sim) newGRPCServer() *grpc.Server {
 		options = append(options, grpc.Creds(credentials.NewTLS(s.cfg.TLS.Clone())))
 	}
 	server := grpc.NewServer(options...)
-	if s.field != nil {
-		crmpb.RegisterDeploymentServiceServer(server, fieldService{sim: s})
+	if s.platform != nil {
+		crmpb.RegisterDeploymentServiceServer(server, platformService{sim: s})
 	} else {
 		crmpb.RegisterDeploymentServiceServer(server, deploymentService{sim: s})
 		crmpb.RegisterRuntimeServiceServer(server, runtimeService{sim: s})

@@ -1,0 +1,311 @@
+package dispatch
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// deploymentCache is a leader run's in-memory state for a deployment: calls in flight, their
+// results, retry times and pending requests. Losing it only costs a repeated call or request. It is
+// guarded by run.mu.
+type deploymentCache struct {
+	units  map[storage.UnitRef]*unitCache
+	phases map[model.UnitPhase]int
+	// failures counts consecutive failed reads or writes of the store.
+	failures int
+	// rollout is when the rollout in progress was first seen; looked means that it has been
+	// checked.
+	rollout seenRollout
+	looked  bool
+	// reports holds outside observations of units until they are recorded.
+	reports map[storage.UnitRef]callResult
+	// asked holds the requests to leave clusters. A nil entry readmits the cluster.
+	asked map[string]*request
+	// stuck lists clusters that the deployment could not leave because no other cluster was
+	// eligible.
+	stuck []string
+	// sought is the progress of the search for a new deployment's units.
+	sought search
+	// claimIn is the cluster in which that search found a claim; claimMade is when the claim was
+	// created.
+	claimIn   string
+	claimMade time.Time
+	// written is the index of the last command about the deployment, and generation is the
+	// generation in that command.
+	written, generation uint64
+	// plan is cached while units are in transition: every result triggers a reconcile, but none
+	// requires a new plan.
+	plan *keptPlan
+}
+
+// keptPlan is a cached plan with its inputs.
+type keptPlan struct {
+	generation, pkg uint64
+	placed          []model.PlacedCluster
+	avoided         []model.AvoidedCluster
+	epoch           uint64
+	plan            plan.Plan
+}
+
+// holds reports whether planning again would give the same plan.
+func (k *keptPlan) holds(s storedState, avoided []model.AvoidedCluster, epoch uint64) bool {
+	return k != nil && k.epoch == epoch && k.generation == s.deployment.Generation && k.pkg == s.pkg.ResourceVersion &&
+		plan.SamePlaces(k.placed, s.deployment.PlacedOn) && slices.EqualFunc(k.avoided, avoided, sameAvoided)
+}
+
+// unitCache is the in-memory state of one unit.
+type unitCache struct {
+	// busy means that a call is queued or in flight. There is at most one, so calls for a unit
+	// cannot overtake each other.
+	busy bool
+	// result is what the last call returned. No new call starts until it is recorded.
+	result *callResult
+	// phase is the record's phase when last seen, or empty if the record is gone; began is when the
+	// phase started. No call is made before due.
+	phase model.UnitPhase
+	began seenState
+	due   time.Time
+	// leaves means that the heirs were checked for the unit's objects. copied is when they were
+	// seen to receive some. The unit is deleted at ends; aimed means that this time was chosen, or
+	// that none could be chosen.
+	leaves       bool
+	copied, ends time.Time
+	aimed        bool
+	// compared counts those checks. corrected is the content that was sent again because the unit
+	// was running something else. ended means that the cluster confirmed the deletion, but we
+	// cannot see the data grid stop. confirmed counts the confirmations that were not final because
+	// a deploy call could still arrive.
+	compared  int
+	corrected string
+	ended     bool
+	confirmed int
+	// failures counts consecutive failed calls, and polls the status calls since the unit was
+	// accepted. lost is how often the cluster lost the unit since it was last seen there.
+	failures, polls, lost int
+	// failed is the kind of the last failure, or "" after a success.
+	failed string
+	// heard is the cluster's latest message about the unit. told is when a message was last
+	// recorded, or when the phase began. retold counts how often a message replaced another.
+	heard  string
+	told   time.Time
+	retold int
+	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
+	// CRM may still act on the call until then.
+	uncertainUntil time.Time
+}
+
+// knowledgeOf returns the in-memory state of a deployment. The caller holds mu.
+func (r *run) knowledgeOf(key string) *deploymentCache {
+	k, exists := r.deployments[key]
+	if !exists {
+		k = &deploymentCache{units: map[storage.UnitRef]*unitCache{}}
+		r.deployments[key] = k
+	}
+	return k
+}
+
+// heard returns the clusters' latest messages about units that are not running. The caller holds
+// mu.
+func (k *deploymentCache) heard() map[storage.UnitRef]string {
+	var texts map[storage.UnitRef]string
+	for ref, t := range k.units {
+		if t.heard == "" || t.phase != model.UnitDeploying && t.phase != model.UnitDown {
+			continue
+		}
+		if texts == nil {
+			texts = map[storage.UnitRef]string{}
+		}
+		texts[ref] = t.heard
+	}
+	return texts
+}
+
+// forget drops the in-memory state of a deployment that no longer exists.
+func (r *run) forget(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if k, exists := r.deployments[key]; exists {
+		r.count(k, nil)
+		for _, t := range k.units {
+			t.phase = "" // cancels queued calls, as in run.see
+		}
+	}
+	delete(r.deployments, key)
+	delete(r.wanting, key)
+}
+
+// count replaces a deployment's share of the unit counts. The caller holds mu.
+func (r *run) count(k *deploymentCache, phases map[model.UnitPhase]int) {
+	for phase, n := range k.phases {
+		r.phases[phase] -= n
+	}
+	for phase, n := range phases {
+		r.phases[phase] += n
+	}
+	k.phases = phases
+}
+
+// pendingUpdates holds new information about a deployment that is not yet recorded.
+type pendingUpdates struct {
+	r       *run
+	cache   *deploymentCache
+	results map[storage.UnitRef]callResult
+	reports map[storage.UnitRef]callResult
+	asked   map[string]*request
+	stuck   []string
+	claimIn string
+}
+
+// take copies the information that is not yet recorded; settle drops it once it is.
+func (r *run) take(key string) pendingUpdates {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := r.knowledgeOf(key)
+	p := pendingUpdates{
+		r: r, cache: k, results: map[storage.UnitRef]callResult{},
+		reports: map[storage.UnitRef]callResult{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
+	}
+	for ref, t := range k.units {
+		if t.result != nil {
+			p.results[ref] = *t.result
+		}
+	}
+	for ref, o := range k.reports {
+		p.reports[ref] = o
+	}
+	for cluster, wanted := range k.asked {
+		p.asked[cluster] = wanted
+	}
+	return p
+}
+
+// apply updates the records with the pending updates. A call's own result is fresher than an
+// outside observation.
+func (p pendingUpdates) apply(s storedState, now time.Time) []model.UnitStatus {
+	moved := make([]model.UnitStatus, 0, len(s.units))
+	for _, unit := range s.units {
+		ref, gone := refOf(unit), false
+		if o, seen := p.reports[ref]; seen && o.found == nil {
+			unit, gone = applyResult(unit, o, now)
+		}
+		if o, learnt := p.results[ref]; learnt {
+			unit, gone = applyResult(unit, o, now)
+		}
+		if !gone {
+			moved = append(moved, unit)
+		}
+	}
+	return p.addFound(s.deployment, moved, now)
+}
+
+// settle drops the information that was used. Reports and requests may have been replaced
+// meanwhile. Results cannot have been, because no call starts while one is pending.
+func (p pendingUpdates) settle(desired desiredState) {
+	p.r.mu.Lock()
+	defer p.r.mu.Unlock()
+	k := p.cache
+	k.failures = 0
+	for ref := range p.results {
+		k.units[ref].result = nil
+	}
+	for ref, o := range p.reports {
+		if k.reports[ref] == o {
+			delete(k.reports, ref)
+		}
+		if t, exists := k.units[ref]; exists && !t.busy && o.err != nil {
+			t.due = time.Time{} // a lost unit is handled without delay
+		}
+	}
+	for cluster, wanted := range p.asked {
+		if k.asked[cluster] == wanted {
+			delete(k.asked, cluster)
+		}
+	}
+	k.stuck = desired.stuck
+}
+
+// see aligns a deployment's in-memory state with its records and returns the cache of each record.
+// loaded are the records from before this reconcile changed them. The caller holds mu.
+func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
+	k := r.knowledgeOf(key)
+	caches := make([]*unitCache, len(units))
+	phases := map[model.UnitPhase]int{}
+	present := make(map[storage.UnitRef]bool, len(units))
+	for i, unit := range units {
+		ref := refOf(unit)
+		present[ref] = true
+		phases[unit.Phase]++
+		t, exists := k.units[ref]
+		if !exists {
+			t = &unitCache{phase: unit.Phase}
+			if was, inherited := findUnit(loaded, ref); inherited {
+				r.inherit(t, was, unit, now)
+			}
+			k.units[ref] = t
+		}
+		if t.phase != unit.Phase {
+			t.enter(unit.Phase)
+		}
+		if !t.began.of(unit.LastTransitionTime) {
+			t.began = r.firstSeen(k, key, unit, now)
+			t.heard, t.told, t.retold = "", now, 0
+			if unit.Runs != "" {
+				// A change does not wait for the unit's next poll.
+				t.due, t.failures, t.failed = time.Time{}, 0, ""
+			}
+		}
+		caches[i] = t
+	}
+	r.count(k, phases)
+	for ref, t := range k.units {
+		switch {
+		case present[ref]:
+		case t.busy:
+			t.phase = "" // this cancels a queued call
+		default:
+			delete(k.units, ref)
+		}
+	}
+	return caches
+}
+
+// inherit prepares the cache of a unit from an earlier run; was is the record as that run left it.
+func (r *run) inherit(t *unitCache, was, unit model.UnitStatus, now time.Time) {
+	if unit.NextRetryAt != nil {
+		// Wait no longer than our own backoff, whatever the previous leader's clock said.
+		t.failures = int(unit.Attempts)
+		latest := r.growing(max(1, t.failures))
+		if isRefused(unit) {
+			latest = r.cfg.RefusedRetryInterval
+		}
+		t.due = now.Add(min(unit.NextRetryAt.Sub(r.now()), latest))
+	}
+	if settled(unit) {
+		// A new leader must not poll all units at once.
+		t.due = now.Add(rand.N(r.cfg.SettledPollInterval))
+	}
+	if !settled(was) {
+		// The last call of that run may have been a deploy that can still arrive. This includes a
+		// unit that was accepted, then marked for deletion, and then wanted again.
+		t.uncertainUntil = now.Add(r.cfg.UncertainPeriod)
+	}
+}
+
+// enter sets a new phase. A unit that is to be deleted, or is wanted again, does not wait out the
+// delays of its previous phase.
+func (t *unitCache) enter(phase model.UnitPhase) {
+	if phase == model.UnitDeleting || t.phase == model.UnitDeleting {
+		t.due, t.ends = t.ends, time.Time{}
+		t.failures, t.polls, t.lost, t.failed = 0, 0, 0, ""
+		t.compared, t.ended, t.confirmed = 0, false, 0
+	}
+	if phase != model.UnitDeleting {
+		t.copied, t.aimed = time.Time{}, false
+	}
+	t.phase = phase
+}
