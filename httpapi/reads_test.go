@@ -12,12 +12,12 @@ import (
 func TestReadsPassOneFunction(t *testing.T) {
 	t.Parallel()
 	reasons := map[string]string{
-		"request.go": "it is request.view",
-		"list.go":    "the rest of a long list, through Server.shown",
-		"wait.go":    "what a waiting client is told, through Server.shown",
-		"watch.go":   "it reads nothing but the index",
-		"summary.go": "it is for who has a role for all projects",
-		"tenant.go":  "it finds out what may be said of a document",
+		"request.go":         "it is request.view",
+		"list.go":            "the rest of a long list, through Server.shown",
+		"wait.go":            "what a waiting client is told, through Server.shown",
+		"watch.go":           "it reads nothing but the index",
+		"platformsummary.go": "it is for who has a role for all projects",
+		"tenant.go":          "it finds out what may be said of a document",
 	}
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 50 {

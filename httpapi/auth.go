@@ -18,7 +18,7 @@ import (
 
 // Every request passes through permit, whatever its route: permit authenticates the caller and
 // checks that the operation is allowed at all. A read is checked again in the view that it is
-// answered from (see scope.go), so that a revoked right is gone on every node.
+// answered from (see authrecheck.go), so that a revoked right is gone on every node.
 
 // challenge tells clients how to authenticate.
 const challenge = `Bearer realm="oprc-pm"`
