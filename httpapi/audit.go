@@ -28,12 +28,6 @@ func sender(ctx *fasthttp.RequestCtx) (principal, credential string) {
 // credentialSocket is the credential of callers on the node's own socket.
 const credentialSocket = "socket"
 
-// backupRoutes save or restore the whole state.
-var backupRoutes = map[string]bool{"saveSnapshot": true, "restoreSnapshot": true, "runSnapshot": true}
-
-// loginRoutes sign a user in or out.
-var loginRoutes = map[string]bool{"login": true, "finishLogin": true, "logout": true}
-
 // intend records a change before it is made, if the settings forbid unrecorded changes.
 func (s *Server) intend(rq request, r *servedRoute) error {
 	if s.deps.Audit == nil || r.verb != access.Write || !s.deps.Audit.Intends() {
@@ -52,15 +46,15 @@ func (s *Server) audit(rq request, r *servedRoute) {
 	switch status := rq.ctx.Response.StatusCode(); {
 	case status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden:
 		event = audit.Denied
-	case backupRoutes[r.name]:
+	case r.has(auditBackup):
 		event = audit.Backup
-	case loginRoutes[r.name]:
+	case r.has(auditLogin):
 		event = audit.Login
 	case r.verb == access.Write:
 		event = audit.Change
 	case credential == credentialSocket:
 		event = audit.Socket
-	case s.deps.Audit.Reads() && !r.probe && r.path != "":
+	case s.deps.Audit.Reads() && !r.has(healthCheck) && r.path != "":
 		event = audit.Read
 	default:
 		return

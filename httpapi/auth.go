@@ -153,7 +153,7 @@ func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error)
 // bearer returns the owner of a token.
 func (s *Server) bearer(rq request, r *servedRoute, token []byte) (*identity.Caller, error) {
 	known := s.guard.Known(identity.HashOf(token))
-	if known != nil && r.viewed && s.cfg.Auth == config.AuthEnforce {
+	if known != nil && r.has(oneView) && s.cfg.Auth == config.AuthEnforce {
 		return known, nil // checked again in the view that the response is read from
 	}
 	ctx := rq.deadline(s.live.Load().RequestTimeout)
@@ -200,7 +200,7 @@ func (rq request) projectFlag(c *identity.Caller, r *servedRoute) string {
 	if project == "" && len(c.Projects) > 0 {
 		project = slices.Min(slices.Collect(maps.Keys(c.Projects)))
 	}
-	if !r.tenants || !model.ValidProject(project) || !access.RightsIn(access.Least(r.resource, r.verb)).Has(r.resource, r.verb) {
+	if !r.has(forTenants) || !model.ValidProject(project) || !access.RightsIn(access.Least(r.resource, r.verb)).Has(r.resource, r.verb) {
 		return ""
 	}
 	return " --project " + project

@@ -14,10 +14,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// viewed lists the operations that read the store only once, in the view that they respond from.
-// Their callers need no separate lookup beforehand.
-var viewed = map[string]bool{"getPackage": true, "getDeployment": true, "getRuntimeState": true}
-
 // allowedRead is a read by a caller whose rights may have changed since authentication. It is
 // pooled together with the function that it passes to the store.
 type allowedRead struct {

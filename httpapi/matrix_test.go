@@ -241,7 +241,7 @@ func TestCVE20233300HiddenIsAsMissing(t *testing.T) {
 				continue
 			}
 			text, _, _ := strings.Cut(string(g.ask(r, "Bearer "+none, nearby).Response.Body()), `"request_id"`)
-			if texts[r.name] = text; viewed[r.name] && !strings.Contains(text, "does not exist") {
+			if texts[r.name] = text; r.has(oneView) && !strings.Contains(text, "does not exist") {
 				t.Errorf("%s of what is not there: %s", r.name, text)
 			}
 		}

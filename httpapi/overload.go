@@ -3,8 +3,6 @@ package httpapi
 import (
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -18,9 +16,6 @@ const (
 	// sparePatience is how long a connection beyond the limit has to send its request.
 	sparePatience = 5 * time.Second
 )
-
-// probes are the operations that are never refused because of load.
-var probes = map[string]bool{"health": true, "livez": true, "readyz": true, "metrics": true}
 
 var (
 	headerForwardedFor = []byte("X-Forwarded-For")
@@ -40,7 +35,7 @@ func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
 			}
 		}
 	}
-	if inFlight > int64(s.live.Load().MaxInFlight) && !r.probe {
+	if inFlight > int64(s.live.Load().MaxInFlight) && !r.has(healthCheck) {
 		s.metrics.overloads.Inc()
 		return model.Errorf(model.CodeUnavailable, "too many requests are being handled; try again")
 	}
@@ -57,31 +52,10 @@ func (s *Server) admitCrowded(rq request, r *servedRoute, c *lazyConn) error {
 	}
 	rq.ctx.SetConnectionClose()
 	switch {
-	case r.probe:
+	case r.has(healthCheck):
 		return nil
 	case c.crowding == crowdedByOne:
 		return model.Errorf(model.CodeThrottled, "this address has more than %d connections (server.max_conns_per_ip)", s.live.Load().MaxConnsPerIP)
 	}
 	return model.Errorf(model.CodeUnavailable, "there are more than %d connections (server.max_conns); try again", s.live.Load().MaxConns)
-}
-
-// servedRoute is a route with its metrics.
-type servedRoute struct {
-	route
-	metrics *routeMetrics
-	probe   bool
-	viewed  bool
-	// tenants is true if tenants may call the route, see tenantRoutes.
-	tenants bool
-	// operation is the method and path; it is the name of the route's spans.
-	operation string
-}
-
-func serve(rt route, m *routeMetrics) *servedRoute {
-	return &servedRoute{route: rt, metrics: m, probe: probes[rt.name], viewed: viewed[rt.name], tenants: tenantRoutes[rt.name], operation: rt.method + " " + rt.path}
-}
-
-// wrap adds the steps that every request passes before it reaches its route's handler.
-func (s *Server) wrap(r *servedRoute) fasthttp.RequestHandler {
-	return func(ctx *fasthttp.RequestCtx) { s.handle(request{s: s, ctx: ctx}, r) }
 }

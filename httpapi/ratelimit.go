@@ -100,7 +100,7 @@ func (s *Server) takeShare(rq request, r *servedRoute) (*share, error) {
 		perSecond = cfg.Rates.Writes
 	}
 	fair := s.cfg.Auth == config.AuthEnforce
-	if !fair && perSecond == 0 || r.probe || r.resource == access.Public {
+	if !fair && perSecond == 0 || r.has(healthCheck) || r.resource == access.Public {
 		return nil, nil
 	}
 	who, credential := "", ""

@@ -15,23 +15,8 @@ import (
 
 // A tenant is a caller who has rights in only some projects. A tenant reads through a reader that
 // hides everything else, and a tenant's changes are limited to those projects at commit. A caller
-// who may read all projects gets the unfiltered reader.
-
-// tenantRoutes are the operations that a tenant may call. All others require a role for all
-// projects, even those that would reveal nothing.
-var tenantRoutes = map[string]bool{
-	"listPackages": true, "createPackage": true, "getPackage": true, "updatePackage": true, "putPackage": true, "deletePackage": true,
-	"listDeployments": true, "postDeployment": true, "getDeployment": true, "putDeployment": true, "deleteDeployment": true,
-	"getDeploymentPlan": true, "planRollback": true, "listRevisions": true, "getRevision": true, "diffRevisions": true,
-	"rollbackDeployment": true, "pauseDeployment": true, "resumeDeployment": true, "loseObjects": true, "restartDeployment": true, "getLogs": true,
-	"listDeploymentEvents": true, "listUnits": true, "getClusterMappings": true, "getEnvMappings": true,
-	"listClasses": true, "listFunctions": true, "getTopology": true, "listEvents": true, "watch": true, "apply": true,
-	"listClusters": true, "getCluster": true, "listClusterUnits": true, "getClusterHealth": true, "listEnvs": true, "listEnvHealth": true, "getEnvHealth": true,
-	"listRuntimeStates": true, "getRuntimeState": true, "putRuntimeState": true,
-	"listArtifacts": true, "compileScript": true, "buildScript": true, "testScript": true, "deployScript": true, "getScript": true,
-	"listProjects": true, "listRecords": true, "getRecord": true, "listClassRuntimes": true, "getClassRuntime": true, "getDeploymentStatus": true, "getSession": true,
-	"listGrants": true, "createGrant": true, "deleteGrant": true, "listTokens": true, "createToken": true, "rotateToken": true, "revokeToken": true,
-}
+// who may read all projects gets the unfiltered reader. A tenant may call only the routes that are
+// marked forTenants.
 
 // inSome reports whether a caller may do something in at least one project.
 func inSome(c *identity.Caller, resource access.Resource, verb access.Verb) bool {
@@ -49,7 +34,7 @@ func mayCall(c *identity.Caller, r *servedRoute) bool {
 		return true
 	}
 	// Operations that concern no documents show tenants only information about themselves.
-	return r.tenants && (inSome(c, r.resource, r.verb) || r.scope == access.Everywhere && len(c.Projects) > 0)
+	return r.has(forTenants) && (inSome(c, r.resource, r.verb) || r.scope == access.Everywhere && len(c.Projects) > 0)
 }
 
 // isTenant reports whether a caller sees only some projects.

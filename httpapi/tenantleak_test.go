@@ -76,7 +76,13 @@ func TestWhatATenantDoesTellsOfNoOther(t *testing.T) {
 			}
 		}
 	}
-	if own < len(tenantRoutes)/2 {
+	tenantRoutes := 0
+	for _, r := range routes {
+		if r.has(forTenants) {
+			tenantRoutes++
+		}
+	}
+	if own < tenantRoutes/2 {
 		t.Errorf("only %d lines of the audit record are about him", own)
 	}
 }

@@ -16,7 +16,7 @@ var headerTraceResponse = []byte("Traceresponse")
 // trace starts a request's span. It returns nil if the request is not traced; probes and scrapes
 // never are.
 func (s *Server) trace(ctx *fasthttp.RequestCtx, r *servedRoute) *tracing.Span {
-	if r.probe || r.path == "" {
+	if r.has(healthCheck) || r.path == "" {
 		return nil
 	}
 	span := s.deps.Tracer.Request(r.operation, ctx.Request.Header.Peek(headerTraceParent))
