@@ -10,7 +10,7 @@
 // middleware.go, and the mapping from error code to HTTP status in status.go.
 //
 // GET and PUT of a single package bypass the router (hotRoutes), because they are the most frequent
-// requests. Connections pass a deadline to the runtime only when it could expire (lazyconn.go).
+// requests. Package conns limits the connections and keeps their deadlines.
 //
 // Goroutines: fasthttp runs one per connection. A watch stream takes over its connection and runs
 // two, which the hub owns and Shutdown waits for. Do not keep any part of a fasthttp.RequestCtx

@@ -14,6 +14,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -167,40 +168,17 @@ func (s *Server) handleMalformed(ctx *fasthttp.RequestCtx, err error) {
 	answer := &model.Error{Code: model.CodeInvalid, Message: "the request is not well-formed HTTP", Err: err}
 	switch {
 	case errors.As(err, &small):
-		drain(ctx.Conn())
+		conns.Drain(ctx.Conn())
 		answer = model.Errorf(codeHeaderTooLarge, "request line and headers exceed %d bytes", s.cfg.MaxHeaderBytes)
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		limit := s.limitsOf(&ctx.Request.Header).MaxRequestBodySize
-		drain(ctx.Conn())
+		conns.Drain(ctx.Conn())
 		answer = model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes", limit)
 	case errors.As(err, &network) && network.Timeout():
 		answer = model.Errorf(codeRequestTimeout, "the request did not arrive within %s", s.cfg.ReadTimeout)
 	}
 	s.writeError(ctx, string(ctx.Response.Header.PeekBytes(headerRequestID)), answer)
 	s.unrouted.observe(ctx.Response.StatusCode(), 0)
-}
-
-const (
-	// drainIdle stops a drain when no more data arrives. drainTotal stops it in any case.
-	drainIdle  = 100 * time.Millisecond
-	drainTotal = 2 * time.Second
-)
-
-// drain reads and discards the rest of a refused request. The connection is closed after the
-// response. Closing it with unread bytes would reset it, and the client might never see why it was
-// refused. The drain is limited by time, not size: nothing is kept in memory, and a client that
-// misses the error sends everything again.
-func drain(conn net.Conn) {
-	end := time.Now().Add(drainTotal)
-	buf := make([]byte, 16<<10)
-	for time.Now().Before(end) {
-		if err := conn.SetReadDeadline(time.Now().Add(drainIdle)); err != nil {
-			return
-		}
-		if _, err := conn.Read(buf); err != nil {
-			return
-		}
-	}
 }
 
 // printable shortens client input for an error text.

@@ -1,8 +1,7 @@
 package httpapi
 
 import (
-	"time"
-
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -10,12 +9,8 @@ import (
 // gets the node restarted or taken out of service, and the load moves to the next node. So the
 // server accepts a few connections beyond its limit, and answers only probes on them.
 
-const (
-	// spareConns is the number of connections accepted beyond MaxConns.
-	spareConns = 64
-	// sparePatience is how long a connection beyond the limit has to send its request.
-	sparePatience = 5 * time.Second
-)
+// refusedConn is the whole response to a connection for which there is no room.
+const refusedConn = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nRetry-After: " + retryAfterSeconds + "\r\nContent-Length: 0\r\n\r\n"
 
 var (
 	headerForwardedFor = []byte("X-Forwarded-For")
@@ -24,11 +19,11 @@ var (
 
 // admit refuses a request if the node has no capacity for it. inFlight includes this request.
 func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
-	if c := lazyOf(rq.ctx.Conn()); c != nil {
-		if c.exposed {
+	if c := conns.Of(rq.ctx.Conn()); c != nil {
+		if c.Exposed {
 			s.metrics.exposed.Inc()
 		}
-		if c.crowding != uncrowded {
+		if c.Crowding != conns.Uncrowded {
 			if err := s.admitCrowded(rq, r, c); err != nil {
 				s.metrics.overloads.Inc()
 				return err
@@ -43,18 +38,18 @@ func (s *Server) admit(rq request, r *servedRoute, inFlight int64) error {
 }
 
 // admitCrowded checks the first request of a connection that exceeds a limit.
-func (s *Server) admitCrowded(rq request, r *servedRoute, c *lazyConn) error {
+func (s *Server) admitCrowded(rq request, r *servedRoute, c *conns.Conn) error {
 	h := &rq.ctx.Request.Header
-	if c.crowding == crowdedByOne && (len(h.PeekBytes(headerForwardedFor)) > 0 || len(h.PeekBytes(headerForwarded)) > 0) {
+	if c.Crowding == conns.CrowdedByOne && (len(h.PeekBytes(headerForwardedFor)) > 0 || len(h.PeekBytes(headerForwarded)) > 0) {
 		// The address belongs to a proxy, which forwards for many clients.
-		c.crowding = uncrowded
+		c.Crowding = conns.Uncrowded
 		return nil
 	}
 	rq.ctx.SetConnectionClose()
 	switch {
 	case r.has(healthCheck):
 		return nil
-	case c.crowding == crowdedByOne:
+	case c.Crowding == conns.CrowdedByOne:
 		return model.Errorf(model.CodeThrottled, "this address has more than %d connections (server.max_conns_per_ip)", s.live.Load().MaxConnsPerIP)
 	}
 	return model.Errorf(model.CodeUnavailable, "there are more than %d connections (server.max_conns); try again", s.live.Load().MaxConns)

@@ -11,7 +11,7 @@ import (
 // ServeOwner is like Serve, for a socket in the node's data directory. Anyone who can open the
 // socket is an admin, because they could change the files anyway.
 func (s *Server) ServeOwner(l net.Listener) error {
-	if !s.conns.listen(l) {
+	if !s.conns.Listen(l) {
 		return fmt.Errorf("serve the socket: %w", errors.Join(errShutdown, l.Close()))
 	}
 	if err := s.http.Serve(ownerListener{l}); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/issuers"
 )
@@ -31,7 +32,7 @@ type Server struct {
 	// unrouted counts requests that match no route or are not valid HTTP.
 	unrouted  *routeMetrics
 	watches   *watchHub
-	conns     connections
+	conns     conns.Table
 	backups   backupsSeen
 	summaries summaryCache
 	// starting is the store if it takes time to start, and otherwise nil.
@@ -118,7 +119,7 @@ func New(cfg Config, deps Deps) *Server {
 		ReadTimeout:                  cfg.ReadTimeout,
 		WriteTimeout:                 cfg.WriteTimeout,
 		IdleTimeout:                  cfg.IdleTimeout,
-		Concurrency:                  math.MaxInt32, // see boundListener
+		Concurrency:                  math.MaxInt32, // see conns.Table.Wrap
 		NoDefaultServerHeader:        true,
 		NoDefaultContentType:         true,
 		DisablePreParseMultipartForm: true,
@@ -134,10 +135,10 @@ func New(cfg Config, deps Deps) *Server {
 // Serve serves requests from l until Shutdown, and then returns nil. It closes l. It may run for
 // several listeners at once. A crypto/tls listener serves HTTPS.
 func (s *Server) Serve(l net.Listener) error {
-	if !s.conns.listen(l) {
+	if !s.conns.Listen(l) {
 		return fmt.Errorf("serve http: %w", errors.Join(errShutdown, l.Close()))
 	}
-	if err := s.http.Serve(boundListener{lazyListener{l}, &s.conns}); err != nil {
+	if err := s.http.Serve(s.conns.Wrap(l, refusedConn)); err != nil {
 		return fmt.Errorf("serve http: %w", err)
 	}
 	return nil
@@ -162,7 +163,7 @@ const forcedClose = 2 * time.Second
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.shutdown.Do(func() {
 		s.SetDraining()
-		s.conns.closeListeners()
+		s.conns.CloseListeners()
 		// Streams and waits never finish by themselves, so stop them first. Plain requests have
 		// their own deadlines and are left to finish.
 		s.watches.close()
@@ -175,7 +176,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		defer s.gateway.close()
 		defer s.scripts.close()
 		if err != nil {
-			s.conns.closeAll()
+			s.conns.CloseAll()
 			forced, cancel := context.WithTimeout(context.WithoutCancel(ctx), forcedClose)
 			err = fmt.Errorf("drain http requests: %w", errors.Join(err, s.http.ShutdownWithContext(forced)))
 			cancel()
@@ -195,7 +196,7 @@ func (s *Server) linger(ctx context.Context) {
 	timer := time.NewTimer(s.cfg.Linger)
 	defer timer.Stop()
 	select {
-	case <-s.conns.gone():
+	case <-s.conns.Gone():
 	case <-timer.C:
 	case <-ctx.Done():
 	}
@@ -205,14 +206,11 @@ func (s *Server) linger(ctx context.Context) {
 func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	switch state {
 	case fasthttp.StateNew:
-		crowding := s.conns.add(c)
-		if lazy := lazyOf(c); lazy != nil && crowding != uncrowded {
-			lazy.crowd(crowding, time.Now().Add(sparePatience))
-		}
+		s.conns.Add(c)
 	case fasthttp.StateHijacked:
-		s.conns.remove(c)
+		s.conns.Remove(c)
 	case fasthttp.StateClosed:
-		s.conns.remove(c)
+		s.conns.Remove(c)
 		s.watches.abandon(c)
 	}
 }

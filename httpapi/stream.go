@@ -1,10 +1,11 @@
 package httpapi
 
 import (
-	"crypto/tls"
 	"io"
 	"net"
 	"time"
+
+	"github.com/oprc/oprc-pm/httpapi/conns"
 )
 
 // answerStream responds with a body of unknown length, and closes it. The body extends the write
@@ -32,27 +33,12 @@ func (rq request) answerStream(body io.ReadCloser) error {
 	}
 	if err != nil {
 		rq.s.deps.Logger.Debug("answer broken off", "err", err)
-		resetOnClose(conn)
+		conns.ResetOnClose(conn)
 	}
 	// Everything is written, so the library only has to close the connection.
 	rq.ctx.HijackSetNoResponse(true)
 	rq.ctx.Hijack(func(net.Conn) {})
 	return nil
-}
-
-// resetOnClose makes closing a connection look like a failure to the client.
-func resetOnClose(conn net.Conn) {
-	if c := lazyOf(conn); c != nil {
-		conn = c.Conn
-	}
-	c := tcpOf(conn)
-	if c == nil {
-		return
-	}
-	_ = c.SetLinger(0) // fails on a connection that is already closed
-	if _, secure := conn.(*tls.Conn); secure {
-		_ = c.Close() // TLS would first send close_notify, as after a complete body
-	}
 }
 
 // flushOld makes the library send the response to an HTTP/1.0 request immediately, even if another

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -246,47 +245,6 @@ func TestEventsAreEncodedOnce(t *testing.T) {
 			t.Error("something is kept after the write")
 		}
 	}
-}
-
-// A gathered write reaches the socket through what the library wraps around it, and
-// outlives a deadline that was taken back.
-func TestGatheredWrite(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c, _, there := lazyPair(t)
-		wrapped := struct{ net.Conn }{struct{ net.Conn }{c}}
-		if a, ok := wrapped.LocalAddr().(lazyAddr); !ok || a.conn != c || a.Network() != "pipe" {
-			t.Fatalf("local address %#v does not tell the connection", wrapped.LocalAddr())
-		}
-		start := time.Now()
-		_ = c.SetWriteDeadline(start.Add(time.Second))
-		_ = c.SetWriteDeadline(start.Add(time.Minute))
-		read := make(chan string, 1)
-		go func() {
-			<-time.After(2 * time.Second)
-			var all []byte
-			buf := make([]byte, 2)
-			for len(all) < 9 {
-				n, err := there.Read(buf)
-				if err != nil {
-					break
-				}
-				all = append(all, buf[:n]...)
-			}
-			read <- string(all)
-		}()
-		pieces := net.Buffers{[]byte("abcd"), []byte("e"), []byte("fghi")}
-		if err := writeBuffers(wrapped, &pieces); err != nil || len(pieces) != 0 {
-			t.Errorf("write: error %v, %d pieces left", err, len(pieces))
-		}
-		if got := <-read; got != "abcdefghi" {
-			t.Errorf("got %q", got)
-		}
-		pieces = net.Buffers{[]byte("abcd")}
-		if err := writeBuffers(wrapped, &pieces); !os.IsTimeout(err) || time.Since(start) != time.Minute {
-			t.Errorf("got %v after %s, want a timeout after a minute", err, time.Since(start))
-		}
-	})
 }
 
 // A stream that ends before it has sent what it saw does not say that all up to there came: a

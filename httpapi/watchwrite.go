@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net"
 
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -64,7 +65,7 @@ func (g *gather) seal() {
 func (g *gather) writeTo(conn net.Conn) error {
 	g.seal()
 	g.rest = g.pieces
-	err := writeBuffers(conn, &g.rest)
+	err := conns.WriteBuffers(conn, &g.rest)
 	clear(g.pieces)
 	g.pieces, g.pieceBytes, g.rest = g.pieces[:0], 0, nil
 	if cap(g.buf) > keptBuffer {
@@ -72,34 +73,4 @@ func (g *gather) writeTo(conn net.Conn) error {
 	}
 	g.buf, g.sealed = g.buf[:0], 0
 	return err
-}
-
-// writeBuffers writes v to the connection underneath conn. The library wraps connections to count
-// them, and its wrapper has no vectored write. The local address leads to the wrapped connection.
-func writeBuffers(conn net.Conn, v *net.Buffers) error {
-	if a, ok := conn.LocalAddr().(lazyAddr); ok {
-		return a.conn.writeBuffers(v)
-	}
-	_, err := v.WriteTo(conn)
-	return err
-}
-
-// lazyAddr is the local address of a lazyConn. It is the way to find a wrapped connection, because
-// wrappers forward only the methods of net.Conn.
-type lazyAddr struct {
-	net.Addr
-	conn *lazyConn
-}
-
-// LocalAddr implements net.Conn.
-func (c *lazyConn) LocalAddr() net.Addr { return lazyAddr{c.Conn.LocalAddr(), c} }
-
-// writeBuffers is like Write, for several pieces. It removes the written data from v.
-func (c *lazyConn) writeBuffers(v *net.Buffers) error {
-	for {
-		_, err := v.WriteTo(c.Conn)
-		if !c.write.early(err) {
-			return err
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package conns
 
 import (
 	"maps"
@@ -6,11 +6,20 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 )
 
-// connections tracks what must be closed when a shutdown takes too long. (fasthttp would leave such
-// connections open until they time out.)
-type connections struct {
+const (
+	// spareConns is the number of connections accepted beyond the limit.
+	spareConns = 64
+	// sparePatience is how long a connection beyond the limit has to send its request.
+	sparePatience = 5 * time.Second
+)
+
+// Table counts a server's connections against its limits, and tracks what must be closed when a
+// shutdown takes too long. (fasthttp would leave such connections open until they time out.) The
+// zero value has no limits. It is safe for concurrent use.
+type Table struct {
 	// mu guards the fields below.
 	mu        sync.Mutex
 	closed    bool
@@ -24,8 +33,8 @@ type connections struct {
 	none chan struct{}
 }
 
-// bound sets the connection limits, in total and per address. Open connections stay open.
-func (c *connections) bound(most, mostOfOne int) {
+// Bound sets the connection limits, in total and per address. Open connections stay open.
+func (c *Table) Bound(most, mostOfOne int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.most, c.mostOfOne = most, mostOfOne
@@ -37,7 +46,7 @@ func (c *connections) bound(most, mostOfOne int) {
 }
 
 // full reports whether there is no room for another connection, not even a spare one.
-func (c *connections) full() bool {
+func (c *Table) full() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.most > 0 && len(c.open) >= c.most+spareConns
@@ -45,7 +54,7 @@ func (c *connections) full() bool {
 
 // count adds a connection to the count for its client's address and returns that address, if there
 // is a limit per address. mu must be held.
-func (c *connections) count(conn net.Conn) netip.Addr {
+func (c *Table) count(conn net.Conn) netip.Addr {
 	if c.mostOfOne <= 0 {
 		return netip.Addr{}
 	}
@@ -58,8 +67,8 @@ func (c *connections) count(conn net.Conn) netip.Addr {
 	return from
 }
 
-// listen registers l. It returns false after closeListeners.
-func (c *connections) listen(l net.Listener) bool {
+// Listen registers l. It returns false after CloseListeners.
+func (c *Table) Listen(l net.Listener) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
@@ -68,7 +77,8 @@ func (c *connections) listen(l net.Listener) bool {
 	return !c.closed
 }
 
-func (c *connections) closeListeners() {
+// CloseListeners closes all registered listeners.
+func (c *Table) CloseListeners() {
 	c.mu.Lock()
 	c.closed = true
 	listeners := c.listeners
@@ -80,20 +90,27 @@ func (c *connections) closeListeners() {
 	}
 }
 
-// crowding identifies the limit that a connection exceeds.
-type crowding uint8
+// Crowding identifies the limit that a connection exceeds.
+type Crowding uint8
 
 const (
-	// uncrowded connections are served as usual.
-	uncrowded crowding = iota
-	// crowdedByOne means that the client's address has too many connections.
-	crowdedByOne
-	// crowded means that the server has too many connections.
-	crowded
+	// Uncrowded connections are served as usual.
+	Uncrowded Crowding = iota
+	// CrowdedByOne means that the client's address has too many connections.
+	CrowdedByOne
+	// Crowded means that the server has too many connections.
+	Crowded
 )
 
-// add registers a connection.
-func (c *connections) add(conn net.Conn) crowding {
+// Add registers a connection before it is served, and sets its Crowding.
+func (c *Table) Add(conn net.Conn) {
+	crowding := c.add(conn)
+	if lazy := Of(conn); lazy != nil && crowding != Uncrowded {
+		lazy.Crowding, lazy.by = crowding, time.Now().Add(sparePatience)
+	}
+}
+
+func (c *Table) add(conn net.Conn) Crowding {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open == nil {
@@ -103,14 +120,15 @@ func (c *connections) add(conn net.Conn) crowding {
 	c.open[conn] = from
 	switch {
 	case c.most > 0 && len(c.open) > c.most:
-		return crowded
+		return Crowded
 	case c.mostOfOne > 0 && c.ofOne[from] > c.mostOfOne:
-		return crowdedByOne
+		return CrowdedByOne
 	}
-	return uncrowded
+	return Uncrowded
 }
 
-func (c *connections) remove(conn net.Conn) {
+// Remove forgets a connection.
+func (c *Table) Remove(conn net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from, there := c.open[conn]; there && from.IsValid() {
@@ -125,8 +143,8 @@ func (c *connections) remove(conn net.Conn) {
 	}
 }
 
-// gone returns a channel that is closed once no connection is open.
-func (c *connections) gone() <-chan struct{} {
+// Gone returns a channel that is closed once no connection is open.
+func (c *Table) Gone() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	none := c.none
@@ -141,8 +159,8 @@ func (c *connections) gone() <-chan struct{} {
 	return none
 }
 
-// closeAll closes every connection, even if its handler is still running.
-func (c *connections) closeAll() {
+// CloseAll closes every connection, even if its handler is still running.
+func (c *Table) CloseAll() {
 	c.mu.Lock()
 	conns := slices.Collect(maps.Keys(c.open))
 	c.mu.Unlock()

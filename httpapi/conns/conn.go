@@ -1,7 +1,6 @@
-package httpapi
+package conns
 
 import (
-	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -9,43 +8,57 @@ import (
 	"time"
 )
 
-// lazyConn is a connection whose deadlines are cheap to move. Each request moves them three times,
+// Conn is a connection whose deadlines are cheap to move. Each request moves them three times,
 // usually to slightly later, and updating the runtime each time would be a twentieth of the cost of
 // reading a document. So the armed deadline, which the runtime knows, may be earlier than the
 // requested one, but never later. If it interrupts a call too soon, it is armed again. Callers see
 // only the deadline that they requested.
-type lazyConn struct {
+type Conn struct {
 	net.Conn
 	read, write lazyDeadline
-	// crowding is set before the connection is served.
-	crowding crowding
-	by       time.Time
-	// exposed is true if another machine could eavesdrop on the connection. It is also set before
+	// Crowding is set before the connection is served. Afterwards only the goroutine that serves
+	// the connection may use it.
+	Crowding Crowding
+	// by is when the first request of a crowded connection must have arrived.
+	by time.Time
+	// Exposed is true if another machine could eavesdrop on the connection. It is also set before
 	// the connection is served.
-	exposed bool
+	Exposed bool
 }
 
-func newLazyConn(c net.Conn) *lazyConn {
-	return &lazyConn{Conn: c, read: lazyDeadline{arm: c.SetReadDeadline}, write: lazyDeadline{arm: c.SetWriteDeadline}}
+func newConn(c net.Conn) *Conn {
+	return &Conn{Conn: c, read: lazyDeadline{arm: c.SetReadDeadline}, write: lazyDeadline{arm: c.SetWriteDeadline}}
 }
 
-// crowd marks a connection as beyond a limit. Its first request must arrive by the given time.
-func (c *lazyConn) crowd(how crowding, by time.Time) { c.crowding, c.by = how, by }
+// Of returns the Conn of a served connection, or nil if it has none.
+func Of(c net.Conn) *Conn {
+	switch c := c.(type) {
+	case *Conn:
+		return c
+	case *secureConn:
+		return c.Conn
+	}
+	return nil
+}
 
-func (c *lazyConn) SetReadDeadline(t time.Time) error {
-	if c.crowding != uncrowded && (t.IsZero() || t.After(c.by)) {
+// SetReadDeadline implements net.Conn.
+func (c *Conn) SetReadDeadline(t time.Time) error {
+	if c.Crowding != Uncrowded && (t.IsZero() || t.After(c.by)) {
 		t = c.by
 	}
 	return c.read.set(t)
 }
 
-func (c *lazyConn) SetWriteDeadline(t time.Time) error { return c.write.set(t) }
+// SetWriteDeadline implements net.Conn.
+func (c *Conn) SetWriteDeadline(t time.Time) error { return c.write.set(t) }
 
-func (c *lazyConn) SetDeadline(t time.Time) error {
+// SetDeadline implements net.Conn.
+func (c *Conn) SetDeadline(t time.Time) error {
 	return errors.Join(c.read.set(t), c.write.set(t))
 }
 
-func (c *lazyConn) Read(b []byte) (int, error) {
+// Read implements net.Conn.
+func (c *Conn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
 		if n > 0 || !c.read.early(err) {
@@ -54,7 +67,8 @@ func (c *lazyConn) Read(b []byte) (int, error) {
 	}
 }
 
-func (c *lazyConn) Write(b []byte) (int, error) {
+// Write implements net.Conn.
+func (c *Conn) Write(b []byte) (int, error) {
 	written := 0
 	for {
 		n, err := c.Conn.Write(b[written:])
@@ -66,7 +80,7 @@ func (c *lazyConn) Write(b []byte) (int, error) {
 }
 
 // SetKeepAlive exists because the server looks for a method with this name.
-func (c *lazyConn) SetKeepAlive(on bool) error {
+func (c *Conn) SetKeepAlive(on bool) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlive(on)
 	}
@@ -74,7 +88,7 @@ func (c *lazyConn) SetKeepAlive(on bool) error {
 }
 
 // SetKeepAlivePeriod goes with SetKeepAlive.
-func (c *lazyConn) SetKeepAlivePeriod(d time.Duration) error {
+func (c *Conn) SetKeepAlivePeriod(d time.Duration) error {
 	if t := tcpOf(c.Conn); t != nil {
 		return t.SetKeepAlivePeriod(d)
 	}
@@ -128,24 +142,4 @@ func (d *lazyDeadline) early(err error) bool {
 		return false
 	}
 	return d.rearm() == nil
-}
-
-// lazyListener hands out lazyConns.
-type lazyListener struct{ net.Listener }
-
-func (l lazyListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	switch c := c.(type) {
-	case *net.TCPConn:
-		lazy := newLazyConn(c)
-		from, ok := c.RemoteAddr().(*net.TCPAddr)
-		lazy.exposed = ok && !from.IP.IsLoopback()
-		return lazy, nil
-	case *tls.Conn:
-		return newSecureConn(c), nil
-	}
-	return c, nil
 }

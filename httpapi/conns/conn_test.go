@@ -1,4 +1,4 @@
-package httpapi
+package conns
 
 import (
 	"errors"
@@ -26,11 +26,11 @@ func (c *countingConn) SetWriteDeadline(t time.Time) error {
 }
 
 // lazyPair is a connection with lazy deadlines and its other end.
-func lazyPair(t *testing.T) (*lazyConn, *countingConn, net.Conn) {
+func lazyPair(t *testing.T) (*Conn, *countingConn, net.Conn) {
 	here, there := net.Pipe()
 	t.Cleanup(func() { _, _ = here.Close(), there.Close() })
 	counting := &countingConn{Conn: here}
-	return newLazyConn(counting), counting, there
+	return newConn(counting), counting, there
 }
 
 // timesOut fails the test unless call ends after want with a timeout.
@@ -153,6 +153,47 @@ func TestLazyDeadlinesAreCheap(t *testing.T) {
 		}
 		if counting.reads > 4 || counting.writes > 2 {
 			t.Errorf("armed %d read and %d write deadlines for 100 requests", counting.reads, counting.writes)
+		}
+	})
+}
+
+// A gathered write reaches the socket through what the library wraps around it, and
+// outlives a deadline that was taken back.
+func TestGatheredWrite(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _, there := lazyPair(t)
+		wrapped := struct{ net.Conn }{struct{ net.Conn }{c}}
+		if a, ok := wrapped.LocalAddr().(lazyAddr); !ok || a.conn != c || a.Network() != "pipe" {
+			t.Fatalf("local address %#v does not tell the connection", wrapped.LocalAddr())
+		}
+		start := time.Now()
+		_ = c.SetWriteDeadline(start.Add(time.Second))
+		_ = c.SetWriteDeadline(start.Add(time.Minute))
+		read := make(chan string, 1)
+		go func() {
+			<-time.After(2 * time.Second)
+			var all []byte
+			buf := make([]byte, 2)
+			for len(all) < 9 {
+				n, err := there.Read(buf)
+				if err != nil {
+					break
+				}
+				all = append(all, buf[:n]...)
+			}
+			read <- string(all)
+		}()
+		pieces := net.Buffers{[]byte("abcd"), []byte("e"), []byte("fghi")}
+		if err := WriteBuffers(wrapped, &pieces); err != nil || len(pieces) != 0 {
+			t.Errorf("write: error %v, %d pieces left", err, len(pieces))
+		}
+		if got := <-read; got != "abcdefghi" {
+			t.Errorf("got %q", got)
+		}
+		pieces = net.Buffers{[]byte("abcd")}
+		if err := WriteBuffers(wrapped, &pieces); !os.IsTimeout(err) || time.Since(start) != time.Minute {
+			t.Errorf("got %v after %s, want a timeout after a minute", err, time.Since(start))
 		}
 	})
 }

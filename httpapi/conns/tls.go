@@ -1,4 +1,4 @@
-package httpapi
+package conns
 
 import (
 	"crypto/tls"
@@ -9,18 +9,21 @@ import (
 	"strings"
 )
 
-// secureConn is a TLS connection. Its lazyConn sits above the encryption, not below, so code that
-// unwraps the connection, such as writeBuffers, finds the layer that accepts plain text.
+// maxDiscarded limits how much of a plain request is read on a TLS port.
+const maxDiscarded = 64 << 10
+
+// secureConn is a TLS connection. Its Conn sits above the encryption, not below, so code that
+// unwraps the connection, such as WriteBuffers, finds the layer that accepts plain text.
 type secureConn struct {
-	*lazyConn
+	*Conn
 	session *tls.Conn
 }
 
 func newSecureConn(c *tls.Conn) *secureConn {
-	lazy := newLazyConn(c)
+	lazy := newConn(c)
 	// A TLS write that timed out early cannot be resumed, because the encrypted data is lost.
 	lazy.write.exact = true
-	return &secureConn{lazyConn: lazy, session: c}
+	return &secureConn{Conn: lazy, session: c}
 }
 
 // Handshake is called by the library, under a request's deadlines. A client that speaks plain HTTP
@@ -30,10 +33,10 @@ func (c *secureConn) Handshake() error {
 	var header tls.RecordHeaderError
 	if errors.As(err, &header) && header.Conn != nil && looksLikeHTTP(header.RecordHeader) {
 		const body = `{"error":"this port speaks HTTPS; the URL must begin with https://","code":"invalid"}` + "\n"
-		_, werr := fmt.Fprintf(header.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", contentJSON, len(body), body)
+		_, werr := fmt.Fprintf(header.Conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
 		if werr == nil {
 			// Closing a connection with unread data would reset it, and the response would be lost.
-			_, _ = io.CopyN(io.Discard, header.Conn, keptBodyBytes)
+			_, _ = io.CopyN(io.Discard, header.Conn, maxDiscarded)
 		}
 	}
 	return err
@@ -52,18 +55,7 @@ func looksLikeHTTP(header [5]byte) bool {
 // TLS.
 func (c *secureConn) ConnectionState() tls.ConnectionState { return c.session.ConnectionState() }
 
-// lazyOf returns the lazyConn of a served connection, or nil if it has none.
-func lazyOf(c net.Conn) *lazyConn {
-	switch c := c.(type) {
-	case *lazyConn:
-		return c
-	case *secureConn:
-		return c.lazyConn
-	}
-	return nil
-}
-
-// tcpOf returns the TCP connection below a lazyConn, or nil for other kinds of connections.
+// tcpOf returns the TCP connection below a Conn, or nil for other kinds of connections.
 func tcpOf(c net.Conn) *net.TCPConn {
 	if session, ok := c.(*tls.Conn); ok {
 		c = session.NetConn()

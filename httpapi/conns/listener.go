@@ -1,0 +1,54 @@
+package conns
+
+import (
+	"crypto/tls"
+	"net"
+	"time"
+)
+
+// refusalTimeout is the timeout for writing a refusal, which fits in a new connection's buffer.
+const refusalTimeout = time.Second
+
+// Wrap returns a listener whose TCP and TLS connections have a Conn. It closes connections beyond
+// the spare ones, after writing refusal to those without TLS. (fasthttp's own limit cannot change
+// once it starts serving.)
+func (c *Table) Wrap(l net.Listener, refusal string) net.Listener {
+	return listener{Listener: l, table: c, refusal: refusal}
+}
+
+type listener struct {
+	net.Listener
+	table   *Table
+	refusal string
+}
+
+// Accept implements net.Listener.
+func (l listener) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if c = wrap(c); !l.table.full() {
+			return c, nil
+		}
+		// Over TLS, the response would have to wait for the client's handshake.
+		if _, plain := c.(*Conn); plain && c.SetWriteDeadline(time.Now().Add(refusalTimeout)) == nil {
+			_, _ = c.Write([]byte(l.refusal))
+		}
+		_ = c.Close() // the client expects nothing more
+	}
+}
+
+func wrap(c net.Conn) net.Conn {
+	switch c := c.(type) {
+	case *net.TCPConn:
+		lazy := newConn(c)
+		from, ok := c.RemoteAddr().(*net.TCPAddr)
+		lazy.Exposed = ok && !from.IP.IsLoopback()
+		return lazy
+	case *tls.Conn:
+		return newSecureConn(c)
+	}
+	return c
+}
