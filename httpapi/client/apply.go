@@ -63,7 +63,7 @@ func (c *Client) apply(ctx context.Context, text []byte, uses uses, query url.Va
 		return Applied{}, err
 	}
 	applied := Applied{Version: core.MetaOf(response.Header).ResourceVersion}
-	return applied, decode(response, &applied)
+	return applied, response.Decode(&applied)
 }
 
 // contentYAML also covers JSON, which is valid YAML.
@@ -148,5 +148,5 @@ func (c *Client) Rehearse(ctx context.Context, text []byte, lose string, opts ..
 		return Rehearsal{}, &Error{Code: failed.Code, Message: failed.Error, RequestID: failed.RequestID, Status: response.Status, Server: response.Server}
 	}
 	var rehearsal Rehearsal
-	return rehearsal, decode(response, &rehearsal)
+	return rehearsal, response.Decode(&rehearsal)
 }

@@ -88,7 +88,7 @@ func (s Backups) Restore(ctx context.Context, backup io.ReadSeeker, opts ...Opti
 	}
 	k.answered(core.MetaOf(response.Header))
 	var restored RestoredBackup
-	return restored, decode(response, &restored)
+	return restored, response.Decode(&restored)
 }
 
 // List returns the backups at the scheduled destinations, newest first.

@@ -76,7 +76,7 @@ func get[T any](ctx context.Context, c *Client, k call, opts []Option) (T, error
 	if err != nil {
 		return value, err
 	}
-	return value, decode(response, &value)
+	return value, response.Decode(&value)
 }
 
 // text makes a call that returns text.
@@ -88,13 +88,6 @@ func (c *Client) text(ctx context.Context, k call, opts []Option) (string, error
 	return string(response.Body), nil
 }
 
-func decode(response *core.Response, into any) error {
-	if err := json.Unmarshal(response.Body, into); err != nil {
-		return fmt.Errorf("decode the answer of %s: %w", response.Server, err)
-	}
-	return nil
-}
-
 // change makes a call that returns a Result.
 func (c *Client) change(ctx context.Context, k call, opts []Option) (Result, error) {
 	response, err := c.do(ctx, k, opts)
@@ -103,7 +96,7 @@ func (c *Client) change(ctx context.Context, k call, opts []Option) (Result, err
 	}
 	result := Result{Pending: response.Status == http.StatusAccepted, Answer: answerOf(core.MetaOf(response.Header))}
 	if len(response.Body) > 0 {
-		err = decode(response, &result)
+		err = response.Decode(&result)
 	} else {
 		result.ID, result.Status = k.subject(), "deleted"
 	}

@@ -52,7 +52,7 @@ func probe[T any](ctx context.Context, c *Client, path string) (T, error) {
 	if err != nil {
 		return value, outward(ctx, err)
 	}
-	return value, decode(response, &value)
+	return value, response.Decode(&value)
 }
 
 // Ready reports whether this node should get requests.

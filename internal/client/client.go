@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -192,6 +193,14 @@ type Response struct {
 	Header http.Header
 	Body   []byte
 	Server string
+}
+
+// Decode reads the body, which is JSON, into a value.
+func (r *Response) Decode(into any) error {
+	if err := json.Unmarshal(r.Body, into); err != nil {
+		return fmt.Errorf("decode the answer of %s: %w", r.Server, err)
+	}
+	return nil
 }
 
 // Path escapes segments and joins them into a path.

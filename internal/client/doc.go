@@ -7,6 +7,9 @@
 // tried in turn, and the client stays with the one that responded. An error keeps the server's
 // code, field problems and request id.
 //
+// Package httpapi/client is the stable public interface on top of this one. It has no transport of
+// its own: retries, paging, streams and credentials are implemented only here.
+//
 // It imports model and storage only for their types and never touches a store. It starts no
 // goroutines. A Client is safe for concurrent use; a Watch is not.
 package client

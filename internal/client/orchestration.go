@@ -130,10 +130,8 @@ func dryRun[T any](ctx context.Context, c *Client, path string, query url.Values
 	if err != nil {
 		return answer, err
 	}
-	if err := json.Unmarshal(response.Body, &answer); err != nil {
-		return answer, fmt.Errorf("decode answer of %s: %w", response.Server, err)
-	}
-	return answer, nil
+	err = response.Decode(&answer)
+	return answer, err
 }
 
 // GetPlan reads where a stored deployment should run now, and why.
@@ -190,17 +188,13 @@ func (c *Client) ActOnCluster(ctx context.Context, name, action string, o WriteO
 
 // ListClusterUnits returns the units of all deployments in a cluster, and the index of the read.
 func (c *Client) ListClusterUnits(ctx context.Context, name string, query url.Values) ([]model.UnitStatus, uint64, error) {
-	list, err := c.ListRaw(ctx, Resource(Clusters, name, "units"), query, 0)
+	path := Resource(Clusters, name, "units")
+	list, err := c.ListRaw(ctx, path, query, 0)
 	if err != nil {
 		return nil, 0, err
 	}
-	units := make([]model.UnitStatus, len(list.Items))
-	for i, raw := range list.Items {
-		if err := json.Unmarshal(raw, &units[i]); err != nil {
-			return nil, 0, fmt.Errorf("decode unit of cluster %s: %w", name, err)
-		}
-	}
-	return units, list.Index, nil
+	units, err := decodeItems[model.UnitStatus](list, path)
+	return units, list.Index, err
 }
 
 // Actions on the rollout of a deployment.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // Collections of the API, as the segments of their paths.
@@ -115,13 +114,12 @@ func (c *Client) ListRaw(ctx context.Context, path string, query url.Values, lim
 		if err != nil {
 			return List{}, err
 		}
-		var page []json.RawMessage
-		if err := json.Unmarshal(response.Body, &page); err != nil {
-			return List{}, fmt.Errorf("decode list of %s: %w", response.Server, err)
+		page, next, err := pageOf(response)
+		if err != nil {
+			return List{}, err
 		}
-		list.Items, list.Meta = append(list.Items, page...), MetaOf(response.Header)
-		next := nextPage(response.Header)
-		if next == nil || len(page) == 0 || limit > 0 && len(list.Items) >= limit {
+		list.Items, list.Meta = append(list.Items, page.Items...), page.Meta
+		if next == nil || len(page.Items) == 0 || limit > 0 && len(list.Items) >= limit {
 			list.More = next != nil
 			return list, nil
 		}
@@ -172,6 +170,10 @@ func ListAll[T any](ctx context.Context, c *Client, path string, query url.Value
 	if err != nil {
 		return nil, err
 	}
+	return decodeItems[T](list, path)
+}
+
+func decodeItems[T any](list List, path string) ([]T, error) {
 	values := make([]T, len(list.Items))
 	for i, raw := range list.Items {
 		if err := json.Unmarshal(raw, &values[i]); err != nil {
@@ -210,11 +212,6 @@ func (c *Client) ListUnits(ctx context.Context, key string) ([]model.UnitStatus,
 // ListClusters reads the configured clusters with their health.
 func (c *Client) ListClusters(ctx context.Context) ([]model.ClusterInfo, error) {
 	return ListAll[model.ClusterInfo](ctx, c, Resource(Clusters), nil)
-}
-
-// ListMembers reads the servers of the control plane.
-func (c *Client) ListMembers(ctx context.Context) ([]storage.Member, error) {
-	return ListAll[storage.Member](ctx, c, Resource(Members), nil)
 }
 
 // WriteResult is the response to a write.
@@ -263,16 +260,6 @@ func (c *Client) PutPackage(ctx context.Context, p model.Package, o WriteOptions
 		return WriteResult{}, err
 	}
 	return c.write(ctx, http.MethodPut, Resource(Packages, p.Name), body, o)
-}
-
-// CreatePackage creates a package; an existing name is a conflict.
-func (c *Client) CreatePackage(ctx context.Context, p model.Package, o WriteOptions) (WriteResult, error) {
-	p.Deployments = nil
-	body, err := ObjectOf(model.EncodePackage(p))
-	if err != nil {
-		return WriteResult{}, err
-	}
-	return c.write(ctx, http.MethodPost, Resource(Packages), body, o)
 }
 
 // PutDeployment creates or replaces a deployment.
@@ -346,8 +333,8 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, o 
 	}
 	result := WriteResult{Meta: MetaOf(response.Header)}
 	if len(response.Body) > 0 {
-		if err := json.Unmarshal(response.Body, &result); err != nil {
-			return WriteResult{}, fmt.Errorf("decode answer of %s: %w", response.Server, err)
+		if err := response.Decode(&result); err != nil {
+			return WriteResult{}, err
 		}
 	}
 	return result, nil
