@@ -64,7 +64,7 @@ func (s *Server) handleApply(rq request) error {
 		a.problems = append(a.problems, model.Problem{Path: "query parameter " + name, Message: "is not known here and is ignored"})
 	}
 	for attempt := 1; ; attempt++ {
-		found, err := rq.foresee(a)
+		found, err := rq.predict(a)
 		if err != nil {
 			return err
 		}
@@ -254,7 +254,7 @@ func (rq request) changing(resource access.Resource) request {
 
 // store makes the changes: each cluster, then packages and deployments together, then runtime
 // states. With exactly, it does not touch a document that has changed since it was read.
-func (rq request) store(f foresight, key string, exactly bool) error {
+func (rq request) store(f prediction, key string, exactly bool) error {
 	var done []string
 	for _, change := range f.changes(exactly) {
 		res, err := rq.changing(change.resource).apply(change.command, changeID(key, change.what, f.version))

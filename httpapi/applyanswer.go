@@ -41,7 +41,7 @@ type appliedPlan struct {
 }
 
 // foretell plans the predicted changes and builds the response.
-func (rq request) foretell(a *application, f foresight) (applyAnswer, error) {
+func (rq request) foretell(a *application, f prediction) (applyAnswer, error) {
 	answer := applyAnswer{Things: make([]appliedThing, 0, len(f.things)), Problems: slices.Clone(a.problems)}
 	if err := rq.awaitInventory(f.index); err != nil {
 		return answer, err

@@ -15,12 +15,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// foresight is the predicted result of storing a manifest, based on one view of the store.
-type foresight struct {
+// prediction is the predicted result of storing a manifest, based on one view of the store.
+type prediction struct {
 	index uint64
 	// version is a hash of the user-written fields of all stored objects that the manifest names.
 	version uint64
-	things  []foreseen
+	things  []predictedObject
 	kept    []manifest.Kept
 	// doubts are problems that do not prevent storing: values that no cluster can run, and names of
 	// functions that a stored package doesn't define.
@@ -33,8 +33,8 @@ type foresight struct {
 	apart bool
 }
 
-// foreseen is the predicted outcome for one object.
-type foreseen struct {
+// predictedObject is the predicted outcome for one object.
+type predictedObject struct {
 	kind, name string
 	command    storage.Command
 	outcome    storage.Outcome
@@ -44,7 +44,7 @@ type foreseen struct {
 	was, is string
 }
 
-func (f *foreseen) id() string { return f.kind + "/" + f.name }
+func (f *predictedObject) id() string { return f.kind + "/" + f.name }
 
 // change is a command that makes one part of the predicted changes.
 type change struct {
@@ -53,21 +53,21 @@ type change struct {
 	command  storage.Command
 }
 
-// foresee reads the stored state, and runs the changes on an overlay of it.
-func (rq request) foresee(a *application) (foresight, error) {
-	var f foresight
+// predict reads the stored state, and runs the changes on an overlay of it.
+func (rq request) predict(a *application) (prediction, error) {
+	var f prediction
 	if rq.s.deps.NewMachine == nil || rq.s.deps.PlanInput == nil {
 		return f, errNoPlans()
 	}
 	info, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
-		f = foresight{omitted: map[string]int{}}
+		f = prediction{omitted: map[string]int{}}
 		return f.look(rq, a, r)
 	})
 	f.index = info.Index
 	return f, err
 }
 
-func (f *foresight) look(rq request, a *application, r storage.Reader) error {
+func (f *prediction) look(rq request, a *application, r storage.Reader) error {
 	set, stored := a.Set, storedIn{r}
 	// Work on copies: the values that are kept depend on the stored state, which may differ on the
 	// next call.
@@ -95,16 +95,16 @@ func (f *foresight) look(rq request, a *application, r storage.Reader) error {
 	if err := f.compare(&set, r, a.force, taken); err != nil {
 		return a.locate(err)
 	}
-	if i := slices.IndexFunc(f.things, func(one foreseen) bool { return one.kind == "package" || one.kind == "deployment" }); i >= 0 && rq.s.deps.Understood != nil {
+	if i := slices.IndexFunc(f.things, func(one predictedObject) bool { return one.kind == "package" || one.kind == "deployment" }); i >= 0 && rq.s.deps.Understood != nil {
 		f.apart = rq.s.deps.Understood(storage.Together{Commands: []storage.Command{f.things[i].command}}) != nil
 	}
 	return f.pretend(rq, a, r)
 }
 
 // compare builds the commands, and the YAML before and after them.
-func (f *foresight) compare(set *manifest.Set, r storage.Reader, force bool, taken map[string]bool) error {
+func (f *prediction) compare(set *manifest.Set, r storage.Reader, force bool, taken map[string]bool) error {
 	digest := sha256.New()
-	add := func(one foreseen, key []byte, is string, err error, was func(document []byte) (string, error)) error {
+	add := func(one predictedObject, key []byte, is string, err error, was func(document []byte) (string, error)) error {
 		if err != nil {
 			return err
 		}
@@ -130,34 +130,34 @@ func (f *foresight) compare(set *manifest.Set, r storage.Reader, force bool, tak
 	}
 	var errs []error
 	for _, c := range set.Clusters {
-		one, is, err := foreseenCluster(c, r)
+		one, is, err := predictCluster(c, r)
 		errs = append(errs, add(one, storage.ClusterKey(c.Name), is, err, asText(model.ParseCluster, manifest.EncodeCluster)))
 	}
 	for _, p := range set.Packages {
 		command, err := storage.NewPutPackage(p, storage.Upsert, 0)
 		command.Force = force
 		is, unwritten := manifest.Text(p, model.EncodePackage)
-		errs = append(errs, add(foreseen{kind: "package", name: p.Name, command: command}, storage.PackageKey(p.Name), is, errors.Join(err, unwritten), asText(model.ParsePackage, model.EncodePackage)))
+		errs = append(errs, add(predictedObject{kind: "package", name: p.Name, command: command}, storage.PackageKey(p.Name), is, errors.Join(err, unwritten), asText(model.ParsePackage, model.EncodePackage)))
 	}
 	for _, d := range set.Deployments {
 		command, err := storage.NewPutDeployment(d, storage.Upsert, 0)
 		command.KeepOwner = !taken[d.Key]
 		is, unwritten := manifest.Text(d, model.EncodeDeployment)
-		errs = append(errs, add(foreseen{kind: "deployment", name: d.Key, command: command}, storage.DeploymentKey(d.Key), is, errors.Join(err, unwritten), asText(model.ParseDeployment, model.EncodeDeployment)))
+		errs = append(errs, add(predictedObject{kind: "deployment", name: d.Key, command: command}, storage.DeploymentKey(d.Key), is, errors.Join(err, unwritten), asText(model.ParseDeployment, model.EncodeDeployment)))
 	}
 	for _, state := range set.States {
 		command, err := storage.NewUpdateRuntimeState(state, 0)
 		is, unwritten := manifest.Text(state, model.EncodeRuntimeState)
-		errs = append(errs, add(foreseen{kind: "runtime-state", name: state.Key, command: command}, storage.RuntimeStateKey(state.Key), is, errors.Join(err, unwritten), asText(model.ParseRuntimeState, model.EncodeRuntimeState)))
+		errs = append(errs, add(predictedObject{kind: "runtime-state", name: state.Key, command: command}, storage.RuntimeStateKey(state.Key), is, errors.Join(err, unwritten), asText(model.ParseRuntimeState, model.EncodeRuntimeState)))
 	}
 	// Limit the digits to what every ETag parser accepts.
 	f.version = 1 + binary.BigEndian.Uint64(digest.Sum(nil))%1e18
 	return errors.Join(errs...)
 }
 
-// foreseenCluster returns the change to a cluster, which depends on its manager.
-func foreseenCluster(c model.Cluster, r storage.Reader) (foreseen, string, error) {
-	one := foreseen{kind: "cluster", name: c.Name}
+// predictCluster returns the change to a cluster, which depends on its manager.
+func predictCluster(c model.Cluster, r storage.Reader) (predictedObject, string, error) {
+	one := predictedObject{kind: "cluster", name: c.Name}
 	present, err := storedIn{r}.GetCluster(context.Background(), c.Name)
 	if err != nil && model.CodeOf(err) != model.CodeNotFound {
 		return one, "", err
@@ -187,7 +187,7 @@ func asText[T any](parse func([]byte) (T, error), encode func(T) ([]byte, error)
 }
 
 // pretend determines the outcome for each object, and which deployments to plan afterwards.
-func (f *foresight) pretend(rq request, a *application, r storage.Reader) error {
+func (f *prediction) pretend(rq request, a *application, r storage.Reader) error {
 	changes := f.changes(false)
 	commands := make([]storage.Command, len(changes))
 	for i, c := range changes {
@@ -209,7 +209,7 @@ func (f *foresight) pretend(rq request, a *application, r storage.Reader) error 
 }
 
 // judge determines an object's outcome from whether its version changed.
-func (f *foreseen) judge(after storage.Reader) error {
+func (f *predictedObject) judge(after storage.Reader) error {
 	document, err := after.Get(f.key())
 	if err != nil {
 		return err
@@ -225,7 +225,7 @@ func (f *foreseen) judge(after storage.Reader) error {
 	return nil
 }
 
-func (f *foreseen) key() []byte {
+func (f *predictedObject) key() []byte {
 	switch f.kind {
 	case "cluster":
 		return storage.ClusterKey(f.name)
@@ -238,7 +238,7 @@ func (f *foreseen) key() []byte {
 }
 
 // collect reads the manifest's deployments, and the deployments of its packages.
-func (f *foresight) collect(after storage.Reader) error {
+func (f *prediction) collect(after storage.Reader) error {
 	seen := map[string]bool{}
 	add := func(key, would, pkg string) error {
 		if seen[key] {
@@ -282,7 +282,7 @@ const maxTogether = 768 << 10
 // result and stored atomically. They are stored in parts if they are too large for that, and one by
 // one while nodes run different releases. exactly is for changes that the user previewed: only
 // changed documents are sent, and each must still have its previewed version.
-func (f *foresight) changes(exactly bool) []change {
+func (f *prediction) changes(exactly bool) []change {
 	var changes []change
 	var together []storage.Command
 	var names []string
@@ -324,8 +324,8 @@ func (f *foresight) changes(exactly bool) []change {
 }
 
 // inOrder puts deployments right after their packages, so that they are validated together.
-func (f *foresight) inOrder() []*foreseen {
-	of := map[string][]*foreseen{}
+func (f *prediction) inOrder() []*predictedObject {
+	of := map[string][]*predictedObject{}
 	described := map[string]bool{}
 	for i := range f.things {
 		switch c := f.things[i].command.(type) {
@@ -335,7 +335,7 @@ func (f *foresight) inOrder() []*foreseen {
 			of[c.Package] = append(of[c.Package], &f.things[i])
 		}
 	}
-	ordered := make([]*foreseen, 0, len(f.things))
+	ordered := make([]*predictedObject, 0, len(f.things))
 	for i := range f.things {
 		one := &f.things[i]
 		c, isDeployment := one.command.(storage.PutDeployment)
@@ -351,7 +351,7 @@ func (f *foresight) inOrder() []*foreseen {
 }
 
 // size estimates an object's size in the log.
-func (f *foreseen) size() int {
+func (f *predictedObject) size() int {
 	const around = 256
 	switch c := f.command.(type) {
 	case storage.PutPackage:
@@ -363,7 +363,7 @@ func (f *foreseen) size() int {
 }
 
 // exactly returns the command with the precondition that the object is unchanged.
-func (f *foreseen) exactly() storage.Command {
+func (f *predictedObject) exactly() storage.Command {
 	mode := storage.Update
 	if f.before == 0 {
 		mode = storage.Create

@@ -13,10 +13,10 @@ import (
 // headerTraceParent is the W3C trace context: VERSION-TRACE-SPAN-FLAGS.
 const headerTraceParent = "Traceparent"
 
-// from returns a command's origin: the request and its caller, if the change records them, and the
-// version of the access rights that allowed it. Puts of packages and runtime states record no
-// request, and must not pay for this.
-func (rq request) from(cmd storage.Command) (from storage.From) {
+// commandOrigin returns a command's origin: the request and its caller, if the change records them,
+// and the version of the access rights that allowed it. Puts of packages and runtime states record
+// no request, and must not pay for this.
+func (rq request) commandOrigin(cmd storage.Command) (from storage.From) {
 	if caller := callerOf(rq.ctx); caller != nil {
 		from.By = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
 		if rq.s.cfg.Auth == config.AuthEnforce {

@@ -14,8 +14,8 @@ type Config struct {
 	config.API
 	// Auth decides what happens to unauthorized requests.
 	Auth config.AuthMode
-	// Field makes the API respond like the platform's legacy package manager, see legacy.go.
-	Field bool
+	// Legacy makes the API respond like the platform's legacy package manager, see legacy.go.
+	Legacy bool
 	// StaticDir holds web pages that are served in place of the console, see staticdir.go.
 	StaticDir string
 	// Gateway is where requests for objects are forwarded.

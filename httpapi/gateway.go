@@ -138,9 +138,9 @@ func (rq request) gatewayTarget() (string, error) {
 		env, path, _ = strings.Cut(rest, "/")
 		base = cmp.Or(rq.s.gateway.URLs[env], base)
 	}
-	if rq.s.cfg.Field {
+	if rq.s.cfg.Legacy {
 		var err error
-		if path, err = rq.fieldObjectPath(path); err != nil {
+		if path, err = rq.platformObjectPath(path); err != nil {
 			return "", err
 		}
 	}
@@ -216,7 +216,7 @@ func (rq request) answerPassed(response *http.Response, silence *silence) error 
 	silence.touch()
 	stream := &passedStream{body: response.Body, silence: silence, conn: rq.ctx.Conn(), patience: rq.s.cfg.WriteTimeout, base: rq.s.base, allowed: rq.standing()}
 	switch {
-	case rq.ctx.IsGet() && rq.s.cfg.Field && response.StatusCode == http.StatusOK && strings.HasSuffix(response.Request.URL.Path, "/objects"):
+	case rq.ctx.IsGet() && rq.s.cfg.Legacy && response.StatusCode == http.StatusOK && strings.HasSuffix(response.Request.URL.Path, "/objects"):
 		return rq.answerObjects(stream)
 	case response.ContentLength >= 0:
 		rq.ctx.Response.SetBodyStream(stream, int(response.ContentLength))

@@ -130,10 +130,10 @@ func TestGatewayFails(t *testing.T) {
 	}
 }
 
-// TestFieldObjects: what the field's page of objects asks for is put right on the way.
-func TestFieldObjects(t *testing.T) {
+// TestPlatformObjects: requests of the platform's object browser are corrected in transit.
+func TestPlatformObjects(t *testing.T) {
 	t.Parallel()
-	for field, want := range map[bool]map[string]string{
+	for legacy, want := range map[bool]map[string]string{
 		true: {
 			"GET K/0/objects": "GET shop.K/0/objects", "PUT K/0/objects/o": "PUT shop.K/0/objects/o", "POST K/0/o/f": "POST shop.K/0/objects/o/invokes/f",
 			"POST K/0/invokes/f": "POST shop.K/0/invokes/f", "GET other.K/0/objects": "GET other.K/0/objects", "GET None/0/objects": "GET None/0/objects",
@@ -142,7 +142,7 @@ func TestFieldObjects(t *testing.T) {
 	} {
 		a := behind(t, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = fmt.Fprintf(w, `{"objects":[{"object_id":"o","version":18446744073709551615}],"asked":%q}`, r.Method+" "+strings.TrimPrefix(r.URL.Path, "/base/api/class/"))
-		}, func(c *httpapi.Config) { c.Field = field })
+		}, func(c *httpapi.Config) { c.Legacy = legacy })
 		a.must(a.putPackage("shop"), 201)
 		a.putDeployment("D", "shop")
 		for asked, want := range want {
@@ -153,10 +153,10 @@ func TestFieldObjects(t *testing.T) {
 			}
 			got := string(a.must(a.do(call{method, "/api/gateway/api/class/" + path, body, nil}), 200).body)
 			if !strings.Contains(got, `"asked":"`+want+`"`) {
-				t.Errorf("field %t, %s: %s, want %s", field, asked, got, want)
+				t.Errorf("legacy %t, %s: %s, want %s", legacy, asked, got, want)
 			}
-			if list := strings.HasSuffix(path, "/objects"); strings.Contains(got, `"id":"o"`) != (list && field) || !strings.Contains(got, "18446744073709551615") {
-				t.Errorf("field %t, %s: %s", field, asked, got)
+			if list := strings.HasSuffix(path, "/objects"); strings.Contains(got, `"id":"o"`) != (list && legacy) || !strings.Contains(got, "18446744073709551615") {
+				t.Errorf("legacy %t, %s: %s", legacy, asked, got)
 			}
 		}
 	}

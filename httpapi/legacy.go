@@ -15,12 +15,12 @@ import (
 
 // The platform's legacy package manager stores derived values in a deployment besides the desired
 // state, and its clients display them: the functions, where it runs, and its data grid. With
-// Config.Field, a request without ?view= gets deployments with these values filled in. They are
+// Config.Legacy, a request without ?view= gets deployments with these values filled in. They are
 // never stored: applied again, they would pin the deployment to its current clusters.
 
 // fills reports whether deployments must be filled in.
 func (rq request) fills() bool {
-	if !rq.s.cfg.Field {
+	if !rq.s.cfg.Legacy {
 		return false
 	}
 	_, given, err := rq.query("view")
@@ -167,7 +167,7 @@ var neverSeen, isNull = []byte(`"last_seen":"0001-01-01T00:00:00Z"`), []byte(`"l
 // answerHealth responds with the health of clusters. The platform's web pages hide last_seen only
 // if it is null, and would otherwise show the year 1.
 func (rq request) answerHealth(v any) error {
-	if !rq.s.cfg.Field {
+	if !rq.s.cfg.Legacy {
 		return rq.answerValue(v)
 	}
 	body, err := json.Marshal(v)

@@ -9,16 +9,16 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func fieldSwitch(c *httpapi.Config) { c.Field = true }
+func legacySwitch(c *httpapi.Config) { c.Legacy = true }
 
 // TestFilledDeployments: with the switch deployments say where they run and what, to who does
 // not ask for a view; without it, and with one, they are answered as they are stored.
 func TestFilledDeployments(t *testing.T) {
 	t.Parallel()
-	for name, field := range map[string]bool{"on": true, "off": false} {
+	for name, legacy := range map[string]bool{"on": true, "off": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := start(t, options{config: func(c *httpapi.Config) { c.Field = field }})
+			a := start(t, options{config: func(c *httpapi.Config) { c.Legacy = legacy }})
 			a.must(a.putPackage("shop"), 201)
 			a.putDeployment("D", "shop")
 			a.putDeployment("new", "shop")
@@ -34,7 +34,7 @@ func TestFilledDeployments(t *testing.T) {
 			got := a.must(a.get(deps+"/D"), 200)
 			list := a.must(a.get(deps), 200)
 			there, elsewhere := names(t, a.must(a.get(deps+"?target_env=edge-1"), 200).body), names(t, a.must(a.get(deps+"?target_env=edge-2"), 200).body)
-			if !field {
+			if !legacy {
 				if string(got.body) != string(stored.body) || len(there) > 0 {
 					t.Errorf("without the switch: %s, and %v there", got.body, there)
 				}
@@ -59,10 +59,10 @@ func TestFilledDeployments(t *testing.T) {
 	}
 }
 
-// TestNeverSeen: pages of the field would show the year 1.
+// TestNeverSeen: the platform's pages would show the year 1.
 func TestNeverSeen(t *testing.T) {
 	t.Parallel()
-	a := start(t, options{config: fieldSwitch})
+	a := start(t, options{config: legacySwitch})
 	a.addCluster("edge-1", "http://127.0.0.1:1")
 	for _, path := range []string{"/api/v1/envs", "/api/v1/envs/health", "/api/v1/envs/edge-1/health"} {
 		if got := string(a.must(a.get(path), 200).body); !strings.Contains(got, `"last_seen":null`) {

@@ -15,11 +15,11 @@ import (
 
 // The platform's object browser page does not match its own gateway: it names a class without its
 // package, it calls an object's functions at the wrong path, and it expects object ids under a
-// different name. With Config.Field, its requests and their responses are corrected in transit.
+// different name. With Config.Legacy, its requests and their responses are corrected in transit.
 // Other clients send what the gateway expects, and their requests pass unchanged.
 
-// fieldObjectPath translates a path from that page into the gateway's path.
-func (rq request) fieldObjectPath(path string) (string, error) {
+// platformObjectPath translates a path from that page into the gateway's path.
+func (rq request) platformObjectPath(path string) (string, error) {
 	parts := strings.Split(path, "/") // api class CLASS PARTITION …
 	if len(parts) < 5 || parts[0] != "api" || parts[1] != "class" {
 		return path, nil

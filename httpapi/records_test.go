@@ -21,8 +21,8 @@ const (
 	statusPath   = "/api/v1/deployment-status"
 )
 
-// fieldRecord is a record as CRMs in the field write it.
-const fieldRecord = `{"id":"cart-k3x9a0bz","deployment_unit_id":"cart-k3x9a0bz","package_name":"shop","class_key":"shop.Cart",
+// platformRecord is a record as the platform's CRMs write it.
+const platformRecord = `{"id":"cart-k3x9a0bz","deployment_unit_id":"cart-k3x9a0bz","package_name":"shop","class_key":"shop.Cart",
  "target_environment":"oaas-ns","cluster_name":"oaas-ns",
  "status":{"condition":"Running","phase":"RUNNING","message":"Available","last_updated":"2026-01-02T03:04:05+00:00",
    "functions":[{"function_key":"Cart.add","service":"cart-k3x9a0bz","port":80,"predicted_url":"http://cart-k3x9a0bz:80/",
@@ -31,16 +31,16 @@ const fieldRecord = `{"id":"cart-k3x9a0bz","deployment_unit_id":"cart-k3x9a0bz",
  "resource_refs":[{"kind":"Service","name":"cart-k3x9a0bz","namespace":"oaas-ns","uid":null}],
  "created_at":"2026-01-02T03:00:00Z","updated_at":"2026-01-02T03:00:00Z"}`
 
-// fieldCRM answers as a CRM in the field does.
-func fieldCRM(t testing.TB) string {
+// platformCRM answers as a CRM of the platform does.
+func platformCRM(t testing.TB) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/deployment-records"):
-			_, _ = w.Write([]byte("[" + fieldRecord + "]"))
+			_, _ = w.Write([]byte("[" + platformRecord + "]"))
 		case strings.HasSuffix(r.URL.Path, "/deployment-records/cart-k3x9a0bz"):
-			_, _ = w.Write([]byte(fieldRecord))
+			_, _ = w.Write([]byte(platformRecord))
 		case strings.Contains(r.URL.Path, "cart-k3x9a0bz"):
 			_, _ = w.Write([]byte(`{"id":"cart-k3x9a0bz","status":"Running","phase":"Unknown","message":"Available","last_updated":"2026-01-02T03:04:05.1+00:00"}`))
 		default:
@@ -57,8 +57,8 @@ func fieldCRM(t testing.TB) string {
 func TestRecordShapes(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
-	a.addCluster("edge-1", fieldCRM(t))
-	want := strings.NewReplacer(`"cluster_name":"oaas-ns"`, `"cluster_name":"edge-1"`, `"updated_at":"2026-01-02T03:00:00Z"}`, `"updated_at":"2026-01-02T03:00:00Z","partition_count":1}`).Replace(fieldRecord)
+	a.addCluster("edge-1", platformCRM(t))
+	want := strings.NewReplacer(`"cluster_name":"oaas-ns"`, `"cluster_name":"edge-1"`, `"updated_at":"2026-01-02T03:00:00Z"}`, `"updated_at":"2026-01-02T03:00:00Z","partition_count":1}`).Replace(platformRecord)
 	for path, want := range map[string]string{
 		runtimesPath: "[" + want + "]",
 		recordsPath:  "[" + want + "]",
@@ -110,7 +110,7 @@ func (a *api) broken() {
 func TestRecordsArePartialAndSayWhoIsMissing(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{crmDeadline: crmDeadline})
-	a.addCluster("edge-1", fieldCRM(t))
+	a.addCluster("edge-1", platformCRM(t))
 	a.broken()
 	for _, path := range []string{recordsPath, runtimesPath} {
 		began := time.Now()
@@ -174,7 +174,7 @@ func TestFailedCRMsHaveTheirOwnStatus(t *testing.T) {
 func TestRecordsSkipOpenCircuits(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
-	a.addCluster("edge-1", fieldCRM(t))
+	a.addCluster("edge-1", platformCRM(t))
 	a.addCluster("hung", hungServer(t))
 	a.setHealth("hung", model.ClusterUnhealthy, func(h *model.ClusterHealth) { h.Circuit = model.CircuitOpen })
 	began := time.Now()
@@ -192,7 +192,7 @@ func TestRecordsSkipOpenCircuits(t *testing.T) {
 func TestDeploymentStatus(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
-	a.addCluster("edge-1", fieldCRM(t))
+	a.addCluster("edge-1", platformCRM(t))
 	a.must(a.putPackage("shop"), 201)
 	a.putDeployment("shop.K", "shop", "edge-1")
 	subset(t, "pending", map[string]any{"id": "shop.K", "status": "Pending", "phase": "PENDING", "message": nil},
@@ -221,8 +221,8 @@ func TestDeploymentStatus(t *testing.T) {
 func TestUnitsAreFoundByTheirDeployment(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
-	a.addCluster("edge-1", fieldCRM(t))
-	a.addCluster("edge-2", fieldCRM(t))
+	a.addCluster("edge-1", platformCRM(t))
+	a.addCluster("edge-2", platformCRM(t))
 	a.must(a.putPackage("shop"), 201)
 	a.putDeployment("shop.K", "shop", "edge-1")
 	for _, path := range []string{recordsPath + "/shop.K", statusPath + "/shop.K?cluster=edge-1"} {
@@ -251,7 +251,7 @@ func TestUnitsAreFoundByTheirDeployment(t *testing.T) {
 func TestTopologyShape(t *testing.T) {
 	t.Parallel()
 	a := start(t, options{})
-	a.addCluster("edge-1", fieldCRM(t))
+	a.addCluster("edge-1", platformCRM(t))
 	a.setHealth("edge-1", model.ClusterHealthy, nil)
 	a.must(a.do(call{"POST", pkgs, `{"name":"shop","classes":[{"key":"Cart"}]}`, nil}), 201)
 	a.must(a.do(call{"POST", deps, `{"key":"shop.Cart","package_name":"shop","class_key":"Cart","target_envs":["edge-1"],

@@ -47,7 +47,7 @@ func (s *Server) handleRehearse(rq request) error {
 		if err != nil {
 			return err
 		}
-		if _, err := rq.foresee(a); err != nil {
+		if _, err := rq.predict(a); err != nil {
 			return err
 		}
 		r = Rehearsal{Text: bytes.Clone(rq.ctx.PostBody()), Force: a.force, TakeOver: a.takeOver}

@@ -59,7 +59,7 @@ func TestUnknownTargetsWarn(t *testing.T) {
 	a := start(t, options{deps: func(d *httpapi.Deps) {
 		d.Configured = func(cluster string) bool { return cluster == "soon" }
 	}})
-	a.must(a.do(call{"POST", clusters, `{"name":"edge-1","base_url":"` + fieldCRM(t) + `","environments":["edge"]}`, nil}), 201)
+	a.must(a.do(call{"POST", clusters, `{"name":"edge-1","base_url":"` + platformCRM(t) + `","environments":["edge"]}`, nil}), 201)
 	a.must(a.do(call{"POST", pkgs, `{"name":"shop","classes":[{"key":"K"}]}`, nil}), 201)
 	const mars = `299 - "target_envs: no cluster or environment is called mars; known: edge-1, edge"`
 	for targets, want := range map[string][]string{

@@ -73,7 +73,7 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 	defer ctx.release()
 	rq.isAbout(nameOf(cmd))
 	// gofail: var writeBefore struct{}
-	from := rq.from(cmd)
+	from := rq.commandOrigin(cmd)
 	var err error
 	if from.Projects, err = rq.projects(cmd); err != nil {
 		return storage.Result{}, err

@@ -35,7 +35,7 @@ func httpConfig(c config.Config) httpapi.Config {
 	hc := httpapi.DefaultConfig()
 	hc.API = c.Server.API
 	hc.Auth = c.Auth.Mode
-	hc.Field = c.Compatible == config.CompatibleField
+	hc.Legacy = c.Compatible == config.CompatibleField
 	hc.StaticDir, hc.Gateway, hc.Scripts = c.Server.StaticDir, c.Gateway, c.Scripts
 	hc.MaxRestoreBytes = c.Backup.MaxRestoreBytes
 	hc.DeleteCascade, hc.ApplyDeployments = c.Packages.DeleteCascade, c.Packages.ApplyDeployments
