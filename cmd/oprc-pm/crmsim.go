@@ -36,8 +36,8 @@ type simOptions struct {
 	platform       sim.PlatformConfig
 }
 
-// asField is the value of --as that simulates the real platform.
-const asField = "field"
+// asPlatform is the value of --as that simulates the real platform.
+const asPlatform = "field"
 
 func (p *program) crmSimCommand() *cobra.Command {
 	o := simOptions{cfg: sim.Config{Version: version()}}
@@ -110,7 +110,7 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 	if err := o.cfg.Validate(); err != nil {
 		return usagef("%v", err)
 	}
-	if o.count > 0 && o.as != asField && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
+	if o.count > 0 && o.as != asPlatform && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
 		return usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
 	}
 	logger, err := newLogger(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
@@ -123,7 +123,7 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 			return fmt.Errorf("make state directory: %w", err)
 		}
 	}
-	if o.count > 0 && o.as == asField {
+	if o.count > 0 && o.as == asPlatform {
 		return o.runPlatform(ctx)
 	}
 	endpoints, err := o.open(ctx)
@@ -156,7 +156,7 @@ func (o *simOptions) choose() error {
 		return nil
 	case o.as == "":
 		return usagef("--kubeconfig needs --as field")
-	case o.as != asField:
+	case o.as != asPlatform:
 		return usagef("--as must be field, or left out")
 	case o.grpcListen == "" || o.listen == "":
 		return usagef("--as field needs --grpc-listen, for its CRM, and --listen")

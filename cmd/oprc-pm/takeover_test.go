@@ -20,9 +20,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// field is a platform with the earlier package manager's etcd, and that program as far as
+// legacyPlatform is a platform with the earlier package manager's etcd, and that program as far as
 // others see of it: it knows the documents and the ids of its units, and nothing else.
-type field struct {
+type legacyPlatform struct {
 	t        *testing.T
 	etcd     *clientv3.Client
 	prefix   string
@@ -33,10 +33,10 @@ type field struct {
 	made     int
 }
 
-func newField(t *testing.T, clusters ...string) *field {
+func newLegacyPlatform(t *testing.T, clusters ...string) *legacyPlatform {
 	t.Helper()
 	servers := testetcd.Start(t, 1)
-	f := &field{
+	f := &legacyPlatform{
 		t: t, etcd: servers.Client(), prefix: "/oaas/pm/", clusters: map[string]*sim.Server{},
 		platform: sim.NewPlatform(sim.PlatformConfig{Second: 10 * time.Millisecond}),
 		environ:  []string{"STORAGE_TYPE=etcd", "ETCD_ENDPOINTS=" + servers.Endpoints()[0]},
@@ -55,14 +55,14 @@ func newField(t *testing.T, clusters ...string) *field {
 	return f
 }
 
-func (f *field) write(key, value string) {
+func (f *legacyPlatform) write(key, value string) {
 	f.t.Helper()
 	if _, err := f.etcd.Put(f.t.Context(), f.prefix+key, value); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-func (f *field) read(key string) string {
+func (f *legacyPlatform) read(key string) string {
 	f.t.Helper()
 	resp, err := f.etcd.Get(f.t.Context(), f.prefix+key)
 	if err != nil {
@@ -78,7 +78,7 @@ func functionOf(image string) string {
 	return fmt.Sprintf(`"provision_config":{"container_image":%q,"port":null,"max_concurrency":0,"need_http2":false},"config":{"HTTP_PORT":"80"}`, image)
 }
 
-func (f *field) shop(image string) string {
+func (f *legacyPlatform) shop(image string) string {
 	return `{"name":"shop","version":null,"metadata":{"author":null,"description":null,"tags":[]},"classes":[{"key":"Cart","description":null,` +
 		`"state_spec":{"consistency_model":"STRONG","persistent":false,"serialization_format":""},"function_bindings":[` +
 		`{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":false,"parameters":[]},` +
@@ -87,7 +87,7 @@ func (f *field) shop(image string) string {
 }
 
 // deploy is what a POST of a deployment does: document, units, mappings.
-func (f *field) deploy(key, image string, clusters ...string) {
+func (f *legacyPlatform) deploy(key, image string, clusters ...string) {
 	f.t.Helper()
 	f.made++
 	nodes := map[string][]uint64{}
@@ -121,7 +121,7 @@ func (f *field) deploy(key, image string, clusters ...string) {
 }
 
 // node runs a node of ours until stop is called.
-func (f *field) node() (url string, stop func()) {
+func (f *legacyPlatform) node() (url string, stop func()) {
 	f.t.Helper()
 	dir := f.t.TempDir()
 	node := inBackground(f.t, f.environ, serverArgs(dir, "--config", f.config)...)
@@ -134,7 +134,7 @@ func (f *field) node() (url string, stop func()) {
 }
 
 // settled waits until a deployment runs as it is wanted, in the units that a node knows.
-func (f *field) settled(url, key string, ids ...string) {
+func (f *legacyPlatform) settled(url, key string, ids ...string) {
 	f.t.Helper()
 	waitFor(f.t, key+" runs", func() error {
 		var d struct {
@@ -159,7 +159,7 @@ func (f *field) settled(url, key string, ids ...string) {
 }
 
 // untouched checks that no cluster was asked to make or end a unit.
-func (f *field) untouched() {
+func (f *legacyPlatform) untouched() {
 	f.t.Helper()
 	for name, cluster := range f.clusters {
 		for _, call := range cluster.Calls(0) {
@@ -177,7 +177,7 @@ func (f *field) untouched() {
 // and forth again: no unit ends, and each program finds what the other one did.
 func TestTakeoverForthAndBack(t *testing.T) {
 	t.Parallel()
-	f := newField(t, "a", "b")
+	f := newLegacyPlatform(t, "a", "b")
 	f.deploy("cart", "img:1", "a", "b")
 	for i := range 20 {
 		waitFor(t, "an object is stored", func() error { return f.clusters["a"].Gateway().Put("shop.Cart", fmt.Sprint("o", i), []byte("1")) })
@@ -237,7 +237,7 @@ func TestTakeoverForthAndBack(t *testing.T) {
 }
 
 // delete is what a DELETE of a deployment does, when the clusters don't answer: they keep the units.
-func (f *field) delete(key string) {
+func (f *legacyPlatform) delete(key string) {
 	f.t.Helper()
 	for _, gone := range []struct {
 		key  string
@@ -253,7 +253,7 @@ func (f *field) delete(key string) {
 // it is alone, is deleted, and units that it left running end.
 func TestTakeoverAfterDeletions(t *testing.T) {
 	t.Parallel()
-	f := newField(t, "a", "b")
+	f := newLegacyPlatform(t, "a", "b")
 	f.deploy("cart", "img:1", "a", "b")
 	f.deploy("alone", "img:1", "b")
 	f.deploy("beside", "img:1", "a")
@@ -297,7 +297,7 @@ func TestTakeoverAfterDeletions(t *testing.T) {
 // and one that is held can be ended.
 func TestTakeoverByHand(t *testing.T) {
 	t.Parallel()
-	f := newField(t, "a", "b")
+	f := newLegacyPlatform(t, "a", "b")
 	f.deploy("cart", "img:1", "a", "b")
 	takeover := func(args ...string) result {
 		return runIn(t.Context(), f.environ, "", append([]string{"takeover"}, append(args, "--config", f.config)...)...)
@@ -335,7 +335,7 @@ func TestTakeoverByHand(t *testing.T) {
 // and its modules to a node.
 func TestTakeoverCopy(t *testing.T) {
 	t.Parallel()
-	f := newField(t, "a")
+	f := newLegacyPlatform(t, "a")
 	f.deploy("cart", "img:1", "a")
 	document := f.read("deployments/cart")
 	id := scripts.IDOf([]byte("module"))

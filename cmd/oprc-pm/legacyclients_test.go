@@ -15,22 +15,22 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// What the field's command line sends: whole documents, with what was left out as null.
+// What the legacy command line sends: whole documents, with what was left out as null.
 const (
-	fieldPackage = `{"name":"shop","version":"1.0","metadata":{"author":null,"description":null,"tags":[]},
+	legacyPackage = `{"name":"shop","version":"1.0","metadata":{"author":null,"description":null,"tags":[]},
  "classes":[{"key":"Cart","description":null,"state_spec":{"consistency_model":"NONE","persistent":false,"serialization_format":""},
    "function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC","stateless":true,"parameters":[]}]}],
  "functions":[{"key":"Cart.add","function_type":"CUSTOM","description":null,"provision_config":{"container_image":"img","port":null,
    "max_concurrency":0,"need_http2":false,"cpu_request":null,"memory_request":null,"cpu_limit":null,"memory_limit":null,"min_scale":null,
    "max_scale":null},"config":{"HTTP_PORT":"80"}}],"dependencies":[],
- "deployments":[` + fieldDeployment + `]}`
-	fieldDeployment = `{"key":"Cart","package_name":"shop","class_key":"Cart","target_envs":["oaas-1"],
+ "deployments":[` + legacyDeployment + `]}`
+	legacyDeployment = `{"key":"Cart","package_name":"shop","class_key":"Cart","target_envs":["oaas-1"],
    "nfr_requirements":{"min_throughput_rps":null,"availability":null,"cpu_utilization_target":null},
    "env_templates":{"oaas-1":"knative"},"functions":[],"condition":"PENDING","odgm":{"log":"debug"}}`
 )
 
-// fieldCall is a request of a client of the field's package manager.
-type fieldCall struct {
+// legacyCall is a request of a client of the legacy package manager.
+type legacyCall struct {
 	// client is the command or the page that sends it.
 	client             string
 	method, path, body string
@@ -39,16 +39,16 @@ type fieldCall struct {
 	reads []string
 }
 
-// fieldCalls are the requests of the field's command line and of its pages, in an order in
+// legacyCalls are the requests of the legacy command line and of its pages, in an order in
 // which people use them.
-var fieldCalls = []fieldCall{
+var legacyCalls = []legacyCall{
 	{"package apply", "GET", "/api/v1/packages/shop", "", 404, nil},
-	{"package apply", "POST", "/api/v1/packages", fieldPackage, 201, nil},
+	{"package apply", "POST", "/api/v1/packages", legacyPackage, 201, nil},
 	{"package apply -O -d", "GET", "/api/v1/packages/shop", "", 200, nil},
-	{"package apply -O -d", "POST", "/api/v1/packages/shop", fieldPackage, 200, nil},
-	{"package apply -O -d", "POST", "/api/v1/deployments", fieldDeployment, 200, nil},
+	{"package apply -O -d", "POST", "/api/v1/packages/shop", legacyPackage, 200, nil},
+	{"package apply -O -d", "POST", "/api/v1/deployments", legacyDeployment, 200, nil},
 	{"deploy apply", "GET", "/api/v1/deployments/Cart", "", 200, nil},
-	{"deploy apply --overwrite", "POST", "/api/v1/deployments", fieldDeployment, 200, nil},
+	{"deploy apply --overwrite", "POST", "/api/v1/deployments", legacyDeployment, 200, nil},
 	{"deploy list", "GET", "/api/v1/deployments", "", 200, nil},
 	{"deploy list Cart", "GET", "/api/v1/deployments/Cart", "", 200, nil},
 	{"class list", "GET", "/api/v1/classes", "", 200, []string{"0.key"}},
@@ -81,7 +81,7 @@ var fieldCalls = []fieldCall{
 	{"/scripts", "POST", "/api/v1/scripts/build", `{"source":"wrong","language":"typescript","package_name":"shop","class_key":"Cart"}`, 400, []string{"errors.0", "message"}},
 	{"/scripts", "GET", "/api/v1/scripts/shop/Cart", "", 200, []string{"source", "language"}},
 	{"/artifacts", "GET", "/api/v1/artifacts", "", 200, []string{"0.id", "0.size", "0.url", "0.has_source", "0.source_package", "0.source_function", "0.built_at"}},
-	{"/artifacts", "GET", "/api/v1/artifacts/" + fieldModuleID, "", 200, nil},
+	{"/artifacts", "GET", "/api/v1/artifacts/" + platformModuleID, "", 200, nil},
 	{"(no page)", "POST", "/api/v1/scripts/compile", `{"source":"x"}`, 200, []string{"success", "wasm_size"}},
 	{"(no page)", "POST", "/api/v1/scripts/deploy", `{"source":"x","package_name":"scripted","class_key":"Made","function_bindings":[{"name":"add"}]}`, 200, []string{"deployment_key", "artifact_id"}},
 	{"/functions", "GET", "/api/v1/scripts/scripted/scripted-Made-wasm", "", 200, []string{"source"}},
@@ -94,15 +94,15 @@ var fieldCalls = []fieldCall{
 	{"package delete", "DELETE", "/api/v1/packages/shop", "", 404, nil},
 }
 
-// TestFieldClients replays what clients of the field's package manager send: every request
+// TestLegacyClients replays what clients of the legacy package manager send: every request
 // succeeds, and the answer has what they look at.
-func TestFieldClients(t *testing.T) {
+func TestLegacyClients(t *testing.T) {
 	t.Parallel()
 	pages := t.TempDir()
 	if err := os.WriteFile(filepath.Join(pages, "index.html"), []byte("<p>theirs</p>"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	gateway, compiler := httptest.NewServer(fieldGateway()), httptest.NewServer(http.HandlerFunc(fieldCompiler))
+	gateway, compiler := httptest.NewServer(platformGateway()), httptest.NewServer(http.HandlerFunc(platformCompiler))
 	t.Cleanup(gateway.Close)
 	t.Cleanup(compiler.Close)
 	s, _ := startNodeWith(t, func(c *config.Config) {
@@ -117,18 +117,18 @@ func TestFieldClients(t *testing.T) {
 		}
 		return nil
 	})
-	for _, call := range fieldCalls {
+	for _, call := range legacyCalls {
 		call.send(t, server)
 	}
 }
 
 const (
-	fieldModule   = "\x00asm of x"
-	fieldModuleID = "ff560e15d336aa76a610b07cd4cbf027459b2f5515b261709fa5c80ed89941d8"
+	platformModule   = "\x00asm of x"
+	platformModuleID = "ff560e15d336aa76a610b07cd4cbf027459b2f5515b261709fa5c80ed89941d8"
 )
 
-// fieldCompiler answers as the platform's compiler does.
-func fieldCompiler(w http.ResponseWriter, r *http.Request) {
+// platformCompiler answers as the platform's compiler does.
+func platformCompiler(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	w.Header().Set("Content-Type", "application/json")
 	switch {
@@ -139,12 +139,12 @@ func fieldCompiler(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"success":true,"result":{"n":2},"finalState":{},"logs":[{"level":"info","message":"m"}],"durationMs":1.5}`)
 	default:
 		w.Header().Set("Content-Type", "application/wasm")
-		_, _ = io.WriteString(w, fieldModule)
+		_, _ = io.WriteString(w, platformModule)
 	}
 }
 
-// fieldGateway answers about the objects of one class as the platform's gateway does.
-func fieldGateway() http.Handler {
+// platformGateway answers about the objects of one class as the platform's gateway does.
+func platformGateway() http.Handler {
 	gateway := http.NewServeMux()
 	for pattern, answer := range map[string]string{
 		"GET /api/class/shop.Cart/0/objects":                 `{"objects":[{"object_id":"o1","version":1,"entry_count":1}],"next_cursor":null}`,
@@ -162,7 +162,7 @@ func fieldGateway() http.Handler {
 }
 
 // send fails the test where the client would show an error.
-func (c fieldCall) send(t *testing.T, server string) {
+func (c legacyCall) send(t *testing.T, server string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), c.method, server+c.path, strings.NewReader(c.body))
 	if err != nil {
