@@ -11,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
@@ -65,7 +66,7 @@ func (p *program) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
 	if cfg.Storage.Type != config.StorageEtcd {
 		return usagef("the settings say storage.type %s: give the nodes' file with --config, or set STORAGE_TYPE=etcd", cfg.Storage.Type)
 	}
-	ec, err := etcdConfig(cfg, "", slog.New(slog.DiscardHandler))
+	ec, err := node.EtcdConfig(cfg, "", version(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

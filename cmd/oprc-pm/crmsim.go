@@ -19,6 +19,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
@@ -113,7 +114,7 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 	if o.count > 0 && o.as != asPlatform && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
 		return usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
 	}
-	logger, err := newLogger(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
+	logger, err := node.NewLog(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
 	if err != nil {
 		return err
 	}
@@ -187,7 +188,7 @@ func (o *simOptions) runPlatform(ctx context.Context) error {
 	if err != nil {
 		return usagef("--grpc-listen: %v", err)
 	}
-	listener, err := listenTCP(ctx, o.listen)
+	listener, err := node.ListenTCP(ctx, o.listen)
 	if err != nil {
 		return err
 	}
@@ -198,7 +199,7 @@ func (o *simOptions) runPlatform(ctx context.Context) error {
 		if first > 0 {
 			port += uint64(i)
 		}
-		l, err := listenTCP(ctx, net.JoinHostPort(host, strconv.FormatUint(port, 10)))
+		l, err := node.ListenTCP(ctx, net.JoinHostPort(host, strconv.FormatUint(port, 10)))
 		if err != nil {
 			return errors.Join(err, closeAll(listener, grpc))
 		}
@@ -285,7 +286,7 @@ func (o *simOptions) open(ctx context.Context) (e sim.Endpoints, err error) {
 			continue
 		}
 		var l net.Listener
-		if l, err = listenTCP(ctx, at.addr); err == nil {
+		if l, err = node.ListenTCP(ctx, at.addr); err == nil {
 			*at.into = l
 		}
 	}
@@ -327,20 +328,4 @@ func (o *simOptions) writeReady(addrs map[string]any) error {
 		return fmt.Errorf("encode ready file: %w", err)
 	}
 	return writeReadyFile(o.readyFile, data)
-}
-
-// listenTCP opens a listener. Its error names the address.
-func listenTCP(ctx context.Context, addr string) (net.Listener, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-	defer cancel()
-	var lc net.ListenConfig
-	listener, err := lc.Listen(ctx, "tcp", addr)
-	if err != nil {
-		var op *net.OpError
-		if errors.As(err, &op) {
-			err = op.Err
-		}
-		return nil, fmt.Errorf("listen on %s: %w", addr, err)
-	}
-	return listener, nil
 }

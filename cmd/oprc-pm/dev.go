@@ -23,6 +23,7 @@ import (
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
@@ -104,7 +105,7 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
 		p.printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
 	}
-	logger, err := newLogger(p.err, cfg.Observability)
+	logger, err := node.NewLog(p.err, cfg.Observability)
 	if err != nil {
 		return err
 	}
@@ -159,8 +160,8 @@ func devConfig(o devOptions) config.Config {
 }
 
 // devReady applies the requested files and prints the addresses.
-func (p *program) devReady(ctx context.Context, s *service, sims *simulators, o devOptions, set manifests) error {
-	url := "http://" + s.advertised
+func (p *program) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set manifests) error {
+	url := "http://" + s.Addresses().HTTPAddr
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{url}
 	c, err := client.New(cfg)
@@ -317,13 +318,13 @@ func (s *simulators) open(ctx context.Context, stateDir, controlAddr string) (si
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {
 		return sim.Endpoints{}, fmt.Errorf("make state directory: %w", err)
 	}
-	calls, err := listenTCP(ctx, "127.0.0.1:0")
+	calls, err := node.ListenTCP(ctx, "127.0.0.1:0")
 	if err != nil {
 		return sim.Endpoints{}, err
 	}
-	control, err := listenTCP(ctx, controlAddr)
+	control, err := node.ListenTCP(ctx, controlAddr)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		control, err = listenTCP(ctx, "127.0.0.1:0")
+		control, err = node.ListenTCP(ctx, "127.0.0.1:0")
 	}
 	if err != nil {
 		return sim.Endpoints{}, errors.Join(err, calls.Close())

@@ -35,7 +35,7 @@ func (s *simulators) tell(t *testing.T, cluster, faults string) {
 func TestStoppedClusterShows(t *testing.T) {
 	t.Parallel()
 	s, sims := startNodeWith(t, func(*config.Config) {})
-	url := "http://" + s.advertised
+	url := "http://" + s.Addresses().HTTPAddr
 	shows := func(status string) func() bool {
 		return func() bool {
 			for line := range strings.Lines(cli(t, url, "", "get", "clusters").out) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -76,7 +77,13 @@ func exitCode(ctx context.Context, err error) int {
 	if errors.As(err, &decided) {
 		return decided.code
 	}
-	if ctx.Err() != nil {
+	var settings *node.SettingsError
+	switch {
+	case errors.Is(err, node.ErrFault):
+		return exitFault
+	case errors.As(err, &settings):
+		return exitUsage
+	case ctx.Err() != nil:
 		return exitInterrupted
 	}
 	switch model.CodeOf(err) {

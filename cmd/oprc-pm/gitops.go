@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/gitops"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -101,7 +102,7 @@ func (p *program) gitops(ctx context.Context, o gitopsOptions) error {
 		}
 		namespaces[namespace] = project
 	}
-	logger := slog.New(slog.NewTextHandler(p.err, &slog.HandlerOptions{ReplaceAttr: maskAttr}))
+	logger := slog.New(slog.NewTextHandler(p.err, &slog.HandlerOptions{ReplaceAttr: node.MaskAttr}))
 	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.servers)
 	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Client: p.lastingClient, Logger: logger, Grace: o.grace})
 }

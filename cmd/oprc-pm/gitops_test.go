@@ -392,12 +392,12 @@ func startWithProject(t *testing.T) (server string) {
 	node, _ := startNodeWith(t, func(*config.Config) {})
 	retail, err := storage.NewProjectRecord(model.Project{Name: "retail"})
 	if err == nil {
-		_, err = node.backend.store.Apply(t.Context(), storage.Request{Command: storage.PutAccess{Records: []storage.AccessRecord{retail}}})
+		_, err = node.Store().Apply(t.Context(), storage.Request{Command: storage.PutAccess{Records: []storage.AccessRecord{retail}}})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return "http://" + node.advertised
+	return "http://" + node.Addresses().HTTPAddr
 }
 
 // TestGitopsProjects: a namespace reaches its project and no other one.

@@ -109,7 +109,7 @@ func TestLegacyClients(t *testing.T) {
 		c.Compatible, c.Server.StaticDir, c.Gateway.URL = config.CompatibleField, pages, gateway.URL
 		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = compiler.URL, t.TempDir()
 	})
-	server := "http://" + s.advertised
+	server := "http://" + s.Addresses().HTTPAddr
 	cli(t, server, "", "get", "clusters").want(t, exitOK)
 	waitFor(t, "the clusters were seen", func() error {
 		if text := cli(t, server, "", "get", "clusters", "-o", "json").out; strings.Contains(text, `"last_seen": null`) {

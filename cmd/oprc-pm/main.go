@@ -3,9 +3,9 @@
 // delete, cluster) and a simulated cluster (crm-sim).
 //
 // This package is the composition root. It builds a configuration from flags, environment and file,
-// passes each component what it needs, and starts and stops the components in order. It contains no
-// rules about packages, deployments, replication or clusters: those are in model, fsm, cluster and
-// crm. Each command has its own file.
+// and owns the process: signals, exit codes and the tuning of the runtime. internal/node assembles
+// a node from that configuration. The rules about packages, deployments, replication and clusters
+// are in model, fsm, cluster and crm. Each command has its own file.
 package main
 
 import (

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/testleak"
 )
 
@@ -76,12 +77,12 @@ func settled(text string) string {
 func startNode(t *testing.T) string {
 	t.Helper()
 	s, _ := startNodeWith(t, func(*config.Config) {})
-	return "http://" + s.advertised
+	return "http://" + s.Addresses().HTTPAddr
 }
 
-func startNodeWith(t *testing.T, change func(*config.Config)) (*service, *simulators) {
+func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *simulators) {
 	t.Helper()
-	logger, err := newLogger(io.Discard, config.DefaultConfig().Observability)
+	logger, err := node.NewLog(io.Discard, config.DefaultConfig().Observability)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,12 +108,12 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*service, *simula
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := s.stop(10 * time.Second); err != nil {
+		if err := s.Stop(10 * time.Second); err != nil {
 			t.Error(err)
 		}
 	})
 	waitFor(t, "the clusters of the settings are stored", func() error {
-		if got := s.fleet.Names(); len(got) < len(cfg.CRM.Clusters) {
+		if got := s.Clusters(); len(got) < len(cfg.CRM.Clusters) {
 			return fmt.Errorf("%d are configured, and these known: %q", len(cfg.CRM.Clusters), got)
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 )
 
@@ -149,11 +150,11 @@ func (p *program) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
 	if err != nil {
 		return cfg, err
 	}
-	crms, err := crmConfig(settings)
+	crms, err := node.CRMConfig(settings)
 	if err != nil {
 		return cfg, err
 	}
-	cfg.Control = controlConfig(settings, crms.LocalClusters())
+	cfg.Control = node.ControlConfig(settings, crms.LocalClusters())
 	return cfg, nil
 }
 

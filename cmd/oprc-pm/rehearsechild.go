@@ -14,8 +14,8 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/aside"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 const (
@@ -24,14 +24,14 @@ const (
 	mostRehearsal  = 4 << 30
 )
 
-// rehearse runs oprc-pm rehearse as a child process, with a copy of the node's state and with its
-// settings. The child gets no server address and no token.
-func (s *service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, error) {
+// rehearseInChild runs oprc-pm rehearse as a child process, with a copy of a node's state and with
+// its settings. The child gets no server address and no token.
+func rehearseInChild(ctx context.Context, r httpapi.Rehearsal, cfg config.Config, backup func(io.Writer) error) ([]byte, error) {
 	memory := memoryFor(memlimit.FromCgroup, memlimit.FromSystem)
 	if memory < leastRehearsal {
 		return nil, model.Errorf(model.CodeUnavailable, "this node has too little memory for a rehearsal: run oprc-pm rehearse elsewhere, or give the node more memory")
 	}
-	settings, err := s.live.Load().YAML()
+	settings, err := cfg.YAML()
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, er
 		args = append(args, "--take-over")
 	}
 	result, err := aside.Run(ctx, aside.Job{Args: args, Stdin: r.Text, Memory: memory, Files: []func(io.Writer) error{
-		func(w io.Writer) error { return s.backups.Save(ctx, w, storage.Stale, nil) },
+		backup,
 		func(w io.Writer) error {
 			_, err := w.Write(settings)
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/testotlp"
 )
 
@@ -25,10 +26,10 @@ type configured struct {
 	dir   string
 	file  string
 	log   buffer
-	again *reloader
+	again *node.Reloader
 	// collector is the address of a collector of traces, once there is one.
 	collector string
-	*service
+	*node.Service
 }
 
 // startConfigured runs a node with the settings of a text, in which DIR is a folder of its own,
@@ -47,16 +48,16 @@ func startConfigured(t *testing.T, text string) *configured {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := newLogger(&n.log, cfg.Observability)
+	log, err := node.NewLog(&n.log, cfg.Observability)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.again = &reloader{now: cfg, log: log, read: read}
-	if n.service, err = startService(t.Context(), cfg, log); err != nil {
+	n.again = node.NewReloader(cfg, log, read)
+	if n.Service, err = startService(t.Context(), cfg, log); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = n.stop(10 * time.Second) }) // some are told to stop within less
-	n.again.attach(n.reconfigure)
+	t.Cleanup(func() { _ = n.Stop(10 * time.Second) }) // some are told to stop within less
+	n.again.Attach(n.Service)
 	waitFor(t, "the node serves", func() error {
 		if status := n.call(http.MethodGet, "/readyz", ""); status != http.StatusOK {
 			return fmt.Errorf("status %d", status)
@@ -83,12 +84,12 @@ func (n *configured) write(text string) {
 func (n *configured) reread(text string) {
 	n.t.Helper()
 	n.write(text)
-	n.again.reload()
+	n.again.Reload()
 }
 
 // do sends a request on a connection of its own.
 func (n *configured) do(ctx context.Context, method, path, body string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.apiAddr.String()+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.Addresses().HTTPAddr+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +120,7 @@ func (n *configured) ask(method string) (status int) {
 	client := &http.Client{Transport: &http.Transport{}, Timeout: 10 * time.Second}
 	defer client.CloseIdleConnections()
 	for i := range 30 {
-		request, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.apiAddr.String()+"/api/v1/packages/none", http.NoBody)
+		request, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.Addresses().HTTPAddr+"/api/v1/packages/none", http.NoBody)
 		if err != nil {
 			n.t.Fatal(err)
 		}
@@ -174,7 +175,7 @@ func (n *configured) ended() string {
 	ctx, stop := context.WithCancel(n.t.Context())
 	stop()
 	p := &program{out: io.Discard, err: io.Discard}
-	_ = p.serve(ctx, n.service, "", nil)
+	_ = p.serve(ctx, n.Service, "", nil)
 	return n.log.String()
 }
 
@@ -331,7 +332,7 @@ var rereadable = map[string]struct {
 	// What these two do is in cluster.TestReconfigure.
 	"raft.catch_up_log_bytes": {
 		"", "raft: {catch_up_log_bytes: 1MiB}",
-		func(n *configured) any { return n.live.Load().Raft.LogBytes }, uint64(1 << 20),
+		func(n *configured) any { return n.Settings().Raft.LogBytes }, uint64(1 << 20),
 	},
 }
 
@@ -366,7 +367,7 @@ func (n *configured) backUpTwice() {
 // connect opens connections that say nothing.
 func (n *configured) connect(count int) {
 	for range count {
-		c, err := net.Dial("tcp", n.apiAddr.String())
+		c, err := net.Dial("tcp", n.Addresses().HTTPAddr)
 		if err != nil {
 			n.t.Fatal(err)
 		}
@@ -427,7 +428,7 @@ func TestRereadOfABadFile(t *testing.T) {
 		if said := n.log.String()[before:]; !strings.Contains(said, "level=ERROR") || !strings.Contains(said, want) || strings.Contains(said, "changed=") || strings.Contains(said, "log level") {
 			t.Errorf("%s\nwant %s, the log says\n%s", text, want, said)
 		}
-		if n.live.Load().Observability.LogLevel != "info" || n.live.Load().Server.MaxInFlight != 9 {
+		if n.Settings().Observability.LogLevel != "info" || n.Settings().Server.MaxInFlight != 9 {
 			t.Errorf("%s\nchanged something", text)
 		}
 	}

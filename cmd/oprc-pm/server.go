@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	profiles "github.com/oprc/oprc-pm/deploy/config"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/node"
 )
 
 // serverOptions are the flags of server that are not settings.
@@ -94,9 +94,9 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 		return nil
 	}
 	defer outliveLogReader()()
-	out := newLogWriter(p.err)
-	defer out.close()
-	logger, err := newLogger(out, cfg.Observability)
+	out := node.NewLogWriter(p.err)
+	defer out.Close()
+	logger, err := node.NewLog(out, cfg.Observability)
 	if err != nil {
 		return err
 	}
@@ -108,16 +108,16 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 	}
 	defer useProcessors(cfg.Server.Workers)()
 	defer p.tuneGarbage()()
-	again := &reloader{now: cfg, log: logger, read: func() (config.Config, error) { return p.settings(o.profile, o.configFile, settings...) }}
-	ctx, done := onHangup(cmd.Context(), logger.Logger, again.reload)
+	again := node.NewReloader(cfg, logger, func() (config.Config, error) { return p.settings(o.profile, o.configFile, settings...) })
+	ctx, done := onHangup(cmd.Context(), logger.Logger, again.Reload)
 	defer done()
 	s, err := startService(ctx, cfg, logger)
 	if err != nil {
 		return damaged(err)
 	}
-	again.attach(s.reconfigure)
-	defer context.AfterFunc(ctx, func() { tellManager(s.logger, daemon.SdNotifyStopping) })()
-	return p.serve(ctx, s, o.readyFile, func(context.Context) error { tellManager(s.logger, daemon.SdNotifyReady); return nil })
+	again.Attach(s)
+	defer context.AfterFunc(ctx, func() { tellManager(logger.Logger, daemon.SdNotifyStopping) })()
+	return p.serve(ctx, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
 }
 
 // serverConfig loads a node's settings for other commands.
@@ -159,6 +159,19 @@ func (p *program) settings(profile, file string, flags ...*config.Flag) (config.
 	return cfg, nil
 }
 
+// nodeName fills in the host name if the node has no configured name.
+func nodeName(c *config.Config) error {
+	if c.Cluster.NodeName != "" {
+		return nil
+	}
+	name, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("find the host's name (give --node-name): %w", err)
+	}
+	c.Cluster.NodeName = name
+	return nil
+}
+
 // chooseStorage selects etcd if the settings name an etcd but no storage type. A node that already
 // stores documents itself keeps using them.
 func chooseStorage(cfg *config.Config) {
@@ -175,32 +188,29 @@ func chooseStorage(cfg *config.Config) {
 	cfg.Storage.Type = config.StorageEtcd
 }
 
-// serve announces the node, waits until it must stop, and stops it. ready, if not nil, runs after
-// the announcement; an error from it stops the node.
-func (p *program) serve(ctx context.Context, s *service, readyFile string, ready func(ctx context.Context) error) error {
-	err := s.announce(readyFile)
-	if err == nil && ready != nil {
-		err = ready(ctx)
-	}
-	if err == nil {
-		select {
-		case <-ctx.Done():
-		case <-s.backend.left:
-			s.logger.Info("this node left the cluster and stops")
-		case fault := <-s.faults:
-			err = &exitError{exitFault, fmt.Errorf("the node was stopped by a fault: %w", fault)}
+// startService starts a node of this program.
+func startService(ctx context.Context, cfg config.Config, log *node.Log) (*node.Service, error) {
+	return node.Start(ctx, cfg, node.Deps{Log: log, Build: buildInfo(), Rehearse: rehearseInChild})
+}
+
+// serve runs a node until it must stop. Once the node is up, serve writes the ready file, if there
+// is one, and calls ready, if that is not nil. An error from either stops the node.
+func (p *program) serve(ctx context.Context, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
+	return s.Run(ctx, func() error {
+		if readyFile != "" {
+			data, err := json.Marshal(readiness{Addresses: s.Addresses(), PID: os.Getpid()})
+			if err != nil {
+				return fmt.Errorf("encode ready file: %w", err)
+			}
+			if err := writeReadyFile(readyFile, data); err != nil {
+				return err
+			}
 		}
-		if err == nil {
-			s.drain(s.live.Load().Server.DrainDelay)
+		if ready == nil {
+			return nil
 		}
-	}
-	if ctx.Err() != nil {
-		err = nil // asked to stop: interrupted work is not a failure
-	}
-	if stopErr := s.stop(s.live.Load().Server.ShutdownTimeout); stopErr != nil && err == nil {
-		err = stopErr
-	}
-	return err
+		return ready(ctx)
+	})
 }
 
 // writeReadyFile writes one line of JSON atomically.
@@ -216,25 +226,6 @@ func writeReadyFile(path string, data []byte) error {
 
 // readiness is the content of the ready file.
 type readiness struct {
-	HTTPAddr    string `json:"http_addr"`
-	HTTPSAddr   string `json:"https_addr,omitempty"`
-	ClusterAddr string `json:"cluster_addr"`
-	GossipAddr  string `json:"gossip_addr"`
-	PID         int    `json:"pid"`
-}
-
-// announce logs the addresses and writes them to the ready file atomically.
-func (s *service) announce(readyFile string) error {
-	s.logger.Info("node is up", slog.String("http_addr", s.apiAddr.String()), slog.String("advertised_http_addr", s.advertised),
-		slog.String("https_addr", s.secure.addr()), slog.String("cluster_addr", s.backend.clusterAddr), slog.String("gossip_addr", s.backend.gossipAddr),
-		slog.String("version", version()))
-	if readyFile == "" {
-		return nil
-	}
-	data, err := json.Marshal(readiness{HTTPAddr: s.advertised, HTTPSAddr: s.secure.addr(), ClusterAddr: s.backend.clusterAddr,
-		GossipAddr: s.backend.gossipAddr, PID: os.Getpid()})
-	if err != nil {
-		return fmt.Errorf("encode ready file: %w", err)
-	}
-	return writeReadyFile(readyFile, data)
+	node.Addresses
+	PID int `json:"pid"`
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,17 +9,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/crm"
-	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 )
 
 // serverArgs is a node alone on loopback.
@@ -86,7 +80,7 @@ func TestServerRefusesATakenPort(t *testing.T) {
 // A fault of the store ends the node with its own exit code and the reason.
 func TestServerEndsOnAFault(t *testing.T) {
 	t.Parallel()
-	logger, err := newLogger(&buffer{}, config.DefaultConfig().Observability)
+	logger, err := node.NewLog(&buffer{}, config.DefaultConfig().Observability)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +90,7 @@ func TestServerEndsOnAFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.fail(errors.New("the disk is gone"))
+	s.Fail(errors.New("the disk is gone"))
 	var errOut buffer
 	p := &program{out: &errOut, err: &errOut}
 	if code, want := p.finish(t.Context(), p.serve(t.Context(), s, "", nil)), exitFault; code != want {
@@ -127,55 +121,26 @@ func TestServerConfigErrors(t *testing.T) {
 	contains(t, r.err, "error: the configuration is invalid:\n", "server.http_addr: ", "cluster.node_name: ", "cluster.join: must name a node")
 }
 
-// The defaults that the reference file shows are those of the parts.
-func TestDefaultsAreThoseOfTheParts(t *testing.T) {
+func TestCRMConfigRefusesWhatMakesNoCluster(t *testing.T) {
 	t.Parallel()
-	got, want := clusterConfig(config.DefaultConfig(), ""), cluster.DefaultConfig()
-	want.DataDir, want.Version, want.Auth, want.OpenHTTP = got.DataDir, got.Version, got.Auth, got.OpenHTTP
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("cluster (-its default +ours):\n%s", diff)
-	}
-	if diff := cmp.Diff(httpapi.DefaultConfig(), httpConfig(config.DefaultConfig())); diff != "" {
-		t.Errorf("httpapi (-its default +ours):\n%s", diff)
-	}
-	cfg := config.DefaultConfig()
-	one := config.DefaultCRMCluster()
-	one.BaseURL = "http://edge"
-	cfg.CRM.Clusters = map[string]config.CRMCluster{"edge": one}
-	gotCRM, err := crmConfig(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantCRM := crm.DefaultConfig()
-	wantCRM.Clusters = map[string]crm.ClusterConfig{"edge": crm.DefaultClusterConfig("edge", "http://edge")}
-	if !reflect.DeepEqual(gotCRM, wantCRM) {
-		t.Errorf("crm: got %+v, want %+v", gotCRM, wantCRM)
-	}
-}
-
-func TestAdvertisedHTTP(t *testing.T) {
-	t.Parallel()
-	bound := func(text string) net.Addr {
-		addr, err := net.ResolveTCPAddr("tcp", text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return addr
-	}
-	for name, test := range map[string]struct{ bound, advertise, cluster, want string }{
-		"bound to one":        {"127.0.0.1:80", "pm-0.pm", "0.0.0.0:7000", "127.0.0.1:80"},
-		"advertised name":     {"0.0.0.0:80", "pm-0.pm", "127.0.0.1:7000", "pm-0.pm:80"},
-		"advertised name, v6": {"[::]:80", "pm-0.pm", "0.0.0.0:7000", "pm-0.pm:80"},
-		"as the cluster port": {"0.0.0.0:80", "", "127.0.0.1:7000", "127.0.0.1:80"},
+	for want, change := range map[string]func(*config.CRMCluster){
+		"needs a base URL with https://": func(c *config.CRMCluster) { c.Authentication.AuthType = config.AuthCertificate },
+		"crm.clusters.edge: auth.username: must not hold a colon": func(c *config.CRMCluster) {
+			c.Authentication = config.Authentication{AuthType: config.AuthBasic, Username: "a:b", Password: "p"}
+		},
 	} {
-		cfg := config.DefaultConfig()
-		cfg.Cluster.AdvertiseHost, cfg.Cluster.ClusterAddr = test.advertise, test.cluster
-		if got := advertisedHTTP(cfg, bound(test.bound)); got != test.want {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
-	}
-	if got := advertisedHTTP(config.DefaultConfig(), bound("0.0.0.0:80")); strings.HasPrefix(got, "0.0.0.0") {
-		t.Errorf("all interfaces are advertised: %q", got)
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			cfg := config.DefaultConfig()
+			one := config.DefaultCRMCluster()
+			one.BaseURL = "http://edge"
+			change(&one)
+			cfg.CRM.Clusters = map[string]config.CRMCluster{"edge": one}
+			_, err := node.CRMConfig(cfg)
+			if err == nil || exitCode(t.Context(), err) != exitUsage || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want a usage error with %q", err, want)
+			}
+		})
 	}
 }
 
@@ -183,7 +148,7 @@ func TestAdvertisedHTTP(t *testing.T) {
 func TestStopIsBounded(t *testing.T) {
 	t.Parallel()
 	s, _ := startNodeWith(t, func(*config.Config) {})
-	watcher, err := net.Dial("tcp", s.advertised)
+	watcher, err := net.Dial("tcp", s.Addresses().HTTPAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +159,7 @@ func TestStopIsBounded(t *testing.T) {
 	if line, err := bufio.NewReader(watcher).ReadString('\n'); err != nil || !strings.Contains(line, " 200 ") {
 		t.Fatalf("the watch did not begin: %q, %v", line, err)
 	}
-	half, err := net.Dial("tcp", s.advertised)
+	half, err := net.Dial("tcp", s.Addresses().HTTPAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,34 +170,11 @@ func TestStopIsBounded(t *testing.T) {
 	// What hangs takes a quarter of it, and the rest has to suffice for all else.
 	const limit = 8 * time.Second
 	begun := time.Now()
-	if err := s.stop(limit); err != nil {
+	if err := s.Stop(limit); err != nil {
 		t.Error(err)
 	}
 	if took := time.Since(begun); took > limit {
 		t.Errorf("stopping took %v", took)
-	}
-}
-
-// A stop that runs out of its time says what it waited for.
-func TestStopTellsWhatItWaitsFor(t *testing.T) {
-	t.Parallel()
-	s, _ := startNodeWith(t, func(*config.Config) {})
-	release, closed := make(chan struct{}), make(chan error)
-	inner := s.backend.close
-	s.backend.close = func(ctx context.Context) error {
-		<-release
-		closed <- inner(ctx)
-		return nil
-	}
-	s.backend.closing = func() string { return "a disk" }
-	var err error
-	s.stopOnce.Do(func() { err = s.stopWithin(4 * time.Second) })
-	if want := "did not stop within 4s: it waited for the store to close: a disk"; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("stop: got %v, want %q", err, want)
-	}
-	close(release)
-	if err := <-closed; err != nil {
-		t.Error(err)
 	}
 }
 
@@ -280,7 +222,7 @@ func TestCRMSim(t *testing.T) {
 		c.CRM.Clusters["edge"] = cluster
 	})
 	waitFor(t, "health of the cluster", func() error {
-		if r := cli(t, "http://"+s.advertised, "", "get", "cluster/edge"); !strings.Contains(r.out, "Healthy   7/7") {
+		if r := cli(t, "http://"+s.Addresses().HTTPAddr, "", "get", "cluster/edge"); !strings.Contains(r.out, "Healthy   7/7") {
 			return fmt.Errorf("it is %q", r.out)
 		}
 		return nil
@@ -330,7 +272,7 @@ func TestPasswordsInURLsAreHidden(t *testing.T) {
 		}
 	}
 	var out strings.Builder
-	logger, err := newLogger(&out, config.Observability{LogLevel: "info", LogFormat: config.LogJSON})
+	logger, err := node.NewLog(&out, config.Observability{LogLevel: "info", LogFormat: config.LogJSON})
 	if err != nil {
 		t.Fatal(err)
 	}

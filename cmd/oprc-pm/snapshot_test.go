@@ -210,7 +210,7 @@ func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s, _ := startNodeWith(t, func(c *config.Config) { c.Backup.Directory = dir })
-	server := "http://" + s.advertised
+	server := "http://" + s.Addresses().HTTPAddr
 	filled(t, server)
 	want := exportOf(t, server)
 	cli(t, server, "", "cluster", "snapshot", "run").want(t, exitOK)

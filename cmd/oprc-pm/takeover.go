@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
@@ -104,7 +105,7 @@ func (p *program) takeoverConfig(file string) (config.Config, etcd.Config, error
 		return cfg, etcd.Config{}, &exitError{exitConflict, fmt.Errorf(
 			"the settings say storage.type %s: only what is in etcd can be taken over (STORAGE_TYPE=etcd); what the legacy package manager holds in memory is lost when it stops", cfg.Storage.Type)}
 	}
-	ec, err := etcdConfig(cfg, "", slog.New(slog.DiscardHandler))
+	ec, err := node.EtcdConfig(cfg, "", version(), slog.New(slog.DiscardHandler))
 	return cfg, ec, err
 }
 
@@ -138,11 +139,11 @@ func (p *program) takeoverPlan(cmd *cobra.Command, file, output string, back boo
 }
 
 func (p *program) planForth(ctx context.Context, cfg config.Config, survey etcd.Survey, report *takeoverReport) error {
-	cc, err := crmConfig(cfg)
+	cc, err := node.CRMConfig(cfg)
 	if err != nil {
 		return err
 	}
-	clusters, err := askClusters(ctx, cc, controlConfig(cfg, nil).Guessed)
+	clusters, err := askClusters(ctx, cc, node.ControlConfig(cfg, nil).Guessed)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node"
 )
 
 // madePKI is a folder that the verbs made: a node n1, a client ci.
@@ -54,7 +55,7 @@ func TestTLSVerbs(t *testing.T) {
 }
 
 // secureNode runs a node with all that is encrypted.
-func secureNode(t *testing.T, dir string) (*service, string) {
+func secureNode(t *testing.T, dir string) (*node.Service, string) {
 	t.Helper()
 	file := func(name string) string { return filepath.Join(dir, "n1", name) }
 	s, _ := startNodeWith(t, func(c *config.Config) {
@@ -64,7 +65,7 @@ func secureNode(t *testing.T, dir string) (*service, string) {
 		c.Server.HTTPSAddr = "127.0.0.1:0"
 		c.Server.TLS = config.ServerTLS{CertFile: file("api.crt"), KeyFile: file("api.key"), ClientCAFile: file("clients-ca.crt")}
 	})
-	return s, "https://" + s.secure.addr()
+	return s, "https://" + s.Addresses().HTTPSAddr
 }
 
 // The command line reaches a node over TLS when it knows the authority, with and without a
@@ -89,7 +90,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	contains(t, get(append(cert(strangers), "--ca-file", ca)...).want(t, exitUnavailable).err, "tls")
 	contains(t, get("--ca-file", filepath.Join(dir, "none")).want(t, exitUsage).err, "--ca-file")
 	contains(t, get("--key-file", ca).want(t, exitUsage).err, "--cert-file")
-	contains(t, cli(t, "http://"+s.secure.addr(), "", "get", "packages").want(t, exitUsage).err, "https://")
+	contains(t, cli(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, exitUsage).err, "https://")
 
 	// The files of the other ones, one after the other: what does not fit is not taken.
 	for _, name := range []string{"api.crt", "api.key"} {
@@ -112,7 +113,7 @@ func TestKeyringAndWarnings(t *testing.T) {
 	t.Parallel()
 	dir := madePKI(t)
 	s, _ := secureNode(t, dir)
-	server := "http://" + s.advertised
+	server := "http://" + s.Addresses().HTTPAddr
 	shown := cli(t, "", "", "tls", "inspect", filepath.Join(dir, "gossip.keys")).want(t, exitOK).out
 	fields := strings.Fields(shown)
 	print := fields[len(fields)-1]

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,6 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -147,3 +153,31 @@ for reads with ?consistency=stale.`,
 
 // tokenID accepts a token's id or its principal, and returns the id.
 func tokenID(name string) string { return strings.TrimPrefix(name, "token:") }
+
+// writeGrants creates a token without a server, and writes a new file for auth.grants_file that
+// lists it.
+func (p *program) writeGrants(path, name, role string, lifetime time.Duration) error {
+	t, token, err := identity.Issue(name, "", lifetime, p.now())
+	if err != nil {
+		return err
+	}
+	file := config.GrantsFile{Tokens: []config.FileToken{{ID: t.ID, Name: name, SHA256: t.Secrets[0].SHA256, ExpiresAt: t.ExpiresAt}}}
+	if role != "" {
+		if !model.Role(role).Valid() {
+			return usagef("--role must be one of %s", model.RoleNames())
+		}
+		file.Grants = []config.FileGrant{{Principal: t.Principal(), Role: role}}
+	}
+	text, err := file.YAML()
+	if err != nil {
+		return err
+	}
+	err = namedfile.WriteNew(path, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
+		return usagef("%v: name a new file", err)
+	} else if err != nil {
+		return fmt.Errorf("write the grants: %w", err)
+	}
+	p.printToken(issuedToken{Principal: t.Principal(), ExpiresAt: t.ExpiresAt, Token: token})
+	return nil
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -118,7 +119,7 @@ func TestOutputForPrograms(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &members); err != nil || len(members) != 1 || members[0].Role != "leader" {
 		t.Errorf("members: %v\n%s", err, r.out)
 	}
-	var info versionInfo
+	var info node.Build
 	r = cli(t, "", "", "version", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &info); err != nil || info.Version == "" || info.Go == "" {
 		t.Errorf("version: %v\n%s", err, r.out)

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/node"
 )
 
 // buildVersion is set by the linker (make build).
@@ -21,17 +23,9 @@ func version() string {
 	return "dev"
 }
 
-// versionInfo is the output of `version -o json`.
-type versionInfo struct {
-	Version string `json:"version"`
-	// Revision of the source, with + if it had uncommitted changes.
-	Revision string `json:"revision"`
-	Go       string `json:"go"`
-	Platform string `json:"platform"`
-}
-
-func newVersionInfo() versionInfo {
-	info := versionInfo{Version: version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+// buildInfo is the output of `version -o json`.
+func buildInfo() node.Build {
+	info := node.Build{Version: version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return info
@@ -60,7 +54,7 @@ func (p *program) versionCommand() *cobra.Command {
   oprc-pm version -o json`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
-			info := newVersionInfo()
+			info := buildInfo()
 			if output != "" {
 				return p.printStructured(output, info)
 			}

@@ -30,7 +30,7 @@ func TestPersistentClass(t *testing.T) {
 		t.Fatal(err)
 	}
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
-	server := "http://" + node.advertised
+	server := "http://" + node.Addresses().HTTPAddr
 	run := func(code int, stdin, line string) string {
 		t.Helper()
 		r := cli(t, server, stdin, strings.Fields(line)...).want(t, code)

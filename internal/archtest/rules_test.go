@@ -19,7 +19,8 @@ type room struct {
 // rooms says who may import whom. A package without a room is an error: a new
 // package needs a row here, and so a reason.
 var rooms = []room{
-	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, wiring and the order of shutdown; no logic", mayImport: []string{"*"}},
+	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
+	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/audit", "internal/backups", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/ownersocket", "internal/pki", "internal/secretfile", "internal/shell", "internal/tracing", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -18,7 +18,7 @@ const (
 
 // tellAuditHashes stores hashes of the audit log in the control plane, so that nobody can rewrite
 // the log unnoticed.
-func (s *service) tellAuditHashes(ctx context.Context) {
+func (s *Service) tellAuditHashes(ctx context.Context) {
 	next := time.NewTimer(auditHashRetry)
 	defer next.Stop()
 	for told := uint64(0); ; {

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // lastSpans is how long a stopping node waits for its trace collector.
 const lastSpans = time.Second
 
-func newTracer(cfg config.Config, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {
+func newTracer(cfg config.Config, version string, logger *slog.Logger, set *metrics.Set) (*tracing.Tracer, error) {
 	return tracing.New(tracing.Config{
-		Collector: cfg.Collector(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version(),
+		Collector: cfg.Collector(), Ratio: cfg.Observability.TraceRatio, Node: cfg.Cluster.NodeName, Version: version,
 	}, logger, set)
 }
 

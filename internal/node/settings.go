@@ -1,9 +1,8 @@
-package main
+package node
 
 import (
 	"fmt"
 	"net"
-	"os"
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
@@ -15,17 +14,27 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// A SettingsError says that a setting, or a file that it names, is unusable.
+type SettingsError struct{ err error }
+
+func (e *SettingsError) Error() string { return e.err.Error() }
+func (e *SettingsError) Unwrap() error { return e.err }
+
+func badSettings(format string, args ...any) error {
+	return &SettingsError{fmt.Errorf(format, args...)}
+}
+
 // The functions below give each component its part of the configuration. Component options that
 // have no setting keep their defaults.
 
 // clusterConfig returns the Raft cluster settings of a node whose API is reachable at httpAddr.
-func clusterConfig(c config.Config, httpAddr string) cluster.Config {
+func clusterConfig(c config.Config, httpAddr, version string) cluster.Config {
 	cc := cluster.DefaultConfig()
 	cc.Node, cc.RaftLog, cc.Disk = c.Cluster.Node, c.Raft.RaftLog, c.Disk
 	cc.CatchUp.CatchUp = c.Raft.CatchUp
 	cc.Autopilot.Autopilot = c.Cluster.Autopilot
 	cc.HTTPAddr = httpAddr
-	cc.Version = version()
+	cc.Version = version
 	cc.Auth, cc.OpenHTTP = string(c.Auth.Mode), !config.OnLoopback(c.Server.HTTPAddr)
 	cc.LockPatience = c.Server.ShutdownTimeout + lockMargin
 	return cc
@@ -43,9 +52,9 @@ func httpConfig(c config.Config) httpapi.Config {
 	return hc
 }
 
-// crmConfig returns the settings for reaching CRMs. It fails if the settings describe an invalid
+// CRMConfig returns the settings for reaching CRMs. It fails if the settings describe an invalid
 // cluster.
-func crmConfig(c config.Config) (crm.Config, error) {
+func CRMConfig(c config.Config) (crm.Config, error) {
 	cc := crm.DefaultConfig()
 	cc.DefaultCluster = c.CRM.DefaultCluster
 	cc.SecretsDir = c.CRM.SecretsDir
@@ -66,12 +75,12 @@ func crmConfig(c config.Config) (crm.Config, error) {
 		cc.Clusters[name] = one
 	}
 	if err := cc.Validate(); err != nil {
-		return crm.Config{}, usagef("crm: %v", err)
+		return crm.Config{}, badSettings("crm: %v", err)
 	}
 	// These clusters are registered with the control plane, so they must pass its validation too.
 	for _, cluster := range cc.LocalClusters() {
 		if problems := cluster.Validate(); len(problems) > 0 {
-			return crm.Config{}, usagef("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
+			return crm.Config{}, badSettings("crm.clusters.%s: %s: %s", cluster.Name, problems[0].Path, problems[0].Message)
 		}
 	}
 	return cc, nil
@@ -111,9 +120,9 @@ func crmCluster(name string, c config.CRMCluster) crm.ClusterConfig {
 	return one
 }
 
-// controlConfig returns the orchestration settings that this node uses as leader. local lists the
+// ControlConfig returns the orchestration settings that this node uses as leader. local lists the
 // clusters that it registers.
-func controlConfig(c config.Config, local []model.Cluster) control.Config {
+func ControlConfig(c config.Config, local []model.Cluster) control.Config {
 	cc := control.DefaultConfig()
 	cc.Local = local
 	for name, cluster := range c.CRM.Clusters {
@@ -189,17 +198,4 @@ func artifactBase(c config.Config, advertised string) string {
 		host = c.Server.EnvHost
 	}
 	return "http://" + net.JoinHostPort(host, port) + "/api/v1/artifacts"
-}
-
-// nodeName fills in the host name if the node has no configured name.
-func nodeName(c *config.Config) error {
-	if c.Cluster.NodeName != "" {
-		return nil
-	}
-	name, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("find the host's name (give --node-name): %w", err)
-	}
-	c.Cluster.NodeName = name
-	return nil
 }

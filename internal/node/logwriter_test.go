@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ func TestLogWriterBlocksNobody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := &gate{open: make(chan struct{})}
-		w := newLogWriter(g)
+		w := NewLogWriter(g)
 		const lines = 3 * logLines
 		for i := range lines {
 			if n, err := fmt.Fprintf(w, "line %d\n", i); n == 0 || err != nil {
@@ -35,7 +35,7 @@ func TestLogWriterBlocksNobody(t *testing.T) {
 			}
 		}
 		close(g.open)
-		w.close()
+		w.Close()
 		written := len(regexp.MustCompile(`(?m)^line \d+$`).FindAll(g.got.Bytes(), -1))
 		dropped := 0
 		for _, m := range regexp.MustCompile(`dropped.* count=(\d+)`).FindAllSubmatch(g.got.Bytes(), -1) {
@@ -56,13 +56,13 @@ func TestLogWriterEndsBesideABlockedReader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := &gate{open: make(chan struct{})}
-		w := newLogWriter(g)
-		logger, err := newLogger(w, config.DefaultConfig().Observability)
+		w := NewLogWriter(g)
+		logger, err := NewLog(w, config.DefaultConfig().Observability)
 		if err != nil {
 			t.Fatal(err)
 		}
 		logger.Info("nobody reads this")
-		w.close()
+		w.Close()
 		if g.got.Len() != 0 {
 			t.Errorf("something was written: %s", g.got.Bytes())
 		}

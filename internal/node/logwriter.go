@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"io"
@@ -15,10 +15,10 @@ const (
 	logPatience = 2 * time.Second
 )
 
-// logWriter queues log lines and writes them from its own goroutine, so that nothing blocks on the
+// LogWriter queues log lines and writes them from its own goroutine, so that nothing blocks on the
 // log's reader. Otherwise a full pipe would stop Raft and the API at their next log line. If the
 // queue is full, lines are dropped, and their number is logged later.
-type logWriter struct {
+type LogWriter struct {
 	out     io.Writer
 	lines   chan []byte
 	dropped atomic.Uint64
@@ -29,9 +29,9 @@ type logWriter struct {
 	stop, done chan struct{}
 }
 
-// newLogWriter starts the writer; close stops it.
-func newLogWriter(out io.Writer) *logWriter {
-	w := &logWriter{out: out, lines: make(chan []byte, logLines), stop: make(chan struct{}), done: make(chan struct{})}
+// NewLogWriter starts the writer; Close stops it.
+func NewLogWriter(out io.Writer) *LogWriter {
+	w := &LogWriter{out: out, lines: make(chan []byte, logLines), stop: make(chan struct{}), done: make(chan struct{})}
 	w.tell = func(count uint64) {
 		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because nobody read them", "count", count)
 	}
@@ -40,7 +40,7 @@ func newLogWriter(out io.Writer) *logWriter {
 }
 
 // Write implements io.Writer. It never blocks and never fails.
-func (w *logWriter) Write(line []byte) (int, error) {
+func (w *LogWriter) Write(line []byte) (int, error) {
 	select {
 	case w.lines <- append([]byte(nil), line...):
 	default:
@@ -49,7 +49,7 @@ func (w *logWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (w *logWriter) run() {
+func (w *LogWriter) run() {
 	defer close(w.done)
 	told := uint64(0)
 	for {
@@ -73,7 +73,7 @@ func (w *logWriter) run() {
 
 // write writes one line, and reports lines dropped since the last report. Write errors are ignored,
 // because there is nowhere to report them.
-func (w *logWriter) write(line []byte, told uint64) uint64 {
+func (w *LogWriter) write(line []byte, told uint64) uint64 {
 	_, _ = w.out.Write(line)
 	dropped := w.dropped.Load()
 	if dropped > told {
@@ -82,9 +82,9 @@ func (w *logWriter) write(line []byte, told uint64) uint64 {
 	return dropped
 }
 
-// close flushes the queue, as long as the reader accepts lines. If the reader is stuck, the
+// Close flushes the queue, as long as the reader accepts lines. If the reader is stuck, the
 // goroutine lives until the program exits.
-func (w *logWriter) close() {
+func (w *LogWriter) Close() {
 	w.closeOnce.Do(func() { close(w.stop) })
 	timer := time.NewTimer(logPatience)
 	defer timer.Stop()

@@ -1,19 +1,15 @@
-package main
+package node
 
 import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
-	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -46,7 +42,7 @@ func readSettled(ctx context.Context, path string, known []byte) ([]byte, error)
 
 // keepGrants keeps the grants in sync with auth.grants_file while this node is the leader. An
 // unreadable file changes nothing.
-func (s *service) keepGrants(ctx context.Context, term uint64) {
+func (s *Service) keepGrants(ctx context.Context, term uint64) {
 	path := s.cfg.Auth.GrantsFile
 	if path == "" {
 		s.warnNoAdmin(ctx)
@@ -76,7 +72,7 @@ func (s *service) keepGrants(ctx context.Context, term uint64) {
 }
 
 // warnNoAdmin logs what to do if authentication is enforced and nobody has access yet.
-func (s *service) warnNoAdmin(ctx context.Context) {
+func (s *Service) warnNoAdmin(ctx context.Context) {
 	if s.cfg.Auth.Mode != config.AuthEnforce {
 		return
 	}
@@ -93,7 +89,7 @@ func (s *service) warnNoAdmin(ctx context.Context) {
 	}
 }
 
-func (s *service) applyGrants(ctx context.Context, term uint64, data []byte) error {
+func (s *Service) applyGrants(ctx context.Context, term uint64, data []byte) error {
 	grants, tokens, err := readGrants(data)
 	if err != nil {
 		return err
@@ -121,32 +117,4 @@ func readGrants(data []byte) (grants []model.Grant, tokens []model.AccessToken, 
 		tokens = append(tokens, model.AccessToken{ID: f.ID, Name: f.Name, Secrets: []model.TokenSecret{{SHA256: f.SHA256}}, ExpiresAt: f.ExpiresAt.UTC()})
 	}
 	return grants, tokens, nil
-}
-
-// writeGrants creates a token without a server, and writes a new file for auth.grants_file that
-// lists it.
-func (p *program) writeGrants(path, name, role string, lifetime time.Duration) error {
-	t, token, err := identity.Issue(name, "", lifetime, p.now())
-	if err != nil {
-		return err
-	}
-	file := config.GrantsFile{Tokens: []config.FileToken{{ID: t.ID, Name: name, SHA256: t.Secrets[0].SHA256, ExpiresAt: t.ExpiresAt}}}
-	if role != "" {
-		if !model.Role(role).Valid() {
-			return usagef("--role must be one of %s", model.RoleNames())
-		}
-		file.Grants = []config.FileGrant{{Principal: t.Principal(), Role: role}}
-	}
-	text, err := file.YAML()
-	if err != nil {
-		return err
-	}
-	err = namedfile.WriteNew(path, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
-	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
-		return usagef("%v: name a new file", err)
-	} else if err != nil {
-		return fmt.Errorf("write the grants: %w", err)
-	}
-	p.printToken(issuedToken{Principal: t.Principal(), ExpiresAt: t.ExpiresAt, Token: token})
-	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 )
 
 // inspect asks the node with the given id or name a question; "" means this node.
-func (s *service) inspect(ctx context.Context, node string, question diagnosis.Question) ([]byte, error) {
+func (s *Service) inspect(ctx context.Context, node string, question diagnosis.Question) ([]byte, error) {
 	if node == "" || node == s.cfg.Cluster.NodeName || node == s.backend.store.Status().NodeID {
 		return s.answer(ctx, question)
 	}
@@ -40,7 +40,7 @@ func (s *service) inspect(ctx context.Context, node string, question diagnosis.Q
 
 // inspected answers a question that another node forwarded. That node has already authorized the
 // caller.
-func (s *service) inspected(ctx context.Context, data []byte) ([]byte, error) {
+func (s *Service) inspected(ctx context.Context, data []byte) ([]byte, error) {
 	if !s.up.Load() {
 		return nil, model.Errorf(model.CodeUnavailable, "this node is starting")
 	}
@@ -51,7 +51,7 @@ func (s *service) inspected(ctx context.Context, data []byte) ([]byte, error) {
 	return s.answer(ctx, question)
 }
 
-func (s *service) answer(ctx context.Context, question diagnosis.Question) ([]byte, error) {
+func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]byte, error) {
 	switch question.About {
 	case diagnosis.AboutLogLevel:
 		return s.changeLogLevel(question)
@@ -72,31 +72,31 @@ func (s *service) answer(ctx context.Context, question diagnosis.Question) ([]by
 	case diagnosis.AboutReport:
 		return diagnosis.Report(ctx, s.live.Load().Masker(), s.reportParts(question.For))
 	}
-	return nil, model.Errorf(model.CodeFailedPrecondition, "this node runs release %s, which does not know the question about %q", version(), question.About)
+	return nil, model.Errorf(model.CodeFailedPrecondition, "this node runs release %s, which does not know the question about %q", s.deps.Build.Version, question.About)
 }
 
-func (s *service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
+func (s *Service) changeLogLevel(question diagnosis.Question) ([]byte, error) {
 	answer := diagnosis.LogLevel{Node: s.cfg.Cluster.NodeName}
 	if question.Level == "" {
-		s.log.level.giveBack()
+		s.deps.Log.level.giveBack()
 	} else {
 		level, err := levelOf(config.LogLevel(question.Level))
 		if err != nil {
 			return nil, model.Errorf(model.CodeInvalid, "%v", err)
 		}
-		until := s.log.level.borrow(level, question.For).UTC()
+		until := s.deps.Log.level.borrow(level, question.For).UTC()
 		answer.Until = &until
 	}
-	answer.Level = strings.ToLower(s.log.level.Level().String())
+	answer.Level = strings.ToLower(s.deps.Log.level.Level().String())
 	// Log at the new level, so that the line is not filtered out.
-	s.logger.Log(context.Background(), max(s.log.level.Level(), slog.LevelInfo), "the log level was changed on request", "level", answer.Level, "until", answer.Until)
+	s.logger.Log(context.Background(), max(s.deps.Log.level.Level(), slog.LevelInfo), "the log level was changed on request", "level", answer.Level, "until", answer.Until)
 	return json.Marshal(answer)
 }
 
 // reportParts returns the files of a node's report. Metrics come first and last, so that time
 // passes between the two samples.
-func (s *service) reportParts(span time.Duration) []diagnosis.Part {
-	cfg := *s.live.Load()
+func (s *Service) reportParts(span time.Duration) []diagnosis.Part {
+	cfg := s.Settings()
 	metrics := func(_ context.Context, w io.Writer) error { s.writeMetrics(w); return nil }
 	parts := []diagnosis.Part{
 		{Name: "metrics-1.txt", Write: metrics},
@@ -125,13 +125,13 @@ func (s *service) reportParts(span time.Duration) []diagnosis.Part {
 			return diagnosis.Profile(ctx, w, name, took)
 		}})
 	}
-	return append(parts, diagnosis.Part{Name: "metrics-2.txt", Write: metrics}, diagnosis.Part{Name: "log.txt", Write: s.log.lines.Copy})
+	return append(parts, diagnosis.Part{Name: "metrics-2.txt", Write: metrics}, diagnosis.Part{Name: "log.txt", Write: s.deps.Log.lines.Copy})
 }
 
 // reportedEvents is how many of the newest events a report includes.
 const reportedEvents = 1000
 
-func (s *service) writeEvents(ctx context.Context, w io.Writer) error {
+func (s *Service) writeEvents(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, describePatience)
 	defer cancel()
 	var events []model.Event
@@ -163,7 +163,7 @@ func given(w io.Writer, cfg config.Config) error {
 
 // nodeReport is node.json of a report.
 type nodeReport struct {
-	versionInfo
+	Build
 	Name      string         `json:"name"`
 	At        time.Time      `json:"at"`
 	Started   time.Time      `json:"started"`
@@ -182,12 +182,12 @@ type nodeReport struct {
 // describePatience is how long a report waits for data from other nodes.
 const describePatience = 5 * time.Second
 
-func (s *service) describe(ctx context.Context, w io.Writer) error {
+func (s *Service) describe(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, describePatience)
 	defer cancel()
 	report := nodeReport{
-		versionInfo: newVersionInfo(), Name: s.cfg.Cluster.NodeName, At: time.Now().UTC(), Started: s.begun.UTC(), PID: os.Getpid(),
-		LogLevel: s.log.level.Level().String(), HTTPAddr: s.advertised, Store: s.backend.store.Status(), Processor: runtime.NumCPU(),
+		Build: s.deps.Build, Name: s.cfg.Cluster.NodeName, At: time.Now().UTC(), Started: s.begun.UTC(), PID: os.Getpid(),
+		LogLevel: s.deps.Log.level.Level().String(), HTTPAddr: s.advertised, Store: s.backend.store.Status(), Processor: runtime.NumCPU(),
 	}
 	note := func(err error) {
 		if err != nil {

@@ -1,8 +1,9 @@
-package main
+package node
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"syscall"
@@ -61,13 +62,13 @@ func awaitPort(ctx context.Context, c config.Config, logger *slog.Logger, listen
 // that is not local, because legacy package managers used it only in URLs. In that case the node
 // listens on all addresses.
 func listenAPI(ctx context.Context, c config.Server, logger *slog.Logger) (net.Listener, error) {
-	listener, err := listenTCP(ctx, c.HTTPAddr)
+	listener, err := ListenTCP(ctx, c.HTTPAddr)
 	host, port, splitErr := net.SplitHostPort(c.HTTPAddr)
 	if err == nil || splitErr != nil || c.EnvHost == "" || host != c.EnvHost || !isElsewhere(err) {
 		return listener, err
 	}
 	logger.Warn("the host in SERVER_HOST is not this machine; the API listens on all addresses", "host", host, "err", err)
-	return listenTCP(ctx, net.JoinHostPort("", port))
+	return ListenTCP(ctx, net.JoinHostPort("", port))
 }
 
 // isElsewhere reports whether listening failed because the address is not local or does not
@@ -75,4 +76,20 @@ func listenAPI(ctx context.Context, c config.Server, logger *slog.Logger) (net.L
 func isElsewhere(err error) bool {
 	var name *net.DNSError
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.As(err, &name)
+}
+
+// ListenTCP opens a listener. Its error names the address.
+func ListenTCP(ctx context.Context, addr string) (net.Listener, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	var lc net.ListenConfig
+	listener, err := lc.Listen(ctx, "tcp", addr)
+	if err != nil {
+		var op *net.OpError
+		if errors.As(err, &op) {
+			err = op.Err
+		}
+		return nil, fmt.Errorf("listen on %s: %w", addr, err)
+	}
+	return listener, nil
 }

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -46,18 +46,18 @@ type backend struct {
 
 // openBackend opens the configured driver. Drivers other than Raft use only the parts of deps that
 // apply to them.
-func openBackend(ctx context.Context, cfg config.Config, httpAddr string, deps cluster.Deps) (*backend, error) {
+func openBackend(ctx context.Context, cfg config.Config, httpAddr, version string, deps cluster.Deps) (*backend, error) {
 	switch cfg.Storage.Type {
 	case config.StorageMemory:
-		return memoryBackend(cfg, httpAddr), nil
+		return memoryBackend(cfg, httpAddr, version), nil
 	case config.StorageEtcd:
-		return etcdBackend(ctx, cfg, httpAddr, etcd.Deps{Machine: fsm.NewMachine(), Logger: deps.Logger, Metrics: deps.Metrics, Tracer: deps.Tracer})
+		return etcdBackend(ctx, cfg, httpAddr, version, etcd.Deps{Machine: fsm.NewMachine(), Logger: deps.Logger, Metrics: deps.Metrics, Tracer: deps.Tracer})
 	}
-	return raftBackend(ctx, cfg, httpAddr, deps)
+	return raftBackend(ctx, cfg, httpAddr, version, deps)
 }
 
-func raftBackend(ctx context.Context, cfg config.Config, httpAddr string, deps cluster.Deps) (*backend, error) {
-	node := cluster.New(clusterConfig(cfg, httpAddr), deps)
+func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version string, deps cluster.Deps) (*backend, error) {
+	node := cluster.New(clusterConfig(cfg, httpAddr, version), deps)
 	if err := node.Open(ctx); err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr string, deps c
 }
 
 // memoryBackend is a single node that keeps its state in memory only.
-func memoryBackend(cfg config.Config, httpAddr string) *backend {
+func memoryBackend(cfg config.Config, httpAddr, version string) *backend {
 	store := memory.New(fsm.NewMachine())
 	return &backend{
 		store: store,
@@ -96,7 +96,7 @@ func memoryBackend(cfg config.Config, httpAddr string) *backend {
 			st := store.Status()
 			return []storage.Member{{
 				Name: cfg.Cluster.NodeName, ID: st.NodeID, Role: st.Role, Voter: true, Alive: true, HTTPAddr: httpAddr,
-				Version: version(), Term: st.Term, AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex,
+				Version: version, Term: st.Term, AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex,
 				Digest: st.Digest, DigestIndex: st.DigestIndex,
 			}}, nil
 		},

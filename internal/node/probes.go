@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probe
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &probesPort{stop: stop, server: httpapi.NewProbes(cfg.Cluster.NodeName, func(w io.Writer) { writeMetrics(w, set) }, logger)}
-	listener, err := listenTCP(ctx, addr)
+	listener, err := ListenTCP(ctx, addr)
 	if err != nil {
 		logger.Warn("metrics and probes have no port yet; retrying", "setting", "observability.metrics_port", "err", err)
 	}
@@ -55,7 +55,7 @@ func openProbes(cfg config.Config, set *metrics.Set, logger *slog.Logger) *probe
 		for err != nil {
 			select {
 			case <-time.After(probesInterval):
-				listener, err = listenTCP(ctx, addr)
+				listener, err = ListenTCP(ctx, addr)
 			case <-ctx.Done():
 				return
 			}

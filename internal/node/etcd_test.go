@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -37,7 +37,7 @@ func TestEtcdConfig(t *testing.T) {
 		Endpoints: []string{"a:2379", "b:2379"}, KeyPrefix: "/x", Username: "u", Password: "p", Timeout: time.Second,
 		SessionTTL: 5 * time.Second, MaxTxnOps: 64, MaxRequestBytes: 1 << 20,
 	}
-	ec, err := etcdConfig(base, "n1:8080", slog.New(slog.DiscardHandler))
+	ec, err := EtcdConfig(base, "n1:8080", "v1", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestEtcdConfig(t *testing.T) {
 			t.Parallel()
 			c := base
 			test.change(&c.Storage.Etcd)
-			ec, err := etcdConfig(c, "n1:8080", slog.New(slog.DiscardHandler))
+			ec, err := EtcdConfig(c, "n1:8080", "v1", slog.New(slog.DiscardHandler))
 			switch {
 			case test.err == "" && (err != nil || ec.TLS == nil):
 				t.Errorf("got TLS %t, %v, want it", ec.TLS != nil, err)
@@ -134,7 +134,7 @@ func TestEtcdCertificatesAreRenewed(t *testing.T) {
 	})
 	e.Endpoints = server.Endpoints()
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
-	ec, err := etcdConfig(settings, "n1:8080", logger)
+	ec, err := EtcdConfig(settings, "n1:8080", "v1", logger)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"fmt"
@@ -9,15 +9,15 @@ import (
 	"github.com/oprc/oprc-pm/internal/diagnosis"
 )
 
-// nodeLog is a log whose level can change, and whose last lines are kept.
-type nodeLog struct {
+// Log is a log whose level can change, and whose last lines are kept.
+type Log struct {
 	*slog.Logger
 	level *logLevel
 	lines *diagnosis.Lines
 }
 
-// newLogger creates the configured logger.
-func newLogger(w io.Writer, o config.Observability) (*nodeLog, error) {
+// NewLog creates the configured logger.
+func NewLog(w io.Writer, o config.Observability) (*Log, error) {
 	begun, err := levelOf(o.LogLevel)
 	if err != nil {
 		return nil, err
@@ -25,16 +25,16 @@ func newLogger(w io.Writer, o config.Observability) (*nodeLog, error) {
 	level := &logLevel{}
 	level.settle(begun)
 	lines := diagnosis.KeepLines(w)
-	options := &slog.HandlerOptions{Level: level, ReplaceAttr: maskAttr}
+	options := &slog.HandlerOptions{Level: level, ReplaceAttr: MaskAttr}
 	var handler slog.Handler = slog.NewTextHandler(lines, options)
 	if o.LogFormat == config.LogJSON {
 		handler = slog.NewJSONHandler(lines, options)
 	}
-	return &nodeLog{slog.New(handler), level, lines}, nil
+	return &Log{slog.New(handler), level, lines}, nil
 }
 
-// maskAttr hides passwords in URLs, including URLs that library errors quote.
-func maskAttr(_ []string, a slog.Attr) (masked slog.Attr) {
+// MaskAttr hides passwords in URLs, including URLs that library errors quote.
+func MaskAttr(_ []string, a slog.Attr) (masked slog.Attr) {
 	defer func() {
 		if recover() != nil {
 			masked = slog.String(a.Key, "<nil>") // a method was called on a nil pointer

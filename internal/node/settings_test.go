@@ -1,12 +1,14 @@
-package main
+package node
 
 import (
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,6 +18,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/control"
 	"github.com/oprc/oprc-pm/crm/drift"
@@ -58,7 +61,7 @@ func TestCRMConfig(t *testing.T) {
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	got, err := crmConfig(cfg)
+	got, err := CRMConfig(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +120,7 @@ func TestCVE202015136CredentialsInClear(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			cc, err := crmConfig(cfg)
+			cc, err := CRMConfig(cfg)
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
@@ -143,32 +146,9 @@ func TestCVE202015136CredentialsInClear(t *testing.T) {
 	}
 }
 
-func TestCRMConfigRefusesWhatMakesNoCluster(t *testing.T) {
-	t.Parallel()
-	for want, change := range map[string]func(*config.CRMCluster){
-		"needs a base URL with https://": func(c *config.CRMCluster) { c.Authentication.AuthType = config.AuthCertificate },
-		"crm.clusters.edge: auth.username: must not hold a colon": func(c *config.CRMCluster) {
-			c.Authentication = config.Authentication{AuthType: config.AuthBasic, Username: "a:b", Password: "p"}
-		},
-	} {
-		t.Run(want, func(t *testing.T) {
-			t.Parallel()
-			cfg := config.DefaultConfig()
-			one := config.DefaultCRMCluster()
-			one.BaseURL = "http://edge"
-			change(&one)
-			cfg.CRM.Clusters = map[string]config.CRMCluster{"edge": one}
-			_, err := crmConfig(cfg)
-			if err == nil || exitCode(t.Context(), err) != exitUsage || !strings.Contains(err.Error(), want) {
-				t.Errorf("got %v, want a usage error with %q", err, want)
-			}
-		})
-	}
-}
-
 func TestControlConfig(t *testing.T) {
 	t.Parallel()
-	if diff := cmp.Diff(control.DefaultConfig(), controlConfig(config.DefaultConfig(), nil)); diff != "" {
+	if diff := cmp.Diff(control.DefaultConfig(), ControlConfig(config.DefaultConfig(), nil)); diff != "" {
 		t.Errorf("defaults differ (-control +config):\n%s", diff)
 	}
 	cfg := config.DefaultConfig()
@@ -188,7 +168,59 @@ func TestControlConfig(t *testing.T) {
 	want.Failover.Toleration, want.Failover.MaxEvictionsPerMinute, want.Failover.Recovery = 10*time.Second, 11, 12*time.Second
 	want.Drift.Interval, want.Drift.OrphanPolicy, want.Drift.OrphanGrace = 13*time.Second, drift.OrphanRemove, 14*time.Second
 	want.Dispatch.RollbackOnPartial = true
-	if diff := cmp.Diff(want, controlConfig(cfg, local)); diff != "" {
+	if diff := cmp.Diff(want, ControlConfig(cfg, local)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// The defaults that the reference file shows are those of the parts.
+func TestDefaultsAreThoseOfTheParts(t *testing.T) {
+	t.Parallel()
+	got, want := clusterConfig(config.DefaultConfig(), "", ""), cluster.DefaultConfig()
+	want.DataDir, want.Version, want.Auth, want.OpenHTTP = got.DataDir, got.Version, got.Auth, got.OpenHTTP
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("cluster (-its default +ours):\n%s", diff)
+	}
+	if diff := cmp.Diff(httpapi.DefaultConfig(), httpConfig(config.DefaultConfig())); diff != "" {
+		t.Errorf("httpapi (-its default +ours):\n%s", diff)
+	}
+	cfg := config.DefaultConfig()
+	one := config.DefaultCRMCluster()
+	one.BaseURL = "http://edge"
+	cfg.CRM.Clusters = map[string]config.CRMCluster{"edge": one}
+	gotCRM, err := CRMConfig(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantCRM := crm.DefaultConfig()
+	wantCRM.Clusters = map[string]crm.ClusterConfig{"edge": crm.DefaultClusterConfig("edge", "http://edge")}
+	if !reflect.DeepEqual(gotCRM, wantCRM) {
+		t.Errorf("crm: got %+v, want %+v", gotCRM, wantCRM)
+	}
+}
+
+func TestAdvertisedHTTP(t *testing.T) {
+	t.Parallel()
+	bound := func(text string) net.Addr {
+		addr, err := net.ResolveTCPAddr("tcp", text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return addr
+	}
+	for name, test := range map[string]struct{ bound, advertise, cluster, want string }{
+		"bound to one":        {"127.0.0.1:80", "pm-0.pm", "0.0.0.0:7000", "127.0.0.1:80"},
+		"advertised name":     {"0.0.0.0:80", "pm-0.pm", "127.0.0.1:7000", "pm-0.pm:80"},
+		"advertised name, v6": {"[::]:80", "pm-0.pm", "0.0.0.0:7000", "pm-0.pm:80"},
+		"as the cluster port": {"0.0.0.0:80", "", "127.0.0.1:7000", "127.0.0.1:80"},
+	} {
+		cfg := config.DefaultConfig()
+		cfg.Cluster.AdvertiseHost, cfg.Cluster.ClusterAddr = test.advertise, test.cluster
+		if got := advertisedHTTP(cfg, bound(test.bound)); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+	if got := advertisedHTTP(config.DefaultConfig(), bound("0.0.0.0:80")); strings.HasPrefix(got, "0.0.0.0") {
+		t.Errorf("all interfaces are advertised: %q", got)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -30,14 +30,32 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// service is a running node: the store, the leader's work and the API. startService starts it and
-// stop stops it. In between, fault reports that it can't continue.
-type service struct {
+// Deps are what a node gets from the program that runs it.
+type Deps struct {
+	Log   *Log
+	Build Build
+	// Rehearse plays a rehearsal outside the node's process. It gets the settings in effect, and a
+	// function that writes a backup of the node's state.
+	Rehearse func(ctx context.Context, r httpapi.Rehearsal, cfg config.Config, backup func(io.Writer) error) ([]byte, error)
+}
+
+// Build identifies the running program.
+type Build struct {
+	Version string `json:"version"`
+	// Revision of the source, with + if it had uncommitted changes.
+	Revision string `json:"revision"`
+	Go       string `json:"go"`
+	Platform string `json:"platform"`
+}
+
+// Service is a running node: the store, the leader's work and the API. Start starts it, and Run
+// keeps it running until it must stop.
+type Service struct {
 	// cfg holds the settings at startup, and live the current ones (see reconfigure).
 	cfg    config.Config
 	live   atomic.Pointer[config.Config]
 	logger *slog.Logger
-	log    *nodeLog
+	deps   Deps
 	// up is true once all components below exist and can serve questions from other nodes.
 	up           atomic.Bool
 	begun        time.Time
@@ -72,7 +90,7 @@ type service struct {
 	stopErr error
 }
 
-// startService starts a node. The order matters:
+// Start starts a node. The order matters:
 //
 //  0. The probe port, if there is one, answers first, so that a slow start does not
 //     get the process killed.
@@ -84,9 +102,9 @@ type service struct {
 //  3. The cluster view and the leader's work follow. They need the store and the
 //     CRMs, but the API does not wait for them.
 //  4. The API serves last, when everything that it depends on exists.
-func startService(ctx context.Context, cfg config.Config, log *nodeLog) (_ *service, err error) {
-	logger := log.Logger
-	crmCfg, err := crmConfig(cfg)
+func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err error) {
+	logger := deps.Log.Logger
+	crmCfg, err := CRMConfig(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -105,16 +123,16 @@ func startService(ctx context.Context, cfg config.Config, log *nodeLog) (_ *serv
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	s := &service{
-		cfg: cfg, logger: logger, log: log, begun: time.Now(), secure: secure, probes: probes, apiAddr: listener.Addr(), advertised: advertisedHTTP(cfg, listener.Addr()),
+	s := &Service{
+		cfg: cfg, logger: logger, deps: deps, begun: time.Now(), secure: secure, probes: probes, apiAddr: listener.Addr(), advertised: advertisedHTTP(cfg, listener.Addr()),
 		work: func() {}, faults: make(chan error, 2), stopping: make(chan struct{}),
 	}
 	s.live.Store(&cfg)
 	s.writeMetrics = func(w io.Writer) { writeMetrics(w, set) }
-	if s.tracer, err = newTracer(cfg, logger, set); err != nil {
+	if s.tracer, err = newTracer(cfg, deps.Build.Version, logger, set); err != nil {
 		return nil, errors.Join(err, listener.Close(), secure.close())
 	}
-	if s.backend, err = openBackend(ctx, cfg, s.advertised, cluster.Deps{
+	if s.backend, err = openBackend(ctx, cfg, s.advertised, deps.Build.Version, cluster.Deps{
 		Logger: logger, Metrics: set, Warnings: s.warnings, Inspect: s.inspected, Tracer: s.tracer,
 	}); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the node: %w", err), listener.Close(), secure.close(), closeTracer(s.tracer))
@@ -127,21 +145,21 @@ func startService(ctx context.Context, cfg config.Config, log *nodeLog) (_ *serv
 }
 
 // startParts starts the components that use the open store.
-func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metrics.Set) error {
+func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metrics.Set) error {
 	logger := s.logger.With("component", "crm")
 	fleet, err := crm.NewFleet(crmCfg, set, logger)
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)
 	}
 	s.fleet = fleet
-	if s.backups, err = newBackups(s.cfg, s.backend, s.logger, set, s.noteBackup); err != nil {
+	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, s.backend, s.logger, set, s.noteBackup); err != nil {
 		return err
 	}
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{
-		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, Agent: "oprc-pm/" + version(),
+		Store: s.backend.store, Logger: s.logger.With("component", "webhooks"), Metrics: set, Agent: "oprc-pm/" + s.deps.Build.Version,
 	})
 	inv := inventory.New(s.backend.store, logger, set)
-	orchestrator, err := control.New(controlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
+	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: s.backend.store, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowNewFields,
 	})
@@ -169,7 +187,7 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowNewFields: s.backend.knowNewFields,
 		NewMachine:   func() storage.Machine { return fsm.NewMachine() },
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse,
-		Version: version(), NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
+		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
 	s.probes.attach(s.api)
 
@@ -180,7 +198,7 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	if owner != nil {
 		s.serving.Go(func() {
 			if err := s.api.ServeOwner(owner); err != nil {
-				s.fail(err)
+				s.Fail(err)
 			}
 		})
 	}
@@ -196,13 +214,13 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	}
 	s.serving.Go(func() {
 		if err := s.api.Serve(listener); err != nil {
-			s.fail(err)
+			s.Fail(err)
 		}
 	})
 	if s.secure != nil {
 		s.serving.Go(func() {
 			if err := s.api.Serve(s.secure); err != nil {
-				s.fail(err)
+				s.Fail(err)
 			}
 		})
 		s.working.Go(func() { s.secure.watched.Run(work, set) })
@@ -210,22 +228,26 @@ func (s *service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	s.serving.Go(func() {
 		select {
 		case <-s.backend.faulted:
-			s.fail(s.backend.fault())
+			s.Fail(s.backend.fault())
 		case <-s.stopping:
 		}
 	})
 	return nil
 }
 
+func (s *Service) rehearse(ctx context.Context, r httpapi.Rehearsal) ([]byte, error) {
+	return s.deps.Rehearse(ctx, r, s.Settings(), func(w io.Writer) error { return s.backups.Save(ctx, w, storage.Stale, nil) })
+}
+
 // noteBackup records a backup that this node created, on schedule or on request.
-func (s *service) noteBackup(b model.StoredBackup) {
+func (s *Service) noteBackup(b model.StoredBackup) {
 	if s.audit != nil {
 		s.audit.Note(audit.Record{Event: audit.Backup, Principal: "node", Name: b.Name, Index: b.Index})
 	}
 }
 
 // warnings returns this node's warnings for operators, in addition to those of its store.
-func (s *service) warnings() []string {
+func (s *Service) warnings() []string {
 	all := s.secure.warnings()
 	if s.up.Load() {
 		all = append(all, s.webhooks.Warnings()...)
@@ -240,23 +262,23 @@ func writeMetrics(w io.Writer, set *metrics.Set) {
 
 // startOrchestration starts the leader's work, and the work of every node: tracking the clusters,
 // so that the API can answer from memory and call CRMs.
-func (s *service) startOrchestration(work context.Context, inv *inventory.Inventory, orchestrator *control.Control) {
+func (s *Service) startOrchestration(work context.Context, inv *inventory.Inventory, orchestrator *control.Control) {
 	s.working.Go(func() {
 		if err := inv.Run(work); err != nil && work.Err() == nil {
-			s.fail(fmt.Errorf("follow the clusters: %w", err))
+			s.Fail(fmt.Errorf("follow the clusters: %w", err))
 		}
 	})
 	s.working.Go(func() { orchestrator.Follow(work) })
 	s.working.Go(func() {
 		if err := s.backend.store.Lead(work, s.lead(orchestrator)); err != nil && work.Err() == nil {
-			s.fail(fmt.Errorf("stand for leadership: %w", err))
+			s.Fail(fmt.Errorf("stand for leadership: %w", err))
 		}
 	})
 	s.working.Go(func() { s.backups.RunInitial(work) })
 }
 
 // lead returns the leader's work. The work begins once the control plane holds its initial state.
-func (s *service) lead(orchestrator *control.Control) func(ctx context.Context, term uint64) {
+func (s *Service) lead(orchestrator *control.Control) func(ctx context.Context, term uint64) {
 	return func(ctx context.Context, term uint64) {
 		if !s.backups.Hold(ctx) {
 			return
@@ -270,15 +292,15 @@ func (s *service) lead(orchestrator *control.Control) func(ctx context.Context, 
 	}
 }
 
-// fail reports a fault. Only the first few are kept.
-func (s *service) fail(err error) {
+// Fail reports a fault, which makes Run stop the node. Only the first few are kept.
+func (s *Service) Fail(err error) {
 	select {
 	case s.faults <- err:
 	default:
 	}
 }
 
-// stop stops the node within timeout. The order matters:
+// Stop stops the node within timeout. The order matters:
 //
 //  1. The node reports not ready, so load balancers send new requests elsewhere.
 //  2. It transfers leadership while everything still works, so that the other
@@ -289,13 +311,13 @@ func (s *service) fail(err error) {
 //  5. The store closes only now, because all of the above use it.
 //  6. The remaining traces are sent, if the collector accepts them within a second.
 //
-// stop may be called more than once; only the first call has an effect.
-func (s *service) stop(timeout time.Duration) error {
+// Stop may be called more than once; only the first call has an effect.
+func (s *Service) Stop(timeout time.Duration) error {
 	s.stopOnce.Do(func() { s.stopErr = s.stopWithin(timeout) })
 	return s.stopErr
 }
 
-func (s *service) stopWithin(timeout time.Duration) error {
+func (s *Service) stopWithin(timeout time.Duration) error {
 	begun := time.Now()
 	deadline, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -324,9 +346,9 @@ func (s *service) stopWithin(timeout time.Duration) error {
 const stopPatience = 2 * time.Second
 
 // waits records what the shutdown waits for next.
-func (s *service) waits(what string) { s.waiting.Store(what) }
+func (s *Service) waits(what string) { s.waiting.Store(what) }
 
-func (s *service) waitsFor() string {
+func (s *Service) waitsFor() string {
 	what, _ := s.waiting.Load().(string)
 	if closing := s.backend.closing; closing != nil && closing() != "" {
 		what += ": " + closing()
@@ -336,7 +358,7 @@ func (s *service) waitsFor() string {
 
 // stopParts runs steps 2 to 5. Each step waits for what it stops. The two steps that depend on
 // other parties get a quarter of the time each, so that time is always left for the rest.
-func (s *service) stopParts(deadline context.Context, timeout time.Duration) error {
+func (s *Service) stopParts(deadline context.Context, timeout time.Duration) error {
 	s.waits("another node to lead")
 	handOver, done := context.WithTimeout(deadline, timeout/4)
 	if err := s.backend.handOver(handOver); err != nil {

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -41,7 +41,7 @@ func TestGrantsFileThatIsBeingWritten(t *testing.T) {
 				}
 				write(one + other)
 				store := memory.New(fsm.NewMachine())
-				s := &service{backend: &backend{store: store}, logger: slog.New(slog.DiscardHandler)}
+				s := &Service{backend: &backend{store: store}, logger: slog.New(slog.DiscardHandler)}
 				s.cfg.Auth.GrantsFile = path
 				ctx, cancel := context.WithCancel(t.Context())
 				var keeping sync.WaitGroup

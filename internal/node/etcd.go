@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -20,8 +20,8 @@ import (
 )
 
 // etcdBackend opens a node that stores its state in a shared etcd.
-func etcdBackend(ctx context.Context, cfg config.Config, httpAddr string, deps etcd.Deps) (*backend, error) {
-	ec, err := etcdConfig(cfg, httpAddr, deps.Logger)
+func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version string, deps etcd.Deps) (*backend, error) {
+	ec, err := EtcdConfig(cfg, httpAddr, version, deps.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -44,21 +44,21 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr string, deps e
 	}, nil
 }
 
-// etcdConfig returns the etcd settings of a node whose API is reachable at httpAddr.
-func etcdConfig(c config.Config, httpAddr string, logger *slog.Logger) (etcd.Config, error) {
+// EtcdConfig returns the etcd settings of a node whose API is reachable at httpAddr.
+func EtcdConfig(c config.Config, httpAddr, version string, logger *slog.Logger) (etcd.Config, error) {
 	e := c.Storage.Etcd
 	ec := etcd.DefaultConfig()
 	ec.Endpoints, ec.Prefix = e.Endpoints, e.KeyPrefix
 	ec.Username, ec.Password = e.Username, e.Password.Reveal()
 	ec.RequestTimeout, ec.SessionTTL = e.Timeout, e.SessionTTL
 	ec.MaxOps, ec.MaxBytes = e.MaxTxnOps, e.MaxRequestBytes
-	ec.Node = etcd.Node{Name: c.Cluster.NodeName, HTTPAddr: httpAddr, Version: version()}
+	ec.Node = etcd.Node{Name: c.Cluster.NodeName, HTTPAddr: httpAddr, Version: version}
 	if !encrypted(e) {
 		return ec, nil
 	}
 	var err error
 	if ec.TLS, err = etcdTLS(e.TLS, logger); err != nil {
-		return etcd.Config{}, usagef("storage.etcd.tls: %w", err)
+		return etcd.Config{}, badSettings("storage.etcd.tls: %w", err)
 	}
 	return ec, nil
 }

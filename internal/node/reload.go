@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"fmt"
@@ -8,22 +8,27 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// reloader reloads the settings while the node runs. internal/config marks the reloadable settings,
-// and service.reconfigure passes them to the node's components.
-type reloader struct {
+// Reloader reloads the settings while the node runs. internal/config marks the reloadable settings,
+// and Service.reconfigure passes them to the node's components.
+type Reloader struct {
 	read func() (config.Config, error)
-	log  *nodeLog
+	log  *Log
 
 	mu sync.Mutex // guards the fields below
 	// now holds the settings in effect.
 	now config.Config
-	// reconfigure is nil until the node has started.
-	reconfigure func(config.Config)
+	// node is nil until the node has started.
+	node *Service
 }
 
-// reload applies the reloadable settings, or none if any setting is invalid. Certificate, key and
+// NewReloader returns a Reloader for a node that starts with cfg. read loads the settings again.
+func NewReloader(cfg config.Config, log *Log, read func() (config.Config, error)) *Reloader {
+	return &Reloader{now: cfg, log: log, read: read}
+}
+
+// Reload applies the reloadable settings, or none if any setting is invalid. Certificate, key and
 // token files need no signal: they are reread when they change.
-func (r *reloader) reload() {
+func (r *Reloader) Reload() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fresh, err := r.usable()
@@ -39,8 +44,8 @@ func (r *reloader) reload() {
 	now, changed, waiting := r.now.Reread(fresh)
 	now.Warnings = fresh.Warnings
 	r.now = now
-	if r.reconfigure != nil {
-		r.reconfigure(now)
+	if r.node != nil {
+		r.node.reconfigure(now)
 	}
 	level, _ := levelOf(now.Observability.LogLevel) // usable has validated it
 	tell := func() { r.log.Info("the settings were read again", "changed", changed, "need_a_restart", waiting) }
@@ -56,7 +61,7 @@ func (r *reloader) reload() {
 
 // usable reads the settings. It refuses settings that a start would refuse, and reloadable settings
 // that conflict with those that change only at a restart.
-func (r *reloader) usable() (config.Config, error) {
+func (r *Reloader) usable() (config.Config, error) {
 	fresh, err := r.read()
 	if err != nil {
 		return fresh, err
@@ -64,7 +69,7 @@ func (r *reloader) usable() (config.Config, error) {
 	if _, err := levelOf(fresh.Observability.LogLevel); err != nil {
 		return fresh, err
 	}
-	if _, err := crmConfig(fresh); err != nil {
+	if _, err := CRMConfig(fresh); err != nil {
 		return fresh, err
 	}
 	now, _, _ := r.now.Reread(fresh)
@@ -74,17 +79,17 @@ func (r *reloader) usable() (config.Config, error) {
 	return fresh, nil
 }
 
-// attach connects the reloader to the node's components, and applies any reload that happened
+// Attach connects r to the node's components, and applies any reload that happened
 // during startup.
-func (r *reloader) attach(reconfigure func(config.Config)) {
+func (r *Reloader) Attach(s *Service) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.reconfigure = reconfigure
-	reconfigure(r.now)
+	r.node = s
+	s.reconfigure(r.now)
 }
 
 // reconfigure passes the reloadable settings to the components of a running node.
-func (s *service) reconfigure(cfg config.Config) {
+func (s *Service) reconfigure(cfg config.Config) {
 	s.live.Store(&cfg)
 	s.api.Reconfigure(httpConfig(cfg))
 	s.backups.Reschedule(backupSchedule(cfg))

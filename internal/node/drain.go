@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // learn of the shutdown late and still send new connections. The node reports not ready, transfers
 // leadership, and closes each client's connection after the response. A second stop signal, or a
 // fault, cuts the delay short.
-func (s *service) drain(delay time.Duration) {
+func (s *Service) drain(delay time.Duration) {
 	if delay <= 0 {
 		return
 	}

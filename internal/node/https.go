@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -29,9 +29,9 @@ func openSecureAPI(ctx context.Context, c config.Config, logger *slog.Logger) (*
 		CAFile: c.Server.TLS.ClientCAFile, MustTrust: true,
 	}, logger)
 	if _, err := files.State(); err != nil {
-		return nil, usagef("server.tls: %w", err)
+		return nil, badSettings("server.tls: %w", err)
 	}
-	listener, err := awaitPort(ctx, c, logger, func() (net.Listener, error) { return listenTCP(ctx, c.Server.HTTPSAddr) })
+	listener, err := awaitPort(ctx, c, logger, func() (net.Listener, error) { return ListenTCP(ctx, c.Server.HTTPSAddr) })
 	if err != nil {
 		return nil, fmt.Errorf("open the API: %w", config.ListenError("server.https_addr", err))
 	}
