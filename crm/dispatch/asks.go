@@ -57,7 +57,7 @@ func (d *Dispatcher) Observe(cluster string, report Report) {
 	if r == nil {
 		return
 	}
-	if !report.Lost && r.manners(cluster).Seen() {
+	if !report.Lost && r.capabilitiesOf(cluster).Seen() {
 		return // the unit's pods are checked directly, which is more accurate
 	}
 	o := answered(cluster, report.Condition, report.Message)
@@ -78,7 +78,7 @@ func (d *Dispatcher) TakeOver(cluster string, note crm.Note) {
 // observe saves an outside observation of a unit for the next reconcile of its deployment.
 func (r *run) observe(deployment string, unit storage.UnitRef, o callResult) {
 	r.mu.Lock()
-	k := r.knowledgeOf(deployment)
+	k := r.cacheOf(deployment)
 	if k.reports == nil {
 		k.reports = map[storage.UnitRef]callResult{}
 	}
@@ -118,7 +118,7 @@ type request struct{ reason, message string }
 // ask saves a request for the next reconcile of a deployment. A nil request readmits the cluster.
 func (r *run) ask(deployment, cluster string, wanted *request) {
 	r.mu.Lock()
-	k := r.knowledgeOf(deployment)
+	k := r.cacheOf(deployment)
 	if k.asked == nil {
 		k.asked = map[string]*request{}
 	}

@@ -99,8 +99,8 @@ type unitCache struct {
 	uncertainUntil time.Time
 }
 
-// knowledgeOf returns the in-memory state of a deployment. The caller holds mu.
-func (r *run) knowledgeOf(key string) *deploymentCache {
+// cacheOf returns the in-memory state of a deployment. The caller holds mu.
+func (r *run) cacheOf(key string) *deploymentCache {
 	k, exists := r.deployments[key]
 	if !exists {
 		k = &deploymentCache{units: map[storage.UnitRef]*unitCache{}}
@@ -161,11 +161,11 @@ type pendingUpdates struct {
 	claimIn string
 }
 
-// take copies the information that is not yet recorded; settle drops it once it is.
-func (r *run) take(key string) pendingUpdates {
+// takePending copies the information that is not yet recorded; settle drops it once it is.
+func (r *run) takePending(key string) pendingUpdates {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.knowledgeOf(key)
+	k := r.cacheOf(key)
 	p := pendingUpdates{
 		r: r, cache: k, results: map[storage.UnitRef]callResult{},
 		reports: map[storage.UnitRef]callResult{}, asked: map[string]*request{}, stuck: k.stuck, claimIn: k.claimIn,
@@ -232,7 +232,7 @@ func (p pendingUpdates) settle(desired desiredState) {
 // see aligns a deployment's in-memory state with its records and returns the cache of each record.
 // loaded are the records from before this reconcile changed them. The caller holds mu.
 func (r *run) see(key string, loaded, units []model.UnitStatus, now time.Time) []*unitCache {
-	k := r.knowledgeOf(key)
+	k := r.cacheOf(key)
 	caches := make([]*unitCache, len(units))
 	phases := map[model.UnitPhase]int{}
 	present := make(map[storage.UnitRef]bool, len(units))

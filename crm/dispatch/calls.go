@@ -58,7 +58,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 	polled := map[string]bool{}
 	for _, unit := range units {
 		if _, asked := polled[unit.Cluster]; !asked {
-			polled[unit.Cluster] = r.isPolled(unit.Cluster) || r.manners(unit.Cluster).Seen()
+			polled[unit.Cluster] = r.isPolled(unit.Cluster) || r.capabilitiesOf(unit.Cluster).Seen()
 		}
 	}
 	leaving, heirs, late := in.leaving(units)
@@ -101,13 +101,13 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 		if leaves {
 			next.heirs = heirs
 		}
-		if call == callDeploy && r.manners(record.Cluster).Platform {
+		if call == callDeploy && r.capabilitiesOf(record.Cluster).Platform {
 			next.unit = in.desired.plan.AsDeployed(unit)
 		}
 		calls = append(calls, next)
 	}
 	if !busy {
-		r.knowledgeOf(d.Key).plan = nil // settled: no reconcile is expected soon
+		r.cacheOf(d.Key).plan = nil // settled: no reconcile is expected soon
 	}
 	return calls, again
 }

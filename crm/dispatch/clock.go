@@ -53,8 +53,8 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.knowledgeOf(d.Key)
-	r.sight(k, d.Key, d.RolloutStatus, now)
+	k := r.cacheOf(d.Key)
+	r.trackRollout(k, d.Key, d.RolloutStatus, now)
 	var known insight
 	if !k.rollout.seen.IsZero() {
 		known.stood, known.heard = now.Sub(k.rollout.seen), k.heard()
@@ -71,8 +71,8 @@ func (r *run) insight(d model.Deployment, units []model.UnitStatus) insight {
 	return known
 }
 
-// sight tracks the recorded rollout, if one is in progress. The caller holds mu.
-func (r *run) sight(k *deploymentCache, key string, status *model.RolloutStatus, now time.Time) {
+// trackRollout tracks the recorded rollout, if one is in progress. The caller holds mu.
+func (r *run) trackRollout(k *deploymentCache, key string, status *model.RolloutStatus, now time.Time) {
 	k.looked = true
 	switch {
 	case status == nil || status.Phase != model.RolloutProgressing:
@@ -93,7 +93,7 @@ func (r *run) sight(k *deploymentCache, key string, status *model.RolloutStatus,
 func (r *run) recorded(key string, d decision) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.sight(r.knowledgeOf(key), key, d.observed.RolloutStatus, time.Now())
+	r.trackRollout(r.cacheOf(key), key, d.observed.RolloutStatus, time.Now())
 }
 
 // firstSeen returns when a unit was first seen in its recorded phase. The caller holds mu.

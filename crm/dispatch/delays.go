@@ -18,7 +18,7 @@ import (
 func (r *run) backoff(key string) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.knowledgeOf(key)
+	k := r.cacheOf(key)
 	k.failures++
 	k.plan = nil
 	r.wanting[key] = true
@@ -33,7 +33,7 @@ const usualFailures = 3
 func (r *run) tellFailure(ctx context.Context, key string, again time.Duration, err error) {
 	r.metrics.errors.Inc()
 	r.mu.Lock()
-	failures := r.knowledgeOf(key).failures
+	failures := r.cacheOf(key).failures
 	r.mu.Unlock()
 	level := slog.LevelWarn
 	switch model.CodeOf(err) {
@@ -169,7 +169,7 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 		return r.cfg.PollMin
 	case callDelete:
 		t.failures = 0
-		if of := r.manners(record.Cluster); of.Platform && !of.InPlace && record.Stateful && !t.ended {
+		if of := r.capabilitiesOf(record.Cluster); of.Platform && !of.InPlace && record.Stateful && !t.ended {
 			// We cannot see when the data grid has stopped, and a second one next to it would
 			// confuse the gateways.
 			t.ended = true

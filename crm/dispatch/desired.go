@@ -58,9 +58,9 @@ type desiredBuilder struct {
 	unprobed func() []string
 }
 
-// wish computes the desired state: the plan, adjusted for pending requests. A request to leave a
+// build computes the desired state: the plan, adjusted for pending requests. A request to leave a
 // cluster is accepted only if the new plan does not use that cluster.
-func (b desiredBuilder) wish() desiredState {
+func (b desiredBuilder) build() desiredState {
 	if b.stored.deployment.DeletionRequestedAt != nil {
 		return desiredState{deleting: true, avoided: b.stored.deployment.AvoidedClusters}
 	}

@@ -64,7 +64,7 @@ func TestDesiredState(t *testing.T) {
 			i := desiredBuilder{asked: c.asked, stuck: c.stuck, now: later, make: make}
 			i.stored.pkg = &model.Package{}
 			i.stored.deployment.AvoidedClusters = c.avoided
-			w := i.wish()
+			w := i.build()
 			clusters := func(avoided []model.AvoidedCluster) (names []string) {
 				for _, a := range avoided {
 					names = append(names, a.Cluster)
@@ -88,7 +88,7 @@ func TestDesiredState(t *testing.T) {
 
 func TestDesiredStateWithoutPackage(t *testing.T) {
 	t.Parallel()
-	w := desiredBuilder{stored: storedState{deployment: model.Deployment{PackageName: "shop"}}}.wish()
+	w := desiredBuilder{stored: storedState{deployment: model.Deployment{PackageName: "shop"}}}.build()
 	if !w.unplanned || w.planErr == nil || w.planErr.Reason != plan.ReasonPackageNotFound {
 		t.Errorf("got %+v, want unplanned, PackageNotFound", w)
 	}

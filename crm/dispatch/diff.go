@@ -73,12 +73,12 @@ func (s desiredStep) oneAtATime(have []model.UnitStatus, cluster string) bool {
 	if !slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return !s.plan.TakesOver(&u) }) {
 		return false
 	}
-	return s.treats(cluster).Platform &&
+	return s.capabilitiesOf(cluster).Platform &&
 		(s.plan.Stateful || slices.ContainsFunc(unitsIn(have, cluster), func(u model.UnitStatus) bool { return u.Stateful }))
 }
 
-// treats returns how a cluster's CRM handles units.
-func (s desiredStep) treats(cluster string) plan.Capabilities {
+// capabilitiesOf returns how a cluster's CRM handles units.
+func (s desiredStep) capabilitiesOf(cluster string) plan.Capabilities {
 	if s.capabilities == nil {
 		return plan.Capabilities{}
 	}

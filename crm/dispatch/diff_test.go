@@ -69,7 +69,7 @@ func TestDiff(t *testing.T) {
 		return []model.PlacedCluster{{Cluster: cluster, Replaces: replaces}}
 	}
 	cases := map[string]struct {
-		wish           desiredState
+		desired        desiredState
 		places         []model.PlacedCluster
 		held           []string
 		hold, withdraw bool
@@ -78,147 +78,147 @@ func TestDiff(t *testing.T) {
 	}{
 		"nothing": {},
 		"new": {
-			wish: desiredState{plan: planOf("b", "u2", "a", "u1")},
-			want: []string{"a/u1 PENDING", "b/u2 PENDING"},
+			desired: desiredState{plan: planOf("b", "u2", "a", "u1")},
+			want:    []string{"a/u1 PENDING", "b/u2 PENDING"},
 		},
 		"steady": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", running)},
-			want: []string{"a/u1 RUNNING"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", running)},
+			want:    []string{"a/u1 RUNNING"},
 		},
 		"down stays wanted": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", down)},
-			want: []string{"a/u1 DOWN"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", down)},
+			want:    []string{"a/u1 DOWN"},
 		},
 		"changed: the new one is made first": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{rec("a", "u1", running)},
-			want: []string{"a/u1 RUNNING", "a/u2 PENDING"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{rec("a", "u1", running)},
+			want:    []string{"a/u1 RUNNING", "a/u2 PENDING"},
 		},
 		"changed: the old one stays while the new one comes up": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", deploying)},
-			want: []string{"a/u1 RUNNING", "a/u2 DEPLOYING"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", deploying)},
+			want:    []string{"a/u1 RUNNING", "a/u2 DEPLOYING"},
 		},
 		"changed: the old one stays when the new one is down": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", down)},
-			want: []string{"a/u1 RUNNING", "a/u2 DOWN"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", down)},
+			want:    []string{"a/u1 RUNNING", "a/u2 DOWN"},
 		},
 		"changed: the old one goes when the new one runs": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", running)},
-			want: []string{"a/u1 DELETING", "a/u2 RUNNING"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("a", "u2", running)},
+			want:    []string{"a/u1 DELETING", "a/u2 RUNNING"},
 		},
 		"changed: a new one elsewhere does not count": {
-			wish: desiredState{plan: planOf("a", "u2", "b", "u3")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u3", running)},
-			want: []string{"a/u1 RUNNING", "a/u2 PENDING", "b/u3 RUNNING"},
+			desired: desiredState{plan: planOf("a", "u2", "b", "u3")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u3", running)},
+			want:    []string{"a/u1 RUNNING", "a/u2 PENDING", "b/u3 RUNNING"},
 		},
 		"changed before it was accepted": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{rec("a", "u1", pending)},
-			want: []string{"a/u1 DELETING", "a/u2 PENDING"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{rec("a", "u1", pending)},
+			want:    []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"changed again: of the old ones the one that runs stays": {
-			wish: desiredState{plan: planOf("a", "u4")},
-			have: []model.UnitStatus{rec("a", "u1", down), rec("a", "u2", running), rec("a", "u3", deploying)},
-			want: []string{"a/u1 DELETING", "a/u2 RUNNING", "a/u3 DELETING", "a/u4 PENDING"},
+			desired: desiredState{plan: planOf("a", "u4")},
+			have:    []model.UnitStatus{rec("a", "u1", down), rec("a", "u2", running), rec("a", "u3", deploying)},
+			want:    []string{"a/u1 DELETING", "a/u2 RUNNING", "a/u3 DELETING", "a/u4 PENDING"},
 		},
 		"changed again: when no old one runs, the oldest stays": {
-			wish: desiredState{plan: planOf("a", "u3", "b", "u5")},
+			desired: desiredState{plan: planOf("a", "u3", "b", "u5")},
 			have: []model.UnitStatus{
 				ofGeneration(2, rec("a", "u1", deploying)), ofGeneration(1, rec("a", "u2", down)), rec("b", "u4", down),
 			},
 			want: []string{"a/u1 DELETING", "a/u2 DOWN", "a/u3 PENDING", "b/u4 DOWN", "b/u5 PENDING"},
 		},
 		"changed after it was refused": {
-			wish: desiredState{plan: planOf("a", "u2")},
-			have: []model.UnitStatus{neverAccepted(rec("a", "u1", down))},
-			want: []string{"a/u1 DELETING", "a/u2 PENDING"},
+			desired: desiredState{plan: planOf("a", "u2")},
+			have:    []model.UnitStatus{neverAccepted(rec("a", "u1", down))},
+			want:    []string{"a/u1 DELETING", "a/u2 PENDING"},
 		},
 		"target removed": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
-			want: []string{"a/u1 RUNNING", "b/u2 DELETING"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
+			want:    []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"target no longer configured": {
-			wish: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("z", "u2", running)},
-			want: []string{"a/u1 RUNNING", "z/u2 RUNNING"},
+			desired: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("z", "u2", running)},
+			want:    []string{"a/u1 RUNNING", "z/u2 RUNNING"},
 		},
 		"no plan: everything stays": {
-			wish: desiredState{unplanned: true},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
-			want: []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 DELETING"},
+			desired: desiredState{unplanned: true},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
+			want:    []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 DELETING"},
 		},
 		"deleting": {
-			wish: desiredState{deleting: true},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
-			want: []string{"a/u1 DELETING", "b/u2 DELETING", "c/u3 DELETING"},
+			desired: desiredState{deleting: true},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", deleting)},
+			want:    []string{"a/u1 DELETING", "b/u2 DELETING", "c/u3 DELETING"},
 		},
 		"moved: the old one stays until the stand-in runs": {
-			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
 			want: []string{"a/u1 RUNNING", "b/u2 DEPLOYING"},
 		},
 		"moved: the old one goes when the stand-in runs": {
-			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 DELETING", "b/u2 RUNNING"},
 		},
 		"moved: another one that runs is no stand-in": {
-			wish:   desiredState{plan: planOf("b", "u2", "c", "u3")},
-			places: append(replacing("b", "a"), model.PlacedCluster{Cluster: "c"}),
-			have:   []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", running)},
-			want:   []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 RUNNING"},
+			desired: desiredState{plan: planOf("b", "u2", "c", "u3")},
+			places:  append(replacing("b", "a"), model.PlacedCluster{Cluster: "c"}),
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", pending), rec("c", "u3", running)},
+			want:    []string{"a/u1 RUNNING", "b/u2 PENDING", "c/u3 RUNNING"},
 		},
 		"moved: what was never accepted goes at once": {
-			wish: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
+			desired: desiredState{plan: planOf("b", "u2")}, places: replacing("b", "a"),
 			have: []model.UnitStatus{rec("a", "u1", pending)},
 			want: []string{"a/u1 DELETING", "b/u2 PENDING"},
 		},
 		"moved and back before it was done": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
-			want: []string{"a/u1 RUNNING", "b/u2 DELETING"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", deploying)},
+			want:    []string{"a/u1 RUNNING", "b/u2 DELETING"},
 		},
 		"rollout: a place that is not begun keeps what it has": {
-			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
+			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"rollout: a place that was begun goes on": {
-			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
+			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, held: []string{"a", "b"},
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", pending), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 PENDING", "b/u2 RUNNING"},
 		},
 		"given up, to return: everything stays": {
-			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, hold: true,
+			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, hold: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u2", running)},
 			want: []string{"a/u1 RUNNING", "a/u3 DEPLOYING", "b/u2 RUNNING"},
 		},
 		"given up for good: what it made goes, what ran before stays": {
-			wish: desiredState{plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
+			desired: desiredState{plan: planOf("a", "u3", "b", "u4")}, withdraw: true,
 			have: []model.UnitStatus{rec("a", "u1", running), rec("a", "u3", deploying), rec("b", "u4", running), rec("b", "u5", pending)},
 			want: []string{"a/u1 RUNNING", "a/u3 DELETING", "b/u4 DELETING", "b/u5 DELETING"},
 		},
 		"wanted again": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", deleting)},
-			want: []string{"a/u1 PENDING"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", deleting)},
+			want:    []string{"a/u1 PENDING"},
 		},
 		"back to the old content": {
-			wish: desiredState{plan: planOf("a", "u1")},
-			have: []model.UnitStatus{rec("a", "u1", deleting), rec("a", "u2", running)},
-			want: []string{"a/u1 PENDING", "a/u2 RUNNING"},
+			desired: desiredState{plan: planOf("a", "u1")},
+			have:    []model.UnitStatus{rec("a", "u1", deleting), rec("a", "u2", running)},
+			want:    []string{"a/u1 PENDING", "a/u2 RUNNING"},
 		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := stepOf(c.wish)
+			s := stepOf(c.desired)
 			s.places = c.places
 			if c.held != nil {
 				for _, cluster := range c.held {

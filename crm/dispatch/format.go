@@ -22,9 +22,9 @@ const (
 	hindrance = "all nodes run this release"
 )
 
-// raise upgrades the state to storage.ContentFormat. It returns false while some node cannot read
+// raiseFormat upgrades the state to storage.ContentFormat. It returns false while some node cannot read
 // that format.
-func (r *run) raise(ctx context.Context) (bool, error) {
+func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 	r.mu.Lock()
 	waits := time.Since(r.unraised) < formatRetry
 	r.mu.Unlock()
@@ -52,7 +52,7 @@ func (r *run) raise(ctx context.Context) (bool, error) {
 // matchUnits matches the plan of an input with its units, using only the features that the state's
 // format allows.
 func (r *run) matchUnits(in *input) {
-	in.capabilities = r.manners
+	in.capabilities = r.capabilitiesOf
 	kept := plan.Keep(in.desired.plan, in.units, in.capabilities)
 	if in.stored.format < storage.ContentFormat && (kept.Renames() || len(kept.Leaving) > 0) {
 		in.capabilities, in.needsFormat = r.limitedCapabilities, true
@@ -64,7 +64,7 @@ func (r *run) matchUnits(in *input) {
 // limitedCapabilities returns the capabilities of a cluster that may be used before the format is
 // raised.
 func (r *run) limitedCapabilities(cluster string) plan.Capabilities {
-	c := r.manners(cluster)
+	c := r.capabilitiesOf(cluster)
 	c.InPlace = false
 	if c.Platform {
 		c.Hindrance = hindrance

@@ -25,7 +25,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 	if record.StandsFor == record.ID {
 		record.StandsFor = "" // as in the records of earlier releases
 	}
-	if s.treats(record.Cluster).Platform {
+	if s.capabilitiesOf(record.Cluster).Platform {
 		record.Grid, record.Stateful, record.Copies = plan.GridOf(unit), record.Stateful || s.plan.Stateful, plan.Copies(&unit)
 		record.Volume = unit.Volume
 	}
@@ -37,7 +37,7 @@ func (s desiredStep) describe(record model.UnitStatus, unit model.DeploymentUnit
 func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, now time.Time) model.UnitStatus {
 	switch {
 	case record.Content() == unit.Content():
-		if s.treats(record.Cluster).Platform && (record.Grid == "" || s.plan.Stateful && !record.Stateful) {
+		if s.capabilitiesOf(record.Cluster).Platform && (record.Grid == "" || s.plan.Stateful && !record.Stateful) {
 			return s.describe(record, unit) // recorded by an earlier release, or when the class had no state
 		}
 		return record
@@ -84,7 +84,7 @@ func atStake(stakes []plan.Stake, record model.UnitStatus) bool {
 // holdsObjects reports whether deleting a unit that has run would lose objects without the user's
 // permission.
 func (s desiredStep) holdsObjects(record model.UnitStatus) bool {
-	of := s.treats(record.Cluster)
+	of := s.capabilitiesOf(record.Cluster)
 	return (record.Phase == model.UnitRunning || record.Served) && of.Platform &&
 		plan.HoldsObjects(s.plan, record, of) && !s.plan.Allows(record)
 }

@@ -52,17 +52,17 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 			return callable && r.deps.Gate.Allow(cluster)
 		},
 	}
-	in.outage = r.silence
+	in.outage = r.outageOf
 	in.insight = r.insight(s.deployment, in.units)
 	if in.shardType = shardType(s.deployment); in.shardType != s.deployment.ShardType && s.format < storage.ContentFormat {
 		in.shardType, in.needsFormat = "", true // permanent once recorded: it is not changed later
 	}
 	in.defaultCluster = r.defaultCluster(s.deployment)
-	err := r.desire(ctx, &in, pending)
+	err := r.planDesired(ctx, &in, pending)
 	if shardType := pending.legacyShardType(&s.deployment); err == nil && shardType != "" {
 		if units := reopenAdoption(&in.desired.plan, in.units); units != nil {
 			in.shardType, in.units = shardType, units
-			err = r.desire(ctx, &in, pending)
+			err = r.planDesired(ctx, &in, pending)
 		}
 	}
 	if err != nil {
@@ -72,8 +72,8 @@ func (r *run) readInput(ctx context.Context, s storedState, pending pendingUpdat
 	return in, nil
 }
 
-// desire plans the deployment of an input.
-func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) error {
+// planDesired plans the deployment of an input.
+func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates) error {
 	planner, err := r.planner(ctx, in.stored, in.shardType, pending.noVolume(&in.stored.deployment, in.units))
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (r *run) desire(ctx context.Context, in *input, pending pendingUpdates) err
 	in.desired = desiredBuilder{
 		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
 		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
-	}.wish()
+	}.build()
 	if !in.desired.unplanned && !in.desired.deleting {
 		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
 	}

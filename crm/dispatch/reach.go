@@ -118,8 +118,8 @@ func (s *outage) text(calm time.Duration) string {
 	return text
 }
 
-// silence returns the outage of a cluster, or nil if it is reachable.
-func (r *run) silence(cluster string) *outage {
+// outageOf returns the outage of a cluster, or nil if it is reachable.
+func (r *run) outageOf(cluster string) *outage {
 	r.mu.Lock()
 	known := r.outages[cluster]
 	r.mu.Unlock()
@@ -160,9 +160,9 @@ func (r *run) listen(c inventory.Change) (news bool) {
 	return !known.wavers
 }
 
-// endSilences ends the outages of clusters that have answered for long enough. It returns these
+// endOutages ends the outages of clusters that have answered for long enough. It returns these
 // clusters, and the time until the next outage may end.
-func (r *run) endSilences() (clusters []string, next time.Duration) {
+func (r *run) endOutages() (clusters []string, next time.Duration) {
 	next = time.Hour
 	now := time.Now()
 	r.mu.Lock()

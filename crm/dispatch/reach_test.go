@@ -18,44 +18,44 @@ func TestReachable(t *testing.T) {
 	}
 	const since = " since 2026-01-02T03:04:05Z"
 	cases := map[string]struct {
-		wish    desiredState
+		desired desiredState
 		units   []model.UnitStatus
 		health  map[string]model.ClusterHealth // of others than healthy ones
 		missing string
 		want    string // "": reachable
 		unknown string
 	}{
-		"all": {wish: desiredState{plan: plan}, units: all},
-		"one is lost": {wish: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
+		"all": {desired: desiredState{plan: plan}, units: all},
+		"one is lost": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
 			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
-		"two, one that flaps and one that nobody may ask": {wish: desiredState{plan: plan}, units: all,
+		"two, one that flaps and one that nobody may ask": {desired: desiredState{plan: plan}, units: all,
 			health: map[string]model.ClusterHealth{"a": health(model.ClusterUnknown, "CallerRefused"), "c": health(model.ClusterUnhealthy, "Flapping")},
 			want:   "1 of 3 units confirmed; a unreachable" + since + " (cannot connect), c unreachable" + since + " (cannot connect)"},
-		"never probed": {wish: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
+		"never probed": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
 			want: "2 of 3 units confirmed; b unreachable"},
-		"not registered": {wish: desiredState{plan: plan}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
-		"unhealthy by their own word": {wish: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{
+		"not registered": {desired: desiredState{plan: plan}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
+		"unhealthy by their own word": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{
 			"a": health(model.ClusterUnhealthy, "NoReadyNodes"), "b": health(model.ClusterUnhealthy, "ReportedUnhealthy"), "c": health(model.ClusterDegraded, "ProbeFailed")}},
-		"nothing was ever heard from there": {wish: desiredState{plan: plan}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
+		"nothing was ever heard from there": {desired: desiredState{plan: plan}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
 			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")}, unknown: "no unit accepted yet; c unreachable" + since + " (cannot connect)"},
-		"an old unit does not count": {wish: desiredState{plan: planOf("a", "u1")}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")}},
-		"all count when there is no plan": {wish: desiredState{unplanned: true}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
+		"an old unit does not count": {desired: desiredState{plan: planOf("a", "u1")}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")}},
+		"all count when there is no plan": {desired: desiredState{unplanned: true}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
 			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
-		"or when all are to go": {wish: desiredState{deleting: true}, units: append(all, rec("c", "u4", model.UnitDeleting)),
+		"or when all are to go": {desired: desiredState{deleting: true}, units: append(all, rec("c", "u4", model.UnitDeleting)),
 			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
 			want:   "2 of 4 units confirmed; c unreachable" + since + " (cannot connect)"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			q := input{desired: c.wish, known: func(cluster string) bool { return cluster != c.missing }}
+			q := input{desired: c.desired, known: func(cluster string) bool { return cluster != c.missing }}
 			q.outage = func(cluster string) *outage {
 				if h, special := c.health[cluster]; special && !canBeAsked(h) {
 					return outageOf(h)
 				}
 				return nil
 			}
-			got := observer{input: q, view: view{records: c.units}, wanted: wantedRecords(c.wish, c.units)}.reachable()
+			got := observer{input: q, view: view{records: c.units}, wanted: wantedRecords(c.desired, c.units)}.reachable()
 			if c.unknown != "" {
 				if got.Status != model.ConditionUnknown || got.Message != c.unknown {
 					t.Errorf("got %s, %q, want Unknown, %q", got.Status, got.Message, c.unknown)

@@ -31,13 +31,13 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	if r.seek(ctx, s) {
 		return 0, nil // the search queues the deployment again when it ends
 	}
-	pending := r.take(key)
+	pending := r.takePending(key)
 	in, err := r.readInput(ctx, s, pending)
 	if err != nil {
 		return r.backoff(key), err
 	}
 	if in.needsFormat {
-		raised, err := r.raise(ctx)
+		raised, err := r.raiseFormat(ctx)
 		if raised {
 			s.format = storage.ContentFormat
 			in, err = r.readInput(ctx, s, pending)
@@ -77,9 +77,9 @@ func (r *run) reconcile(ctx context.Context, key string) (again time.Duration, e
 	return sooner(again, r.note(key, in.desired, d)), nil
 }
 
-// manners returns how a cluster's CRM handles units, or the zero value if the cluster does not
+// capabilitiesOf returns how a cluster's CRM handles units, or the zero value if the cluster does not
 // exist.
-func (r *run) manners(cluster string) plan.Capabilities {
+func (r *run) capabilitiesOf(cluster string) plan.Capabilities {
 	view, exists := r.deps.Inventory.Cluster(cluster)
 	if !exists {
 		return plan.Capabilities{}
@@ -94,7 +94,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		return nil, nil
 	}
 	r.mu.Lock()
-	kept, epoch := r.knowledgeOf(s.deployment.Key).plan, r.epoch
+	kept, epoch := r.cacheOf(s.deployment.Key).plan, r.epoch
 	r.mu.Unlock()
 	if kept != nil && (noVolume != "" || kept.plan.ShardType != shardType) {
 		kept = nil
@@ -119,7 +119,7 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		made, err := plan.Make(in)
 		if err == nil {
 			r.mu.Lock()
-			k := r.knowledgeOf(d.Key)
+			k := r.cacheOf(d.Key)
 			k.plan = &keptPlan{
 				generation: d.Generation, pkg: s.pkg.ResourceVersion,
 				placed: made.Placed, avoided: avoided, epoch: epoch, plan: made,
@@ -199,7 +199,7 @@ func (r *run) record(ctx context.Context, command storage.RecordUnitStatus) erro
 		return fmt.Errorf("record state of deployment %s: %w", command.Deployment, err)
 	}
 	r.mu.Lock()
-	k := r.knowledgeOf(command.Deployment)
+	k := r.cacheOf(command.Deployment)
 	k.written, k.generation = result.Index, command.Generation
 	r.mu.Unlock()
 	return nil
@@ -235,7 +235,7 @@ func (r *run) note(key string, desired desiredState, d decision) time.Duration {
 	another, soon := desired.wants(d.observed)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.knowledgeOf(key)
+	k := r.cacheOf(key)
 	if another {
 		r.wanting[key] = true
 	} else {

@@ -46,7 +46,7 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 	}
 	var clusters []string
 	for _, c := range r.deps.Inventory.PlanClusters("") {
-		if r.manners(c.Name).Seen() {
+		if r.capabilitiesOf(c.Name).Seen() {
 			clusters = append(clusters, c.Name)
 		}
 	}
@@ -55,7 +55,7 @@ func (r *run) seek(ctx context.Context, s storedState) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := r.knowledgeOf(d.Key)
+	k := r.cacheOf(d.Key)
 	if k.sought == notSought {
 		k.sought = seeking
 		r.wg.Go(func() { r.search(ctx, s, clusters) })
@@ -76,7 +76,7 @@ func (r *run) search(ctx context.Context, s storedState, clusters []string) {
 	}
 	_ = group.Wait() // no goroutine returns an error
 	r.mu.Lock()
-	r.knowledgeOf(d.Key).sought = sought
+	r.cacheOf(d.Key).sought = sought
 	r.mu.Unlock()
 	r.queue.add(d.Key)
 }

@@ -29,47 +29,47 @@ func TestObserve(t *testing.T) {
 	}
 	runA, runB := rec("a", "u1", model.UnitRunning), rec("b", "u2", model.UnitRunning)
 	cases := map[string]struct {
-		wish      desiredState
+		desired   desiredState
 		units     []model.UnitStatus
 		rollout   *model.RolloutStatus
 		condition model.DeploymentCondition
 		verdicts  string
 		lastError string
 	}{
-		"all run": {wish: both, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
+		"all run": {desired: both, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "True/Planned True/Accepted True/Running True/Complete"},
-		"one deploys": {wish: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDeploying)},
+		"one deploys": {desired: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDeploying)},
 			condition: "DEPLOYING", verdicts: "True/Planned True/Accepted False/UnitsNotRunning True/RollingOut"},
-		"one fails": {wish: both, units: []model.UnitStatus{runA, failing},
+		"one fails": {desired: both, units: []model.UnitStatus{runA, failing},
 			condition: "PENDING", verdicts: "True/Planned False/Dispatching False/UnitsNotRunning True/RollingOut", lastError: "b: deploy: reason"},
-		"one waits for its cluster": {wish: both, units: []model.UnitStatus{runA, waiting},
+		"one waits for its cluster": {desired: both, units: []model.UnitStatus{runA, waiting},
 			condition: "PENDING", verdicts: "True/Planned False/WaitingForCluster False/UnitsNotRunning True/RollingOut"},
-		"one waits for its cluster to take a change": {wish: both, units: []model.UnitStatus{runA, changing},
+		"one waits for its cluster to take a change": {desired: both, units: []model.UnitStatus{runA, changing},
 			condition: "DEPLOYING", verdicts: "True/Planned False/WaitingForCluster False/UnitsNotRunning True/RollingOut"},
-		"one is refused": {wish: both, units: []model.UnitStatus{rec("a", "u1", model.UnitDeploying), refused},
+		"one is refused": {desired: both, units: []model.UnitStatus{rec("a", "u1", model.UnitDeploying), refused},
 			condition: "DOWN", verdicts: "True/Planned False/Refused False/UnitsNotRunning True/RollingOut", lastError: "b: deploy: refused"},
-		"one is down": {wish: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDown)},
+		"one is down": {desired: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDown)},
 			condition: "DOWN", verdicts: "True/Planned True/Accepted False/UnitsNotRunning True/RollingOut"},
-		"one is not begun": {wish: both, units: []model.UnitStatus{runA, rec("b", "old", model.UnitRunning)},
+		"one is not begun": {desired: both, units: []model.UnitStatus{runA, rec("b", "old", model.UnitRunning)},
 			condition: "DEPLOYING", verdicts: "True/Planned False/RollingOut False/UnitsNotRunning True/RollingOut"},
-		"paused": {wish: both, units: []model.UnitStatus{runA, rec("b", "old", model.UnitRunning)}, rollout: phase(model.RolloutPaused, "paused"),
+		"paused": {desired: both, units: []model.UnitStatus{runA, rec("b", "old", model.UnitRunning)}, rollout: phase(model.RolloutPaused, "paused"),
 			condition: "DEPLOYING", verdicts: "True/Planned False/RollingOut False/UnitsNotRunning False/Paused"},
-		"rollout failed": {wish: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDeploying)}, rollout: phase(model.RolloutFailed, "not running within 1m in b"),
+		"rollout failed": {desired: both, units: []model.UnitStatus{runA, rec("b", "u2", model.UnitDeploying)}, rollout: phase(model.RolloutFailed, "not running within 1m in b"),
 			condition: "DEPLOYING", verdicts: "True/Planned True/Accepted False/UnitsNotRunning False/Failed", lastError: "not running within 1m in b"},
-		"given up": {wish: both, units: nil, rollout: phase(model.RolloutRolledBack, "refused by b"),
+		"given up": {desired: both, units: nil, rollout: phase(model.RolloutRolledBack, "refused by b"),
 			condition: "DOWN", verdicts: "True/Planned False/RolledBack False/RolledBack False/RolledBack", lastError: "refused by b"},
 		"unknown target": {
-			wish:  desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
-			units: []model.UnitStatus{runA}, condition: "DOWN",
+			desired: desiredState{plan: plan.Plan{Units: planOf("a", "u1").Units, UnknownEnvs: []string{"z"}}},
+			units:   []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/UnknownEnvironment True/Accepted False/UnitsNotRunning True/RollingOut", lastError: "not registered: z"},
-		"too few clusters fit": {wish: short, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
+		"too few clusters fit": {desired: short, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "False/NoFit True/Accepted True/Running True/Complete"},
-		"stranded": {wish: stranded, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
+		"stranded": {desired: stranded, units: []model.UnitStatus{runA, runB}, rollout: phase(model.RolloutComplete, ""),
 			condition: "RUNNING", verdicts: "True/Stranded True/Accepted True/Running True/Complete"},
-		"no plan": {wish: desiredState{unplanned: true, planErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
+		"no plan": {desired: desiredState{unplanned: true, planErr: plan.Errorf(plan.ReasonClassNotFound, "no class")},
 			units: []model.UnitStatus{runA}, condition: "DOWN",
 			verdicts: "False/ClassNotFound False/NotPlanned False/NotPlanned False/NotPlanned", lastError: "no class"},
-		"deleting": {wish: desiredState{deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
+		"deleting": {desired: desiredState{deleting: true}, units: []model.UnitStatus{rec("a", "u1", model.UnitDeleting)},
 			condition: "DELETED", verdicts: "True/Deleting False/Deleting False/Deleting False/Deleting"},
 	}
 	for name, c := range cases {
@@ -78,7 +78,7 @@ func TestObserve(t *testing.T) {
 			if c.rollout == nil {
 				c.rollout = phase(model.RolloutProgressing, "")
 			}
-			q := input{stored: storedState{deployment: d}, desired: c.wish, now: before, known: yes, outage: none}
+			q := input{stored: storedState{deployment: d}, desired: c.desired, now: before, known: yes, outage: none}
 			v := view{records: c.units, progress: c.rollout, revision: 2}
 			got := q.observe(v)
 			var verdicts string

@@ -38,7 +38,7 @@ func (r *run) searchClaim(ctx context.Context, s storedState, cluster string) {
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k := r.knowledgeOf(d.Key); made.After(k.claimMade) {
+	if k := r.cacheOf(d.Key); made.After(k.claimMade) {
 		k.claimIn, k.claimMade = cluster, made
 	}
 }

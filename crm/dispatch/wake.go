@@ -101,7 +101,7 @@ func (r *run) runClusters(ctx context.Context) {
 		case <-r.clustersNow:
 		case <-timer.C:
 		}
-		calm, next := r.endSilences()
+		calm, next := r.endOutages()
 		timer.Reset(next)
 		for _, cluster := range calm {
 			r.wakeThere(cluster)
