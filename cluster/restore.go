@@ -128,7 +128,7 @@ func (n *Node) raise(ctx context.Context, index uint64) error {
 		if n.fsm.AppliedIndex() < index {
 			return errors.Join(err, n.dir.UnmarkRaise())
 		}
-		n.onFault(fmt.Errorf("the index was raised here to %d and perhaps nowhere else: %w", index, err))
+		n.onFault(fmt.Errorf("this node raised its Raft index to %d, but the others may not have: %w", index, err))
 		return err
 	}
 	// A majority has the snapshot, so the histories can no longer diverge.

@@ -115,7 +115,7 @@ func (r *yamlReader) treeScalar(y *yaml.Node, t *Tree) error {
 	if y.Tag != "!" && !strings.HasPrefix(y.ShortTag(), "!!") {
 		return malformed(y, quoteHint("!")) // the word may be a password
 	}
-	n, err := r.scalar(y, true) // as strict as for names, because settings are not prose
+	n, err := r.scalar(y, true) // reject an unusual space after a colon: settings are not free text
 	if err == nil && n.plain && inTypographicQuotes(n.text) {
 		err = malformed(y, `the text is in typographic quotes, which are part of it: use " in place of them`)
 	}

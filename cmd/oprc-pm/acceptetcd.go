@@ -29,9 +29,9 @@ func (p *program) clusterAcceptEtcdCommand() *cobra.Command {
 		Short: "Accept changed keys in etcd that keep nodes from starting",
 		Long: `Check whether the keys in etcd match what the control plane wrote. If they don't, show
 which keys differ and what accepting them would do. Use this when nodes on etcd refuse
-to start because something else changed keys while no node was running. Documents that
-the legacy package manager wrote need it only if a node says so: otherwise the node
-takes them over when it starts.
+to start because something else changed keys while no node was running. A starting
+node normally adopts documents that the legacy package manager wrote. Run this command
+for them only if the node tells you to.
 
 Without --yes nothing is changed. With --yes, all of this happens in one step, while no
 node is running:

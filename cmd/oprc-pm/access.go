@@ -43,7 +43,7 @@ func (p *program) accessInitCommand() *cobra.Command {
 		Long: `Create the first admin and print its token. The command connects to the socket in the
 data directory of a node that runs on this machine. All nodes must run a release that
 supports tokens. Nothing changes for clients until auth.mode is observe or enforce.
-To get back the tokens in a backup, restore the backup first.`,
+To recover tokens from a backup, restore it before you run this command.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm > admin.token
   OPRC_TOKEN_FILE=admin.token oprc-pm access list --server https://pm.example.com`,
 		Args: usageArgs(cobra.NoArgs),

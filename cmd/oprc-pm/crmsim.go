@@ -55,7 +55,7 @@ You can inject faults with PUT /sim/faults, PUT /sim/schedule and other endpoint
 With --count it simulates many clusters on one port, named NAME-0001 and so on. The base
 URL of each has the form http://HOST:PORT/c/NAME-0001.
 
-With --as field it behaves like the real platform. The CRM speaks only gRPC, and units
+With --as=field it imitates the real platform. The CRM speaks only gRPC, and units
 hold objects in memory and can lose them. --listen is then the cluster's Kubernetes API
 server, and also serves /sim/objects and /sim/losses. With --count the clusters form one
 platform, and each has its own gRPC port, counting up from --grpc-listen. Volumes are

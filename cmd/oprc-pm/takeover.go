@@ -51,8 +51,8 @@ will happen to each unit when the nodes start. Nothing is written.
                    its units keep running until then
 
 --back shows whether you can switch back to the legacy package manager, and which units are
-being replaced right now. They are listed as moving. Wait for those, or it will know only
-the old or the new unit.
+being replaced right now. They are listed as moving. Wait until none is moving. Otherwise
+the legacy package manager forgets either the old unit or its replacement.
 
 Settings are read as in oprc-pm server: from the file and the environment (STORAGE_TYPE,
 ETCD_ENDPOINTS, OPRC_CRM_... and so on). The command exits with 0 if everything stays as

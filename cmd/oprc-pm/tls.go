@@ -142,8 +142,8 @@ func (p *program) tlsRenewCommand() *cobra.Command {
 		Use:   "renew PATH...",
 		Short: "Renew certificates, keeping their keys",
 		Long: `Renew the certificates in the given files or folders, with the same keys and names. Copy
-them to where they are used; nodes load them without a restart. To renew an authority,
-name its file. Its copies are updated when you renew the folders that contain them.`,
+them to where they are used; nodes load them without a restart. To renew a CA certificate,
+pass its file. Its copies are updated when you renew the folders that contain them.`,
 		Example: `  oprc-pm tls renew pki/n1 pki/n2 pki/n3
   oprc-pm tls renew pki/n1 --host n1.example.com,pm.example.com
   oprc-pm tls renew pki/nodes-ca.crt`,

@@ -158,8 +158,8 @@ func (s *state) open(cfg Config, now time.Time) {
 
 // take makes v the verdict.
 func (s *state) take(v verdict, now time.Time) {
-	// A status that an earlier leader held is not a verdict, so this leader's first verdict does
-	// not count as a change.
+	// A status that an earlier leader pinned because of flapping is not a real verdict, so
+	// replacing it does not count as a change.
 	if v.status != s.raw.status && !s.raw.uncertain() && !v.uncertain() && s.raw.reason != ReasonFlapping {
 		s.noteChange(v.status, now)
 	}

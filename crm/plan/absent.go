@@ -48,8 +48,7 @@ func (w *work) isVacant(p *selection) bool { return w.states[p.cluster].absent }
 // isGone reports whether the cluster of a recorded place is not registered.
 func (w *work) isGone(at int) bool { return w.states[w.find(w.d.PlacedOn[at].Cluster)].absent }
 
-// lostTarget infers from the places what an unknown target used to be: a cluster, or an environment
-// in which some clusters had a place.
+// lostTarget infers from PlacedOn whether an unknown target used to be a cluster or an environment.
 func (w *work) lostTarget(name string) (cluster, environment bool) {
 	wish, standing := "", 0
 	for at := range w.d.PlacedOn {

@@ -29,7 +29,7 @@ func (t *term) holds(cluster string) bool {
 
 const (
 	usualTermWeight = 50
-	// weightPerLoad makes a term of weight 75 count as much as the load.
+	// weightPerLoad scales affinity weights so that 75 equals loadWeight.
 	weightPerLoad = 25.0
 )
 

@@ -38,8 +38,8 @@ func (w *work) suitability(i int) float64 {
 	return sum / total
 }
 
-// freeness starts at 1 and falls as a cluster gets more units. It is 0.5 when the number of units
-// matches the cluster's size and weight.
+// freeness starts at 1 and falls as a cluster gets more units. It is 0.5 when the unit count, with
+// the new unit, equals size * weight / usualWeight.
 func freeness(c *Cluster, weight uint32) float64 {
 	if weight == 0 {
 		return 0

@@ -37,7 +37,7 @@ func Start(s *Sim, addrs Addrs) (*Server, error) {
 	if s.cfg.TLS != nil {
 		v.scheme = "https://"
 	}
-	// From now on, setting faults waits until the ports match them.
+	// From here on, a call that sets faults blocks until the ports are opened or closed.
 	s.faults.follow(1)
 	go func() { // Close waits for it.
 		defer close(v.done)
