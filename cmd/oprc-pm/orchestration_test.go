@@ -324,7 +324,7 @@ func TestApplyKeepsSwitches(t *testing.T) {
 	equal(t, r.out, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
 	equal(t, r.err, "cluster/made stays cordoned, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"cluster/made stays draining, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
-		"deployment/D stays paused, which the file does not say; oprc-pm rollout resume D ends that\n")
+		"deployment/D stays paused, although the file does not say so; to undo that, run oprc-pm rollout resume D\n")
 	contains(t, cli(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, exitOK).out, "draining", "zone=y")
 
 	cli(t, server, "", "rollout", "resume", "D").want(t, exitOK)

@@ -344,7 +344,11 @@ func TestFailuresThenRecovery(t *testing.T) {
 					d := w.deployment()
 					return d.Status != nil && d.Status.LastError != ""
 				})
-				contains(t, w.deployment().Status.LastError, "a: deploy: response")
+				want := "a: deploy: answered"
+				if fault.Garbage {
+					want = "a: deploy: response"
+				}
+				contains(t, w.deployment().Status.LastError, want)
 			}
 			w.sims["a"].SetFaults(sim.Faults{})
 			w.running()
