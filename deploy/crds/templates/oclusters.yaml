@@ -45,7 +45,7 @@ spec:
             description: The document, as the API takes it.
             properties:
               auth:
-                description: Says how the control plane proves to a CRM who it is.
+                description: Configures how the control plane authenticates to a CRM.
                 properties:
                   auth_type:
                     description: Another name for type.
@@ -75,45 +75,48 @@ spec:
                 - message: 'type and auth_type are the same: give one of them'
                   rule: '!(has(self.type) && has(self.auth_type))'
               base_url:
-                description: base_url is where the CRM answers, http:// or https://.
-                  Input may say url.
+                description: base_url is the CRM's address, http:// or https://. Input
+                  may also call it url.
                 type: string
               capacity:
-                description: capacity is the most units that are placed there; left
-                  out means what the CRM reports, or no limit.
+                description: capacity is the maximum number of units in the cluster.
+                  If unset, the limit that the CRM reports applies, if any.
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
               cordoned:
-                description: 'cordoned: nothing new is placed here. draining: what
-                  is here is moved away as well, where there is room elsewhere.'
+                description: cordoned means that nothing new is placed here. draining
+                  also moves existing units away, if there is room elsewhere.
                 type: boolean
               detected:
-                description: 'detected are those of protocol and kubernetes that nobody
-                  gave: the control plane finds them out and fills them in.'
+                description: detected lists the fields (protocol, kubernetes) that
+                  the user left out. The control plane detects them and fills them
+                  in.
                 items:
                   type: string
                 type: array
               draining:
-                description: 'cordoned: nothing new is placed here. draining: what
-                  is here is moved away as well, where there is room elsewhere.'
+                description: cordoned means that nothing new is placed here. draining
+                  also moves existing units away, if there is room elsewhere.
                 type: boolean
               environments:
-                description: environments are the names, besides its own, under which
-                  deployments may target the cluster.
+                description: environments are additional names by which deployments
+                  may target the cluster.
                 items:
                   type: string
                 type: array
               kubernetes:
-                description: 'kubernetes is where the CRM makes its units; left out:
-                  this control plane has no access to it.'
+                description: kubernetes is where the CRM creates its units. If unset,
+                  this control plane has no access to it.
                 properties:
                   context:
-                    description: 'context of the kubeconfig; empty: its current one.'
+                    description: context is the kubeconfig context. If empty, the
+                      current context is used.
                     type: string
                   namespace:
-                    description: 'namespace of the CRM; empty: that of the credentials.'
+                    description: namespace is the CRM's namespace. If empty, the namespace
+                      of the credentials is used.
                     type: string
                 type: object
               labels:
@@ -122,8 +125,9 @@ spec:
                 description: labels describe the cluster to selectors and spread constraints.
                 type: object
               max_concurrency:
-                description: timeout of one call, retry_attempts of a read, max_concurrency
-                  of calls in flight; left out means the node's defaults.
+                description: timeout applies to one call, retry_attempts to a read,
+                  and max_concurrency to the calls in flight. If unset, the node's
+                  defaults apply.
                 format: int64
                 maximum: 4294967295
                 minimum: 0
@@ -136,19 +140,20 @@ spec:
               protocol:
                 type: string
               retry_attempts:
-                description: timeout of one call, retry_attempts of a read, max_concurrency
-                  of calls in flight; left out means the node's defaults.
+                description: timeout applies to one call, retry_attempts to a read,
+                  and max_concurrency to the calls in flight. If unset, the node's
+                  defaults apply.
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
               timeout:
-                description: timeout of one call, retry_attempts of a read, max_concurrency
-                  of calls in flight; left out means the node's defaults. Text, or
-                  a number.
+                description: timeout applies to one call, retry_attempts to a read,
+                  and max_concurrency to the calls in flight. If unset, the node's
+                  defaults apply. Text, or a number.
                 x-kubernetes-preserve-unknown-fields: true
               tls:
-                description: Says which server certificates of a CRM are trusted.
+                description: Configures which server certificates of a CRM are trusted.
                 properties:
                   ca_pem:
                     description: ca_pem are the trusted certificates; empty means
@@ -167,8 +172,8 @@ spec:
                 type: string
               weight:
                 description: 'weight shifts the balance of load: a cluster of weight
-                  200 takes twice as many units as one of 100. 0 takes none that did
-                  not ask for it by name. Left out means 100.'
+                  200 gets twice as many units as one of 100. With 0, it only gets
+                  deployments that target it by name. The default is 100.'
                 format: int64
                 maximum: 4294967295
                 minimum: 0
@@ -186,19 +191,19 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Status is what a resource says of the documents that it stands
-              for.
+            description: Status is the state of the documents that a resource describes.
             properties:
               class:
-                description: class that is deployed, as PACKAGE.CLASS.
+                description: class is the deployed class, as PACKAGE.CLASS.
                 type: string
               clusters:
-                description: clusters in which that runs, or is to run.
+                description: clusters are the clusters in which the class runs, or
+                  will run.
                 type: string
               conditions:
-                description: conditions are Synced (the control plane holds what this
-                  resource says), Ready (and it runs) and Stalled (somebody has to
-                  do something).
+                description: conditions are Synced (the control plane matches this
+                  resource), Ready (it is synced and running) and Stalled (it needs
+                  attention).
                 items:
                   properties:
                     lastTransitionTime:
@@ -238,12 +243,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: 'observedGeneration is the newest generation of this
-                  resource that was dealt with; -1: none was yet.'
+                description: observedGeneration is the newest generation of this resource
+                  that was reconciled, or -1 if none was.
                 format: int64
                 type: integer
               revision:
-                description: revision is the deployment's newest.
+                description: revision is the deployment's newest revision.
                 format: int64
                 type: integer
               written:
@@ -251,8 +256,8 @@ spec:
                 items:
                   properties:
                     created:
-                      description: 'created is when the document was made: one that
-                        was deleted and made anew begins its generations again.'
+                      description: created is the document's creation time. Generations
+                        restart when a document is deleted and recreated.
                       type: string
                     from:
                       description: from is the generation of this resource that the
@@ -260,15 +265,16 @@ spec:
                       format: int64
                       type: integer
                     generation:
-                      description: generation of the document after the last write
-                        of this resource. A later one is somebody else's.
+                      description: generation is the document's generation after this
+                        resource last wrote it. A later generation comes from another
+                        client.
                       format: int64
                       type: integer
                     kind:
                       description: kind is package, deployment or cluster.
                       type: string
                     name:
-                      description: name of the document in the control plane.
+                      description: name is the document's name in the control plane.
                       type: string
                   type: object
                 type: array

@@ -84,11 +84,12 @@ spec:
                     options:
                       additionalProperties:
                         x-kubernetes-preserve-unknown-fields: true
-                      description: options are for the data grid of every deployment
+                      description: options configure the data grid of every deployment
                         of the class.
                       type: object
                     state_spec:
-                      description: Tells how the objects of a class keep their state.
+                      description: Describes how the objects of a class keep their
+                        state.
                       properties:
                         consistency_model:
                           enum:
@@ -126,8 +127,8 @@ spec:
                   type: string
                 type: array
               deployments:
-                description: 'deployments may be embedded in input. A stored package
-                  holds none: they are resources of their own.'
+                description: deployments may be embedded in input. A stored package
+                  has none, because they are separate resources.
                 items:
                   properties:
                     available_clusters:
@@ -147,13 +148,13 @@ spec:
                           config:
                             additionalProperties:
                               x-kubernetes-preserve-unknown-fields: true
-                            description: 'provision_config and config are for every
-                              function: what they give takes the place of what the
-                              function says, and the rest stays.'
+                            description: provision_config and config apply to every
+                              function. Values set here replace the function's values;
+                              the rest are kept.
                             type: object
                           functions:
-                            description: functions are for single ones, and count
-                              more.
+                            description: functions override single functions and take
+                              precedence.
                             items:
                               properties:
                                 config:
@@ -163,7 +164,7 @@ spec:
                                 function_key:
                                   type: string
                                 provision_config:
-                                  description: Tells how a function is run.
+                                  description: Describes how a function is run.
                                   properties:
                                     container_image:
                                       type: string
@@ -217,9 +218,9 @@ spec:
                               type: object
                             type: array
                           provision_config:
-                            description: 'provision_config and config are for every
-                              function: what they give takes the place of what the
-                              function says, and the rest stays.'
+                            description: provision_config and config apply to every
+                              function. Values set here replace the function's values;
+                              the rest are kept.
                             properties:
                               container_image:
                                 type: string
@@ -271,37 +272,37 @@ spec:
                                 type: string
                             type: object
                         type: object
-                      description: env_overrides are what differs by cluster, or by
-                        targeted environment.
+                      description: env_overrides are settings that differ by cluster
+                        or by targeted environment.
                       type: object
                     env_templates:
                       additionalProperties:
                         x-kubernetes-preserve-unknown-fields: true
                       type: object
                     failover:
-                      description: Says what happens when a cluster in which a deployment
-                        runs is lost.
+                      description: Configures what happens when one of a deployment's
+                        clusters is lost.
                       properties:
                         backups:
-                          description: 'backups are clusters that are used, in order,
-                            in place of targets that are lost, also when the deployment
-                            is first placed. Empty: any candidate.'
+                          description: backups lists clusters that replace lost targets,
+                            in order, even when the deployment is first placed. If
+                            empty, any candidate is used.
                           items:
                             type: string
                           type: array
                         enabled:
-                          description: 'enabled: units of a lost cluster are moved
-                            to another one.'
+                          description: enabled moves the units of a lost cluster to
+                            another cluster.
                           type: boolean
                         failback:
-                          description: 'failback: go back to a target that was named
-                            when it has recovered. Left out means yes. What was not
-                            asked for by name stays where it is.'
+                          description: failback moves units back to a named target
+                            once it has recovered. The default is true. Units never
+                            move back to a cluster that was not targeted by name.
                           type: boolean
                         toleration:
-                          description: toleration is how long a cluster must have
-                            been unhealthy; left out means the policy's, 5 minutes.
-                            Text, or a number.
+                          description: toleration is how long a cluster must be unhealthy
+                            before units move. If unset, the policy's value applies
+                            (5 minutes by default). Text, or a number.
                           x-kubernetes-preserve-unknown-fields: true
                       type: object
                     functions:
@@ -319,7 +320,7 @@ spec:
                           function_key:
                             type: string
                           provision_config:
-                            description: Tells how a function is run.
+                            description: Describes how a function is run.
                             properties:
                               container_image:
                                 type: string
@@ -425,8 +426,8 @@ spec:
                         options:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
-                          description: options are for the data grid, and win over
-                            those of the class.
+                          description: options configure the data grid and override
+                            the options of the class.
                           type: object
                         partition_count:
                           format: int64
@@ -441,16 +442,17 @@ spec:
                         shard_type:
                           type: string
                         volume:
-                          description: volume is for Kubernetes; no CRM gets it.
+                          description: volume is applied directly in Kubernetes and
+                            is never sent to a CRM.
                           properties:
                             size:
-                              description: 'size is the least size; left out: 10Gi
-                                for a new claim. A claim grows and never shrinks.
-                                Text, or a number.'
+                              description: size is the minimum size. The default for
+                                a new claim is 10Gi. A claim can grow but never shrinks.
+                                Text, or a number.
                               x-kubernetes-preserve-unknown-fields: true
                             storage_class:
-                              description: storage_class is nil for the default of
-                                the cluster.
+                              description: storage_class is the claim's storage class.
+                                If unset, the cluster's default is used.
                               type: string
                           type: object
                         zenoh_mode:
@@ -461,13 +463,14 @@ spec:
                     package_name:
                       type: string
                     placement:
-                      description: Says in which clusters a deployment may run, and
-                        which of them suit it best. It narrows and orders whatever
-                        target_envs, or their absence, leaves as candidates.
+                      description: Controls which clusters a deployment may run in
+                        and which it prefers. It filters and ranks the candidates
+                        that follow from target_envs, or from its absence.
                       properties:
                         affinity:
-                          description: affinity draws the deployment to clusters in
-                            which others run, anti_affinity keeps it away from them.
+                          description: affinity attracts the deployment to clusters
+                            that run certain other deployments. anti_affinity keeps
+                            it away from such clusters.
                           items:
                             properties:
                               class:
@@ -478,14 +481,16 @@ spec:
                                 description: deployment is a deployment's key.
                                 type: string
                               required:
-                                description: 'required: only clusters that satisfy
-                                  the term are candidates. Otherwise it counts with
-                                  weight, 1 to 100; left out means 50.'
+                                description: required means that only clusters that
+                                  satisfy the term are candidates. Otherwise the term
+                                  is a preference with weight, from 1 to 100 (default
+                                  50).
                                 type: boolean
                               weight:
-                                description: 'required: only clusters that satisfy
-                                  the term are candidates. Otherwise it counts with
-                                  weight, 1 to 100; left out means 50.'
+                                description: required means that only clusters that
+                                  satisfy the term are candidates. Otherwise the term
+                                  is a preference with weight, from 1 to 100 (default
+                                  50).
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -498,8 +503,9 @@ spec:
                           maxItems: 100
                           type: array
                         anti_affinity:
-                          description: affinity draws the deployment to clusters in
-                            which others run, anti_affinity keeps it away from them.
+                          description: affinity attracts the deployment to clusters
+                            that run certain other deployments. anti_affinity keeps
+                            it away from such clusters.
                           items:
                             properties:
                               class:
@@ -510,14 +516,16 @@ spec:
                                 description: deployment is a deployment's key.
                                 type: string
                               required:
-                                description: 'required: only clusters that satisfy
-                                  the term are candidates. Otherwise it counts with
-                                  weight, 1 to 100; left out means 50.'
+                                description: required means that only clusters that
+                                  satisfy the term are candidates. Otherwise the term
+                                  is a preference with weight, from 1 to 100 (default
+                                  50).
                                 type: boolean
                               weight:
-                                description: 'required: only clusters that satisfy
-                                  the term are candidates. Otherwise it counts with
-                                  weight, 1 to 100; left out means 50.'
+                                description: required means that only clusters that
+                                  satisfy the term are candidates. Otherwise the term
+                                  is a preference with weight, from 1 to 100 (default
+                                  50).
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
@@ -530,16 +538,16 @@ spec:
                           maxItems: 100
                           type: array
                         clusters:
-                          description: clusters is in how many the deployment runs
-                            when it does not name them; left out means as many as
-                            its availability needs.
+                          description: clusters is the number of clusters to run in
+                            if the deployment does not name them. The default is as
+                            many as its availability requires.
                           format: int64
                           maximum: 4294967295
                           minimum: 0
                           type: integer
                         requirements:
-                          description: selector are labels that a cluster must carry;
-                            requirements say more.
+                          description: selector lists labels that a cluster must have.
+                            requirements allow more complex conditions.
                           items:
                             properties:
                               key:
@@ -552,8 +560,8 @@ spec:
                                 - DoesNotExist
                                 type: string
                               values:
-                                description: values for In and NotIn; empty for the
-                                  others.
+                                description: values is used by In and NotIn, and is
+                                  empty for the other operators.
                                 items:
                                   type: string
                                 type: array
@@ -565,28 +573,28 @@ spec:
                         selector:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
-                          description: selector are labels that a cluster must carry;
-                            requirements say more.
+                          description: selector lists labels that a cluster must have.
+                            requirements allow more complex conditions.
                           type: object
                         spread:
-                          description: spread keeps clusters apart, the most important
-                            first.
+                          description: spread lists constraints that keep the chosen
+                            clusters apart, the most important first.
                           items:
                             properties:
                               label:
                                 type: string
                               max_skew:
-                                description: max_skew is by how many the value with
-                                  most clusters may exceed the one with fewest; left
-                                  out means 1.
+                                description: max_skew is the largest allowed difference
+                                  in the number of clusters between any two values
+                                  of the label. The default is 1.
                                 format: int64
                                 maximum: 4294967295
                                 minimum: 0
                                 type: integer
                               required:
-                                description: 'required: rather fewer clusters than
-                                  a greater skew. Otherwise the skew is kept as small
-                                  as it can be.'
+                                description: required means that the deployment uses
+                                  fewer clusters rather than exceed the maximum skew.
+                                  Otherwise the skew is kept as small as possible.
                                 type: boolean
                             required:
                             - label
@@ -603,9 +611,9 @@ spec:
                           type: object
                       type: object
                     replicas:
-                      description: 'How many replicas of each function a deployment
-                        wants in each cluster, where the function does not say so
-                        itself: Target, or else Min, and at most Max.'
+                      description: The desired number of replicas of each function
+                        in each cluster, unless the function sets its own. The number
+                        is Target if set, otherwise Min, and at most Max.
                       properties:
                         max:
                           format: int64
@@ -624,63 +632,61 @@ spec:
                           type: integer
                       type: object
                     rollback_on_partial:
-                      description: 'rollback_on_partial: when a generation cannot
-                        be brought up in some of its clusters, it is given up in all.
-                        Left out means the policy''s.'
+                      description: rollback_on_partial rolls a generation back in
+                        all clusters if it fails to start in some of them. If unset,
+                        the policy decides.
                       type: boolean
                     rollout:
-                      description: Says how a changed deployment reaches its clusters.
-                        Without one, all clusters change at once.
+                      description: Configures how a change to a deployment reaches
+                        its clusters. If unset, all clusters change at once.
                       properties:
                         lose_objects:
-                          description: lose_objects names the plan that may end data
-                            grids together with the objects they hold, and the generation
-                            up to which units were there when somebody allowed that.
+                          description: lose_objects names the plan that is allowed
+                            to stop data grids and lose their objects, and the latest
+                            generation that had units when a user allowed it.
                           type: string
                         max_unavailable:
-                          description: max_unavailable is how many clusters may be
-                            without a running unit before no further one is touched;
-                            left out means 1. Text, or a number.
+                          description: max_unavailable is how many clusters may lack
+                            a running unit before the rollout stops changing further
+                            clusters. The default is 1. Text, or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         on_failure:
-                          description: on_failure is what a failed rollout leads to;
-                            the default is pause.
+                          description: on_failure is the action to take if the rollout
+                            fails. The default is pause.
                           enum:
                           - pause
                           - rollback
                           - continue
                           type: string
                         paused:
-                          description: 'paused holds the rollout where it is: units
-                            that are being changed settle, no further one is touched.'
+                          description: 'paused suspends the rollout: changes in progress
+                            finish, and no further unit is changed.'
                           type: boolean
                         progress_deadline:
                           description: progress_deadline is how long a wave may take
-                            to run before the rollout has failed; left out means 10
-                            minutes. Text, or a number.
+                            to start running before the rollout fails. The default
+                            is 10 minutes. Text, or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         return_to:
-                          description: return_to is the revision whose content a rollback
-                            has put here. It changes nothing but what the revision
-                            that comes of it says of itself.
+                          description: return_to is the revision that a rollback restored.
+                            It only affects the recorded cause of the resulting revision.
                           format: int64
                           minimum: 0
                           type: integer
                         soak:
-                          description: soak is how long a wave must have run before
-                            the next begins; left out means 0. Text, or a number.
+                          description: soak is how long a wave must run before the
+                            next begins. The default is 0. Text, or a number.
                           x-kubernetes-preserve-unknown-fields: true
                         strategy:
-                          description: strategy is parallel or waves; the default
-                            is waves when any of the settings of waves is given, else
-                            parallel.
+                          description: strategy is parallel or waves. The default
+                            is waves if any wave setting is present, otherwise parallel.
                           enum:
                           - parallel
                           - waves
                           type: string
                         wave:
-                          description: wave is how many clusters change together;
-                            left out means 1. Text, or a number.
+                          description: wave is how many clusters change together.
+                            The default is 1. Text, or a number.
                           x-kubernetes-preserve-unknown-fields: true
                       type: object
                     target_clusters:
@@ -749,7 +755,7 @@ spec:
                     key:
                       type: string
                     provision_config:
-                      description: Tells how a function is run.
+                      description: Describes how a function is run.
                       properties:
                         container_image:
                           type: string
@@ -834,19 +840,19 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Status is what a resource says of the documents that it stands
-              for.
+            description: Status is the state of the documents that a resource describes.
             properties:
               class:
-                description: class that is deployed, as PACKAGE.CLASS.
+                description: class is the deployed class, as PACKAGE.CLASS.
                 type: string
               clusters:
-                description: clusters in which that runs, or is to run.
+                description: clusters are the clusters in which the class runs, or
+                  will run.
                 type: string
               conditions:
-                description: conditions are Synced (the control plane holds what this
-                  resource says), Ready (and it runs) and Stalled (somebody has to
-                  do something).
+                description: conditions are Synced (the control plane matches this
+                  resource), Ready (it is synced and running) and Stalled (it needs
+                  attention).
                 items:
                   properties:
                     lastTransitionTime:
@@ -886,12 +892,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: 'observedGeneration is the newest generation of this
-                  resource that was dealt with; -1: none was yet.'
+                description: observedGeneration is the newest generation of this resource
+                  that was reconciled, or -1 if none was.
                 format: int64
                 type: integer
               revision:
-                description: revision is the deployment's newest.
+                description: revision is the deployment's newest revision.
                 format: int64
                 type: integer
               written:
@@ -899,8 +905,8 @@ spec:
                 items:
                   properties:
                     created:
-                      description: 'created is when the document was made: one that
-                        was deleted and made anew begins its generations again.'
+                      description: created is the document's creation time. Generations
+                        restart when a document is deleted and recreated.
                       type: string
                     from:
                       description: from is the generation of this resource that the
@@ -908,15 +914,16 @@ spec:
                       format: int64
                       type: integer
                     generation:
-                      description: generation of the document after the last write
-                        of this resource. A later one is somebody else's.
+                      description: generation is the document's generation after this
+                        resource last wrote it. A later generation comes from another
+                        client.
                       format: int64
                       type: integer
                     kind:
                       description: kind is package, deployment or cluster.
                       type: string
                     name:
-                      description: name of the document in the control plane.
+                      description: name is the document's name in the control plane.
                       type: string
                   type: object
                 type: array
