@@ -103,7 +103,7 @@ func (c *fixedCluster) awaitWhole(ctx context.Context, limit time.Duration) (lea
 				break
 			}
 		}
-		return problem == nil, fmt.Sprint("the cluster is not whole: ", problem), nil
+		return problem == nil, fmt.Sprint("the cluster is not whole: ", problem), nil //nolint:nilerr // A problem is a reason to poll again.
 	})
 	return leader, err
 }

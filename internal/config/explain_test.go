@@ -15,9 +15,9 @@ func TestListenErrorsNameTheSetting(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
 		"stop the process that uses it": syscall.EADDRINUSE,
-		"no such address":             fmt.Errorf("listen: %w", syscall.EADDRNOTAVAIL),
+		"no such address":               fmt.Errorf("listen: %w", syscall.EADDRNOTAVAIL),
 		"use 1024 or higher":            errors.New("listen tcp :80: bind: permission denied"),
-		"no such host":                &net.DNSError{Err: "no such host", Name: "localhst"},
+		"no such host":                  &net.DNSError{Err: "no such host", Name: "localhst"},
 	} {
 		got := ListenError("server.http_addr", err)
 		for _, part := range []string{want, "--http-addr", "server.http_addr", "OPRC_HTTP_ADDR"} {
