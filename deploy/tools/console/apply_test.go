@@ -54,7 +54,7 @@ func TestApplying(t *testing.T) {
 	b.choose("oaas-1")
 	b.see("oprc-pm rehearse -f FILE --lose oaas-1")
 	b.click("Rehearse")
-	b.see("Unsafe", "Lose oaas-1 is done after", "In fewer places than wanted")
+	b.see("Unsafe", "Lose oaas-1 is done after", "Running in too few clusters")
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}

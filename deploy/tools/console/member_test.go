@@ -44,7 +44,7 @@ func TestMemberOfATeam(t *testing.T) {
 		case "events": // others than those about clusters
 			text = "Ana"
 		case "control-plane":
-			text = "Yours are in default."
+			text = "You have roles in default."
 		}
 		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
 		if strings.Contains(b.text(), "payroll") {

@@ -48,7 +48,7 @@ func TestManyPackages(t *testing.T) {
 	command, err := storage.NewPutPackage(pkg, storage.Create, 0)
 	p.apply(command, err)
 	b.click("newcomer")
-	b.see("It has no classes")
+	b.see("This package has no classes")
 }
 
 // TestDeleting: the console shows what else is deleted, and the user must confirm by name.
