@@ -48,7 +48,6 @@ type pair struct {
 // TestDataDirs: every directory passes the check, starts, shows exactly what was recorded, and
 // accepts a write.
 func TestDataDirs(t *testing.T) {
-	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(dataDirs, "*.tar.gz"))
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("there are no data directories in %s: %v", dataDirs, err)
@@ -61,7 +60,6 @@ func TestDataDirs(t *testing.T) {
 
 // TestReleasedBackups: every backup restores the content that it says it has.
 func TestReleasedBackups(t *testing.T) {
-	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(dataDirs, "*.backup"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no backups in %s: %v", dataDirs, err)
@@ -140,7 +138,6 @@ func startsAsRecorded(t *testing.T, archive, record string) {
 // TestMakeDataDir creates a data directory on request. Otherwise it checks that the directory it
 // would create is readable.
 func TestMakeDataDir(t *testing.T) {
-	t.Parallel()
 	names, target := []string{"new"}, t.TempDir()
 	if name := os.Getenv(makeDataDirOf); name != "" {
 		names, target = []string{name}, dataDirs

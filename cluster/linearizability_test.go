@@ -76,7 +76,6 @@ func (l *linearizing) end() {
 // I2: operations through all nodes are linearizable, while the leader crashes,
 // comes back, is cut off, and hands over.
 func TestLinearizability(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3)
 	l := startLinearizing(c)
 	if operations, long := storagetest.Operations(t, os.Getenv(storagetest.OperationsVariable)); long {
@@ -105,7 +104,6 @@ func TestLinearizability(t *testing.T) {
 // The checker must detect violations: with stale reads at nodes cut off from the leader, the same
 // history is not linearizable.
 func TestLinearizabilityCheckerFindsStaleReads(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	behind := others(c, leader)[0]

@@ -14,7 +14,6 @@ import (
 // Concurrent reads share rounds: there are far fewer rounds than reads, at the
 // leader and at a follower.
 func TestReadIndexIsShared(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	leader := c.Leader(t)
@@ -40,8 +39,7 @@ func TestReadIndexIsShared(t *testing.T) {
 	}
 }
 
-// A single node reads without rounds, and never allocates for asking. The test is not
-// parallel: allocations are counted for the whole process.
+// A single node reads without rounds, and never allocates for asking.
 func TestSingleNodeReadsAlone(t *testing.T) {
 	c := testcluster.New(t, 1)
 	mustPut(t, c.Node(0), "p", "1")
@@ -64,7 +62,6 @@ func TestSingleNodeReadsAlone(t *testing.T) {
 }
 
 func TestMinIndexWaits(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 1)
 	res := mustPut(t, c.Node(0), "p", "1")
 	_, err := c.Node(0).View(ctxFor(t, 100*time.Millisecond), storage.ReadOptions{Consistency: storage.Stale, MinIndex: res.Index + 1000},
@@ -90,7 +87,6 @@ func TestMinIndexWaits(t *testing.T) {
 // Fault: A node is told to forward to one that does not lead.
 // Expected: Refused, never relayed: one hop.
 func TestForwardingHasOneHop(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3, calm) // the leader must not change
 	leader := c.Leader(t)
 	rest := others(c, leader)
@@ -112,7 +108,6 @@ func TestForwardingHasOneHop(t *testing.T) {
 // Followers take part of the load without falling out of step: writes through
 // all nodes at once, each read back at once where it was written.
 func TestReadYourWritesUnderLoad(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3)
 	var wg sync.WaitGroup
 	for w := range 9 {

@@ -70,7 +70,6 @@ func wantContent(t *testing.T, c *testcluster.Cluster, index uint64, want string
 // Fault: Writes during a backup or a restore.
 // Expected: A backup has all that was acknowledged before it.
 func TestBackupDuringLoad(t *testing.T) {
-	t.Parallel()
 	var file []byte
 	var h backup.Header
 	t.Run("running", func(t *testing.T) {
@@ -172,7 +171,6 @@ func keysOf(t *testing.T, file []byte) map[string]bool {
 // Fault: The leader dies while a restore is staged.
 // Expected: The next leader goes on, or the restore is refused whole.
 func TestRestoreSurvivesTheLeader(t *testing.T) {
-	t.Parallel()
 	var file []byte
 	var h backup.Header
 	t.Run("save", func(t *testing.T) {
@@ -235,7 +233,6 @@ func incompressible(seed, size int) string {
 // Fault: A voter is away when the index must be raised.
 // Expected: Refused, nothing changes.
 func TestRaiseNeedsEveryVoter(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 3)
 	var file bytes.Buffer
 	_, err := c.Node(0).View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
@@ -275,7 +272,6 @@ func TestRaiseNeedsEveryVoter(t *testing.T) {
 
 // TestRaiseMark keeps a leader that died while it raised the index from going on.
 func TestRaiseMark(t *testing.T) {
-	t.Parallel()
 	c := testcluster.New(t, 1)
 	dir := c.Config(0).DataDir
 	c.Crash(0)

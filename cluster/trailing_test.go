@@ -224,7 +224,6 @@ func (l *lagging) compactions(more int) func() bool {
 // The log store is bbolt, because raft-wal keeps serving deleted entries from the segment (64 MiB)
 // that it writes to.
 func TestSnapshotInstallLoop(t *testing.T) {
-	t.Parallel()
 	t.Run("without", func(t *testing.T) {
 		l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 0 })
 		l.hold(t, func() {
@@ -281,7 +280,6 @@ func (l *lagging) onlyOne(t *testing.T) {
 
 // If the log may not grow as long as a node needs it, the node needs another snapshot.
 func TestKeptLogIsBounded(t *testing.T) {
-	t.Parallel()
 	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 1 << 20 })
 	l.hold(t, func() {
 		node := l.Node(l.leader)
@@ -295,7 +293,6 @@ func TestKeptLogIsBounded(t *testing.T) {
 
 // A leader closes at once, also while it sends a snapshot.
 func TestLeaderClosesWhileANodeCatchesUp(t *testing.T) {
-	t.Parallel()
 	l := newLagging(t, smallInstall, func(*cluster.Config) {})
 	l.hold(t, func() {
 		leader := l.Node(l.leader)

@@ -3,7 +3,8 @@
 //
 // Whatever a test does, its cleanup always checks that the nodes still running
 // agree: the same applied index, and at the same index the same digest. Then it
-// closes them. A package that uses it looks for leaked goroutines in TestMain, with testleak.Run.
+// closes them and checks that no goroutine is left. Because of that check tests
+// that use it must not run in parallel with others of their package.
 package testcluster
 
 import (
@@ -11,6 +12,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"go.uber.org/goleak"
 
 	"github.com/oprc/oprc-pm/cluster"
 )
@@ -47,7 +50,9 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	for _, o := range opts {
 		o(&c.opts)
 	}
-	t.Cleanup(c.cleanup)
+	before := goleak.IgnoreCurrent()
+	living.Add(1)
+	t.Cleanup(func() { c.cleanup(before) })
 	for range n {
 		c.Add(c.opts.expect)
 	}
