@@ -190,7 +190,12 @@ func (n *Node) tryLeader(ctx context.Context, kind frameType, data []byte, hint 
 	if leader == "" || leader == n.id.serverID {
 		return storage.Result{}, notProposed(errors.New("no leader is known"))
 	}
-	return n.tryForward(ctx, leader, kind, data)
+	result, err := n.tryForward(ctx, leader, kind, data)
+	if failed, ok := errors.AsType[*attemptError](err); ok && failed.hint == leader {
+		// A leader whose disk hangs refuses and names itself, also after another node was elected.
+		failed.hint = ""
+	}
+	return result, err
 }
 
 // leaderID is the server id of the leader as this node knows it, or "".

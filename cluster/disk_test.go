@@ -292,6 +292,40 @@ func testStalledLeader(t *testing.T, file string) {
 	c.WaitApplied(t, res.Index)
 }
 
+// TestWriteLeavesAStalledLeader: a leader whose log hangs refuses writes, and still names itself as
+// the leader. A write that it refused goes to its successor.
+func TestWriteLeavesAStalledLeader(t *testing.T) {
+	disks := []*faultyDisk{{}, {}, {}}
+	c := testcluster.New(t, 3, calm, testcluster.WithLogStore(cluster.LogStoreWAL),
+		testcluster.WithDeps(func(i int, d *cluster.Deps) { d.DiskFault = disks[i].fault }),
+		testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.Disk.StallTimeout = 300 * time.Millisecond }))
+	mustPut(t, c.Node(0), "p", "1")
+	leader := c.Leader(t)
+	disk, hold := disks[leader], make(chan struct{})
+	disk.mu.Lock()
+	disk.hold = hold
+	disk.mu.Unlock()
+	stalls := c.Node(leader).DiskStalls()
+	disk.arm(nil, at("write", "raft/wal"))
+	var stuck sync.WaitGroup
+	defer func() {
+		disk.arm(nil, nil)
+		close(hold)
+		stuck.Wait()
+	}()
+	ctx := ctxFor(t, time.Minute)
+	stuck.Go(func() { _, _ = c.Node(leader).Apply(ctx, storage.Request{Command: testcluster.Put("o", "1")}) })
+	testcluster.Wait(t, "the stall to be counted", func() error {
+		if c.Node(leader).DiskStalls() == stalls {
+			return errors.New("there is none")
+		}
+		return nil
+	})
+	if _, err := c.Node((leader+1)%3).Apply(ctxFor(t, 20*time.Second), storage.Request{Command: testcluster.Put("q", "2")}); err != nil {
+		t.Errorf("write after the leader's disk has stalled: %v", err)
+	}
+}
+
 // TestWaitsEndWithAFaultyNode: a node whose disk failed applies nothing more. Callers that wait for
 // it to apply an entry, such as a writer that went through a follower, get an error at once.
 func TestWaitsEndWithAFaultyNode(t *testing.T) {
