@@ -45,6 +45,10 @@ func saveFrom(t *testing.T, n *cluster.Node) ([]byte, backup.Header) {
 	return file.Bytes(), h
 }
 
+// noAlarms keeps the leader from recording that a slow or dead voter is lost or back. Such an event
+// is content, and may come right after a restore.
+var noAlarms = testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.Autopilot.Interval = time.Hour })
+
 // wantContent waits until every node that is up has applied index, and compares what
 // they hold then.
 func wantContent(t *testing.T, c *testcluster.Cluster, index uint64, want string) {
@@ -83,7 +87,7 @@ func TestBackupDuringLoad(t *testing.T) {
 		wantContent(t, c, result.Index, h.ContentDigest)
 	})
 	t.Run("fresh", func(t *testing.T) {
-		c := testcluster.New(t, 3)
+		c := testcluster.New(t, 3, noAlarms)
 		follower := c.Node((c.Leader(t) + 1) % 3)
 		id := follower.Status().ClusterID
 		_, result, err := backup.Restore(t.Context(), follower, bytes.NewReader(file), backup.RestoreOptions{})
@@ -186,7 +190,7 @@ func TestRestoreSurvivesTheLeader(t *testing.T) {
 	if len(file) < 2*storage.RestorePartBytes {
 		t.Fatalf("the backup has %d bytes only", len(file))
 	}
-	c := testcluster.New(t, 3)
+	c := testcluster.New(t, 3, noAlarms)
 	leader := c.Leader(t)
 	node := c.Node((leader + 1) % 3)
 	crash := c.Take(leader)
