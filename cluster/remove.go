@@ -134,6 +134,7 @@ func (n *Node) resolveAtLeader(ctx context.Context, ref string) string {
 	}
 	for _, s := range state.Servers {
 		if s.ID == ref || s.Name == ref {
+			n.names.learn(s.ID, s.Name) // so that a repeated removal finds it done
 			return s.ID
 		}
 	}
