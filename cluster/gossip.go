@@ -79,7 +79,7 @@ type gossipTimings struct {
 
 func timingsOf(fast bool) gossipTimings {
 	if fast {
-		return gossipTimings{rejoin: 50 * time.Millisecond, reclaim: 50 * time.Millisecond, leave: 200 * time.Millisecond, keys: 50 * time.Millisecond, restart: 5 * time.Second, fast: true}
+		return gossipTimings{rejoin: 200 * time.Millisecond, reclaim: 50 * time.Millisecond, leave: 200 * time.Millisecond, keys: 50 * time.Millisecond, restart: 5 * time.Second, fast: true}
 	}
 	return gossipTimings{rejoin: 5 * time.Second, reclaim: time.Second, leave: 2 * time.Second, keys: time.Second, restart: 2 * time.Minute}
 }
@@ -128,6 +128,9 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 	mc.TCPTimeout = 3 * time.Second
 	mc.DeadNodeReclaimTime = g.timings.reclaim
 	mc.MsgpackUseNewTimeFormat = true
+	// The messages are small, and the compressor allocates 64 KiB for each. A node reads compressed
+	// messages whatever this says.
+	mc.EnableCompression = false
 	mc.Logger = liblog.Lines(g.logger)
 	if g.keys != nil {
 		mc.Keyring = g.keys.ring
@@ -135,10 +138,10 @@ func (g *gossip) listConfig(cfg Config, network Network) (*memberlist.Config, er
 		mc.GossipVerifyIncoming = cfg.Security == config.SecurityRequire
 	}
 	if g.timings.fast {
-		mc.GossipInterval = 10 * time.Millisecond
-		mc.ProbeInterval = 100 * time.Millisecond
-		mc.ProbeTimeout = 50 * time.Millisecond
-		mc.PushPullInterval = 500 * time.Millisecond
+		mc.GossipInterval = 25 * time.Millisecond
+		mc.ProbeInterval = 300 * time.Millisecond
+		mc.ProbeTimeout = 150 * time.Millisecond
+		mc.PushPullInterval = time.Second
 		mc.SuspicionMult = 2
 		mc.TCPTimeout = time.Second
 		// Stop gossiping to dead members quickly.

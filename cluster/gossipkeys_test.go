@@ -22,10 +22,10 @@ import (
 )
 
 // The first byte of a gossip message: a marker for an encrypted stream, a version for an encrypted
-// packet, and otherwise the message type (compressed, or preceded by a checksum).
+// packet, and otherwise the message type (a packet begins with its checksum).
 const (
-	compressedStream, encryptedStream = 9, 10
-	encryptedPacket, checkedPacket    = 1, 12
+	encryptedStream                = 10
+	encryptedPacket, checkedPacket = 1, 12
 )
 
 // gossipWire relays all traffic to a node. The node advertises the relay's address.
@@ -228,7 +228,7 @@ func TestGossipSteps(t *testing.T) {
 			if both && (plainStream || plainPacket || bytes.Contains(w.all.Bytes(), []byte(a.self))) {
 				t.Errorf("something is plain: streams begin with %v, packets with %v", w.streams, w.packets)
 			}
-			if none && (slices.ContainsFunc(w.streams, func(b byte) bool { return b != compressedStream }) || !slices.Contains(w.packets, checkedPacket)) {
+			if none && (slices.Contains(w.streams, encryptedStream) || !slices.Contains(w.packets, checkedPacket)) {
 				t.Errorf("something is encrypted: streams begin with %v, packets with %v", w.streams, w.packets)
 			}
 		})
