@@ -13,6 +13,7 @@ import (
 // A single replica has the same settings as several, so its seeds lead only to itself. It
 // bootstraps a cluster. A node whose seeds lead elsewhere waits, and so does a later replica.
 func TestOneNodeWithItselfAsSeed(t *testing.T) {
+	t.Parallel()
 	free := func() string {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -58,6 +59,7 @@ func TestOneNodeWithItselfAsSeed(t *testing.T) {
 // Nodes that start together find each other a moment later, also when the seed of the
 // first was not there yet.
 func TestSeedsAreAskedAgainSoon(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 2, testcluster.NotStarted())
 	seed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

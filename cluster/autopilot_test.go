@@ -60,6 +60,7 @@ func autopilot(fn func(a *cluster.AutopilotConfig)) testcluster.Option {
 // Fault: A new node is slow or flaps.
 // Expected: It does not vote before it was stable.
 func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
+	t.Parallel()
 	const stable = 2 * time.Second
 	c := testcluster.New(t, 3, autopilot(func(a *cluster.AutopilotConfig) { a.ServerStabilizationTime = stable }))
 	c.Stop(c.Leader(t)) // a young leader
@@ -90,6 +91,7 @@ func TestNewNodeIsStableBeforeItVotes(t *testing.T) {
 // Fault: A voter dies.
 // Expected: Alarm at once. Removed after the threshold, one at a time, never below the minimum.
 func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
+	t.Parallel()
 	// A voter that is merely slow must not raise an alarm, and a new leader must not repeat the
 	// alarm.
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
@@ -147,6 +149,7 @@ func TestDeadVoterIsAlarmedAtOnce(t *testing.T) {
 // A dead server is removed after the threshold. If it returns before that, it keeps its role; if it
 // returns later, it is added again.
 func TestDeadServerIsRemoved(t *testing.T) {
+	t.Parallel()
 	const threshold = 3 * time.Second
 	// Nobody is removed while others are late: five nodes on a busy machine must have time to answer.
 	c := testcluster.New(t, 5, calm, autopilot(func(a *cluster.AutopilotConfig) {
@@ -187,6 +190,7 @@ func TestDeadServerIsRemoved(t *testing.T) {
 // A server that was added and vanished before the current leader heard of it is removed. Otherwise
 // it would block the removal of all other servers.
 func TestUnknownServerIsRemoved(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	unknown := strings.Repeat("0", 32)
 	// No error means that it was added, although the autopilot's next run may already have removed
@@ -202,6 +206,7 @@ func TestUnknownServerIsRemoved(t *testing.T) {
 
 // Below the minimum nothing is removed, however long it is dead.
 func TestCleanupKeepsMinQuorum(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, autopilot(func(a *cluster.AutopilotConfig) {
 		a.DeadServerThreshold, a.MinQuorum = time.Second, 3
 	}))
@@ -221,6 +226,7 @@ func TestCleanupKeepsMinQuorum(t *testing.T) {
 // Fault: A voter loses its disk.
 // Expected: Its new self votes, then the old one goes.
 func TestReplacedNodeTakesItsPlace(t *testing.T) {
+	t.Parallel()
 	for _, moved := range []bool{false, true} {
 		t.Run(fmt.Sprintf("moved=%t", moved), func(t *testing.T) {
 			c := testcluster.New(t, 3)
@@ -254,6 +260,7 @@ func TestReplacedNodeTakesItsPlace(t *testing.T) {
 // Another node briefly had this node's name and is gone now. When this node loses its disk, its new
 // instance still replaces it.
 func TestReplacedNodeThatHadANamesake(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	lost := others(c, c.Leader(t))[0]
 	old := c.Node(lost).ID()
@@ -298,6 +305,7 @@ func withNamesake(t *testing.T) (c *testcluster.Cluster, i int) {
 // Earlier releases let members share a name. That is a mistake, but none of them is removed, even
 // if one is down for a while.
 func TestLivingNamesakeIsKept(t *testing.T) {
+	t.Parallel()
 	c, i := withNamesake(t)
 	c.Stop(i)
 	holdsFor(t, 2*time.Second, func() error {
@@ -322,6 +330,7 @@ func TestLivingNamesakeIsKept(t *testing.T) {
 // A leader without a majority answers health requests as long as it leads. When there is no leader,
 // the caller learns that in time.
 func TestHealthWithoutLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, i := range others(c, leader) {
@@ -343,6 +352,7 @@ func TestHealthWithoutLeader(t *testing.T) {
 // TestPlannedStopIsAlarmedLate: the alarm is raised only if the voter is down for longer than a
 // restart takes.
 func TestPlannedStopIsAlarmedLate(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm, autopilot(func(a *cluster.AutopilotConfig) { a.Interval = time.Second }))
 	leader := c.Leader(t)
 	testcluster.Wait(t, "all voters", func() error {

@@ -32,6 +32,7 @@ func holdsFor(t *testing.T, d time.Duration, cond func() error) {
 // Fault: All nodes start at once, in any order; more of them than expected.
 // Expected: One cluster is founded.
 func TestBootstrapRace(t *testing.T) {
+	t.Parallel()
 	for round := range 3 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			c := testcluster.New(t, 5, testcluster.NotStarted())
@@ -50,6 +51,7 @@ func TestBootstrapRace(t *testing.T) {
 
 // Nodes that expect different numbers do not form a cluster (I5).
 func TestBootstrapExpectMismatch(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 2, testcluster.WithExpect(3), testcluster.NotStarted())
 	c.Add(2)
 	for i := range 3 {
@@ -68,6 +70,7 @@ func TestBootstrapExpectMismatch(t *testing.T) {
 // Fault: Names of the others do not resolve yet, or nodes expect different numbers.
 // Expected: The nodes found no cluster, and say why.
 func TestBootstrapWaitsForAll(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())
 	c.Start(0)
 	c.Start(1)
@@ -87,6 +90,7 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 
 // A fresh node with the founders' settings that meets a living cluster joins it.
 func TestFreshNodeJoinsLivingCluster(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	res := mustPut(t, c.Node(0), "p", "1")
 	i := c.Add(3)
@@ -103,6 +107,7 @@ func TestFreshNodeJoinsLivingCluster(t *testing.T) {
 // The only voter must notice at once that another server joined: it can no longer serve reads
 // without asking other servers.
 func TestGrowFromOne(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	mustPut(t, c.Node(0), "p", "0")
 	for n := 2; n <= 3; n++ {
@@ -130,6 +135,7 @@ func TestGrowFromOne(t *testing.T) {
 // Fault: Most nodes lost their disks, one survived.
 // Expected: The fresh ones never found a cluster beside the survivor's.
 func TestNoSecondClusterBesideASurvivor(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	survivor := 0
@@ -163,6 +169,7 @@ func TestNoSecondClusterBesideASurvivor(t *testing.T) {
 // Fault: Nodes of another cluster are met.
 // Expected: Refused by cluster id, in gossip and at the cluster port.
 func TestForeignClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	a := c.Node(0)
 	// A second founder starts without knowing of the first, and learns of it later.
@@ -202,6 +209,7 @@ func TestForeignClusterIsRefused(t *testing.T) {
 // Fault: The log store of a data directory is changed by a setting.
 // Expected: The node refuses to start.
 func TestLogStoreIsFixed(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithLogStore(cluster.LogStoreWAL))
 	c.Crash(0)
 	cfg := *c.Config(0)
@@ -217,6 +225,7 @@ func TestLogStoreIsFixed(t *testing.T) {
 
 // Two processes cannot share a data directory.
 func TestDataDirIsLocked(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	cfg := testcluster.FastConfig()
 	cfg.NodeName, cfg.DataDir = "second", c.Config(0).DataDir
@@ -232,6 +241,7 @@ func TestDataDirIsLocked(t *testing.T) {
 // If there are more fresh nodes than expected, they still form one cluster: the lowest ids
 // bootstrap it, and the others are added.
 func TestMoreFreshNodesThanExpected(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 5, testcluster.WithExpect(3), testcluster.NotStarted())
 	for i := range 5 {
 		c.Start(i)

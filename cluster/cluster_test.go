@@ -46,6 +46,7 @@ func others(c *testcluster.Cluster, not int) []int {
 }
 
 func TestWriteAnywhereReadEverywhere(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			c := testcluster.New(t, size)
@@ -100,6 +101,7 @@ func checkMembers(t *testing.T, n *cluster.Node, size int) error {
 }
 
 func TestRejectionIsReturnedWithItsResult(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	for i := range 3 {
@@ -118,6 +120,7 @@ func TestRejectionIsReturnedWithItsResult(t *testing.T) {
 // Fault: A change is larger than an entry may be.
 // Expected: too_large, before it is proposed.
 func TestTooLargeCommand(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.MaxEntryBytes = 4 << 10 }))
 	cmd := testcluster.Put("p", "1")
 	cmd.Document = append(cmd.Document, bytes.Repeat([]byte(" "), 4<<10)...)
@@ -129,6 +132,7 @@ func TestTooLargeCommand(t *testing.T) {
 
 // A command sent again with its request id is applied once, at whichever node.
 func TestSameRequestIDAppliesOnce(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	req := storage.Request{ID: "the-same", Command: testcluster.Put("p", "1")}
 	first, err := c.Node(0).Apply(ctxFor(t, time.Minute), req)
@@ -149,6 +153,7 @@ func TestSameRequestIDAppliesOnce(t *testing.T) {
 // Writers that keep their request ids go on through the crash of the leader:
 // every write is acknowledged, and applied exactly once.
 func TestLeaderCrashWithRetries(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	survivors := others(c, leader)
@@ -215,6 +220,7 @@ func wantOnce(t *testing.T, n *cluster.Node, name string) {
 // Fault: The leader is cut off from the majority.
 // Expected: It serves no linearizable read and acknowledges no write; the others go on.
 func TestPartitionedLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm) // keep the same leader until it is cut off
 	old := c.Leader(t)
 	mustPut(t, c.Node(old), "p", "before")
@@ -264,6 +270,7 @@ func TestPartitionedLeader(t *testing.T) {
 // Fault: Leadership is lost after a write was proposed.
 // Expected: unknown_outcome; sending it again tells.
 func TestUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	old := c.Leader(t)
 	c.Partition(old)
@@ -285,6 +292,7 @@ func TestUnknownOutcome(t *testing.T) {
 // Leader runs are exclusive: in one term on one node only, and with a transfer
 // the old run has returned before the new one begins.
 func TestLeaderRunsDoNotOverlap(t *testing.T) {
+	t.Parallel()
 	// Avoid an election while the leader is merely busy and has not yet noticed that its lease
 	// expired.
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
@@ -343,6 +351,7 @@ func TestLeaderRunsDoNotOverlap(t *testing.T) {
 
 // A node that has not heard of the current leader does not report the previous one as leader.
 func TestTransferIsConfirmedByTheLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	former := c.Leader(t)
 	next, behind := others(c, former)[0], others(c, former)[1]
@@ -364,6 +373,7 @@ func TestTransferIsConfirmedByTheLeader(t *testing.T) {
 // Lead may be called while the node leads, returns when its context ends, and
 // gives a fencing term that the state machine accepts.
 func TestLeadLate(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	c.WaitLeader(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -385,6 +395,7 @@ func TestLeadLate(t *testing.T) {
 }
 
 func TestGracefulStopHandsOver(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	mustPut(t, c.Node(leader), "p", "1")
@@ -400,6 +411,7 @@ func TestGracefulStopHandsOver(t *testing.T) {
 // Fault: All nodes come back at other addresses.
 // Expected: Ids stay; addresses are learnt from gossip and at each dial.
 func TestNewAddresses(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	res := mustPut(t, c.Node(0), "p", "kept")
 	before := make([]string, 3)
@@ -489,6 +501,7 @@ func TestCatchUpFromSnapshot(t *testing.T) {
 }
 
 func TestWatchSeesWritesOfOtherNodes(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	w, err := c.Node(2).Watch(context.Background(), storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage}})
 	if err != nil {
@@ -512,6 +525,7 @@ func TestWatchSeesWritesOfOtherNodes(t *testing.T) {
 }
 
 func TestClosedNodeAnswersUnavailable(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	node := c.Node(0)
 	c.Stop(0)
@@ -534,6 +548,7 @@ func TestClosedNodeAnswersUnavailable(t *testing.T) {
 // After a fault, the node serves nothing from its untrusted state and notifies the program. The
 // other nodes continue.
 func TestFaultStopsTheNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	broken := c.Leader(t)
 	node := c.Node(broken)

@@ -29,6 +29,7 @@ func waitEverywhere(t *testing.T, c *testcluster.Cluster, index uint64) {
 
 // The leader tells its followers of a commit when it has nothing else to send.
 func TestFollowersLearnOfACommitAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			c := testcluster.New(t, size, calm, testcluster.WithConfig(neverRepeats))
@@ -78,6 +79,7 @@ func TestCommitNewsAddsNothingUnderLoad(t *testing.T) {
 // Connections that broke while nobody used them delay no write: a leader that lost
 // all of them still has a majority as soon as it can connect.
 func TestBrokenConnectionsDelayNoWrite(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.WithConfig(neverRepeats))
 	leader := c.Leader(t)
 	mustPut(t, c.Node(leader), "p", "1")

@@ -14,8 +14,10 @@ import (
 // TestConformance runs the suite of all drivers over real nodes, through one
 // that does not lead where there are several.
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
 			var nodes conformanceNodes
 			storagetest.RunStore(t, nodes.open(size),
 				storagetest.HistoryBytes(testcluster.FastConfig().HistoryBytes),

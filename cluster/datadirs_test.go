@@ -48,6 +48,7 @@ type pair struct {
 // TestDataDirs: every directory passes the check, starts, shows exactly what was recorded, and
 // accepts a write.
 func TestDataDirs(t *testing.T) {
+	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(dataDirs, "*.tar.gz"))
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("there are no data directories in %s: %v", dataDirs, err)
@@ -60,6 +61,7 @@ func TestDataDirs(t *testing.T) {
 
 // TestReleasedBackups: every backup restores the content that it says it has.
 func TestReleasedBackups(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob(filepath.Join(dataDirs, "*.backup"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no backups in %s: %v", dataDirs, err)
@@ -138,6 +140,7 @@ func startsAsRecorded(t *testing.T, archive, record string) {
 // TestMakeDataDir creates a data directory on request. Otherwise it checks that the directory it
 // would create is readable.
 func TestMakeDataDir(t *testing.T) {
+	t.Parallel()
 	names, target := []string{"new"}, t.TempDir()
 	if name := os.Getenv(makeDataDirOf); name != "" {
 		names, target = []string{name}, dataDirs
@@ -287,12 +290,17 @@ func unpack(t *testing.T, archive, dir string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		content, err := io.ReadAll(r)
+		path := filepath.Join(dir, filepath.FromSlash(header.Name))
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		// Log segments have 64 MiB, which the race detector would have to follow in memory.
+		file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 		if err != nil {
 			t.Fatal(err)
 		}
-		path := filepath.Join(dir, filepath.FromSlash(header.Name))
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)); err != nil {
+		_, err = io.Copy(file, r)
+		if err := errors.Join(err, file.Close()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -80,6 +80,7 @@ func waitPut(t *testing.T, n *cluster.Node, want model.Code) error {
 // Fault: The disk gets full.
 // Expected: Alarm, then disk_full before it is; with space, writes are taken again.
 func TestDiskFull(t *testing.T) {
+	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
 	c := testcluster.New(t, 1, withDisks(d)...)
 	node, reserve := c.Node(0), filepath.Join(c.Config(0).DataDir, "reserve")
@@ -156,6 +157,7 @@ func waitEvent(t *testing.T, n *cluster.Node, text string) {
 // Fault: Some disks get full.
 // Expected: The leader refuses when a majority cannot write; a full leader hands over.
 func TestDiskFullOfSome(t *testing.T) {
+	t.Parallel()
 	d := &disks{free: map[string]uint64{}}
 	c := testcluster.New(t, 3, withDisks(d)...)
 	leader := c.Leader(t)
@@ -223,6 +225,7 @@ func at(op, suffix string) func(string, string) bool {
 // Fault: The leader's disk stalls on the log, the vote or the state.
 // Expected: The leader steps down within disk.stall_timeout, and follows when the write returns.
 func TestStalledLeaderStepsDown(t *testing.T) {
+	t.Parallel()
 	for _, file := range []string{"raft/log.db", "raft/wal", "fsm/state.db"} {
 		t.Run(filepath.Base(file), func(t *testing.T) { testStalledLeader(t, file) })
 	}
@@ -295,6 +298,7 @@ func testStalledLeader(t *testing.T, file string) {
 // TestWriteLeavesAStalledLeader: a leader whose log hangs refuses writes, and still names itself as
 // the leader. A write that it refused goes to its successor.
 func TestWriteLeavesAStalledLeader(t *testing.T) {
+	t.Parallel()
 	disks := []*faultyDisk{{}, {}, {}}
 	c := testcluster.New(t, 3, calm, testcluster.WithLogStore(cluster.LogStoreWAL),
 		testcluster.WithDeps(func(i int, d *cluster.Deps) { d.DiskFault = disks[i].fault }),
@@ -329,6 +333,7 @@ func TestWriteLeavesAStalledLeader(t *testing.T) {
 // TestWaitsEndWithAFaultyNode: a node whose disk failed applies nothing more. Callers that wait for
 // it to apply an entry, such as a writer that went through a follower, get an error at once.
 func TestWaitsEndWithAFaultyNode(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 3, testcluster.WithLogStore(cluster.LogStoreWAL), withFault(disk, 0))
 	index := mustPut(t, c.Node(0), "p", "1").Index
@@ -351,6 +356,7 @@ func TestWaitsEndWithAFaultyNode(t *testing.T) {
 
 // TestDataVanishes: a node acknowledges no writes that its next start would not find.
 func TestDataVanishes(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, withDisks(&disks{free: map[string]uint64{}})...)
 	node, dir := c.Node(0), filepath.Join(c.Config(0).DataDir, "raft")
 	mustPut(t, node, "p", "1")

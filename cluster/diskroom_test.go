@@ -46,6 +46,7 @@ func waitSpare(t *testing.T, c *testcluster.Cluster, node int) {
 // Expected: Log and state write only where they have room: writes are refused, a follower falls
 // behind, nothing is lost.
 func TestFullDiskStopsOnlyWrites(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, smallSegments(), withFault(disk, 0))
 	node := c.Node(0)
@@ -93,6 +94,7 @@ func TestFullDiskStopsOnlyWrites(t *testing.T) {
 // TestFollowerWithoutRoomFollowsLater: if a follower has no room for its log, the other nodes
 // continue. Once it has room, it catches up without a restart.
 func TestFollowerWithoutRoomFollowsLater(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 3, calm, smallSegments(), withFault(disk, 0)) // the node without room is not to lead
 	testcluster.Wait(t, "another node than the first to lead", func() error {

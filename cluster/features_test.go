@@ -17,6 +17,7 @@ import (
 // for voters and non-voters, while the server is down, and after the leader that knew it restarted.
 // Once the server is upgraded or removed, the command is accepted.
 func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
+	t.Parallel()
 	const old = 2
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		if i == old {
@@ -64,6 +65,7 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 
 // A non-voter must support the command too. A removed server does not count.
 func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		c.Autopilot.ServerStabilizationTime, c.Autopilot.DeadServerThreshold = time.Hour, 2*time.Hour // it stays without a vote
 		if i == 1 {
@@ -94,6 +96,7 @@ func TestCommandNeedsFeatureOnNonVoter(t *testing.T) {
 // While releases are mixed, every node stores deployments as the earlier releases do. After that,
 // deployments stay with their packages.
 func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
+	t.Parallel()
 	const old = 2
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
 		if i == old {

@@ -15,6 +15,7 @@ import (
 // Fault: Gossip is cut until all forgot each other.
 // Expected: The seeds lead back; meanwhile no server is removed.
 func TestGossipPartitionHeals(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.NotStarted())
 	for i := range 3 {
 		c.Start(i)

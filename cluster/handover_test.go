@@ -17,6 +17,7 @@ import (
 // Fault: Leadership is to be handed to a node that hangs.
 // Expected: The attempt fails, writes go on, and nothing of it is left in later terms.
 func TestTransferToANodeThatHangs(t *testing.T) {
+	t.Parallel()
 	for name, behind := range map[string]bool{"behind": true, "up to date": false} {
 		t.Run(name, func(t *testing.T) { transferToANodeThatHangs(t, behind) })
 	}
@@ -70,6 +71,7 @@ func transferToANodeThatHangs(t *testing.T, behind bool) {
 
 // If no target is given, the transfer skips the hung node.
 func TestTransferFindsANodeThatAnswers(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	c := testcluster.New(t, 3, h.option())
 	leader := c.Leader(t)

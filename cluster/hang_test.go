@@ -108,6 +108,7 @@ func (c *hangConn) Write(b []byte) (int, error) {
 // Fault: The leader hangs while it sends a snapshot.
 // Expected: Who waits for the rest gives up, and helps to elect another.
 func TestLeaderHangsWhileItSendsASnapshot(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.IOTimeout = time.Minute }, h.option())
 	half := l.link.holdAfter(l.documents * l.size / 2)

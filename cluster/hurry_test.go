@@ -30,6 +30,7 @@ func elections(c *testcluster.Cluster) (n uint64) {
 // When the leader's process exits, the followers don't wait for the library's next timer check.
 // That check sometimes comes first, so the test tries several times.
 func TestGoneLeaderHurriesTheElection(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	for range 5 {
 		waitEverywhere(t, c, mustPut(t, c.Node(0), "p", "1").Index)
@@ -70,6 +71,7 @@ func (n *refusingNetwork) Dial(ctx context.Context, addr string) (net.Conn, erro
 // A live leader keeps its leadership when all connections break, and when it refuses only one
 // follower.
 func TestLivingLeaderIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	networks := make([]*refusingNetwork, 3)
 	c := testcluster.New(t, 3, testcluster.WithConfig(patient), testcluster.WithDeps(func(i int, d *cluster.Deps) {
 		networks[i] = &refusingNetwork{Network: d.Network}

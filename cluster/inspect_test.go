@@ -15,6 +15,7 @@ import (
 // Any node forwards a query to the node that it is about, and returns that node's answer or
 // refusal. If the caller stops waiting, the query is canceled.
 func TestInspect(t *testing.T) {
+	t.Parallel()
 	asked, ended := make(chan struct{}), make(chan struct{})
 	c := testcluster.New(t, 3, testcluster.WithDeps(func(i int, d *cluster.Deps) {
 		d.Inspect = func(ctx context.Context, question []byte) ([]byte, error) {

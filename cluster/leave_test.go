@@ -60,6 +60,7 @@ func wantServers(t *testing.T, c *testcluster.Cluster, n int) {
 // Fault: Nodes leave or are removed, up to the last.
 // Expected: A vote that is needed, and the last one, stay.
 func TestLeave(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	leave(t, c, c.Leader(t))
@@ -91,6 +92,7 @@ func TestLeave(t *testing.T) {
 // Fault: A node that left is started again.
 // Expected: It stays away until it is asked back.
 func TestLeaveAndReturn(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	i := others(c, c.Leader(t))[0]
 	leave(t, c, i)
@@ -124,6 +126,7 @@ func TestLeaveAndReturn(t *testing.T) {
 
 // Nodes that are stopped to scale down also leave the cluster, and rejoin it when they are started.
 func TestScaleDownAndUp(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 5, calm)
 	mustPut(t, c.Node(0), "p", "1")
 	errs := make(chan error)
@@ -153,6 +156,7 @@ func TestScaleDownAndUp(t *testing.T) {
 // A node that gave up its vote and died before its removal is still removed after the leader
 // changes.
 func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 4, calm)
 	leaver, next := others(c, c.Leader(t))[0], others(c, c.Leader(t))[1]
 	testcluster.Wait(t, "the node to give up its vote", func() error {
@@ -173,6 +177,7 @@ func TestLeaverIsRemovedByTheNextLeader(t *testing.T) {
 // Any node can remove a vanished node by name, even if it never met that node. The removal can be
 // repeated.
 func TestRemoveGoneNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	gone := others(c, c.Leader(t))[0]
 	c.Stop(gone)
@@ -189,6 +194,7 @@ func TestRemoveGoneNode(t *testing.T) {
 
 // A node does not give up a vote that is needed. Here one of three voters is dead.
 func TestLeaveOfNeededVoteIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	i, dead := others(c, leader)[0], others(c, leader)[1]
@@ -215,6 +221,7 @@ func TestLeaveOfNeededVoteIsRefused(t *testing.T) {
 
 // A living node is removed by name from any node: it leaves, and stops.
 func TestRemoveLivingNode(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, target := range []int{leader, others(c, leader)[0]} {
@@ -238,6 +245,7 @@ func TestRemoveLivingNode(t *testing.T) {
 // Fault: A removed node is still running.
 // Expected: It unseats nobody (pre-vote), and is not added again.
 func TestRemovedNodeDoesNotDisturb(t *testing.T) {
+	t.Parallel()
 	// The gossip of tests may lose it in the time that it is cut off.
 	slowly := testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.FastGossip = false })
 	c := testcluster.New(t, 3, calm, slowly)
@@ -269,6 +277,7 @@ func TestRemovedNodeDoesNotDisturb(t *testing.T) {
 // Expected: Others may still leave. The busy node leaves in good order when it is removed; it is
 // not struck off, only to be added again.
 func TestBusyNodeIsNotTakenForGone(t *testing.T) {
+	t.Parallel()
 	h := newHangs()
 	patient := testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = 10*time.Second, 10*time.Second, 10*time.Second
@@ -294,6 +303,7 @@ func TestBusyNodeIsNotTakenForGone(t *testing.T) {
 
 // Join connects to nodes that this node was not configured with.
 func TestJoinAtRunTime(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	i := c.Add(1)
 	c.Config(i).Join = []string{"127.0.0.1:1"} // wait to be added
@@ -310,6 +320,7 @@ func TestJoinAtRunTime(t *testing.T) {
 
 // A caller whose deadline passes gets a timeout, and the node stays.
 func TestLeaveInTime(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	for _, i := range others(c, leader) {

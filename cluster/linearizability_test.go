@@ -104,6 +104,7 @@ func TestLinearizability(t *testing.T) {
 // The checker must detect violations: with stale reads at nodes cut off from the leader, the same
 // history is not linearizable.
 func TestLinearizabilityCheckerFindsStaleReads(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	leader := c.Leader(t)
 	behind := others(c, leader)[0]

@@ -14,6 +14,7 @@ import (
 // Concurrent reads share rounds: there are far fewer rounds than reads, at the
 // leader and at a follower.
 func TestReadIndexIsShared(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	leader := c.Leader(t)
@@ -62,6 +63,7 @@ func TestSingleNodeReadsAlone(t *testing.T) {
 }
 
 func TestMinIndexWaits(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	res := mustPut(t, c.Node(0), "p", "1")
 	_, err := c.Node(0).View(ctxFor(t, 100*time.Millisecond), storage.ReadOptions{Consistency: storage.Stale, MinIndex: res.Index + 1000},
@@ -87,6 +89,7 @@ func TestMinIndexWaits(t *testing.T) {
 // Fault: A node is told to forward to one that does not lead.
 // Expected: Refused, never relayed: one hop.
 func TestForwardingHasOneHop(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm) // the leader must not change
 	leader := c.Leader(t)
 	rest := others(c, leader)

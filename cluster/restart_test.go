@@ -15,6 +15,7 @@ import (
 // TestStartWithTheState: a restarted node resumes with its state, and an empty server that joins
 // later receives all of it.
 func TestStartWithTheState(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) {
 			c := testcluster.New(t, 1, testcluster.WithLogStore(store))
@@ -40,6 +41,7 @@ func TestStartWithTheState(t *testing.T) {
 // TestStartKeepsTheConfiguration: the servers that were added last are there after all
 // of them were stopped.
 func TestStartKeepsTheConfiguration(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	for want := 2; want <= 3; want++ {
 		c.Start(c.Add(1))
@@ -70,6 +72,7 @@ func TestStartKeepsTheConfiguration(t *testing.T) {
 // the snapshot holds the term of its last entry. The leader must still know that term after a
 // restart, or it would resend the snapshot forever.
 func TestSnapshotOfAnotherIsSentOnce(t *testing.T) {
+	t.Parallel()
 	for _, store := range []string{cluster.LogStoreBolt, cluster.LogStoreWAL} {
 		t.Run(store, func(t *testing.T) {
 			// Both of the two voters are needed, so a slow one must not cost the other its lease.
@@ -113,6 +116,7 @@ func TestSnapshotOfAnotherIsSentOnce(t *testing.T) {
 // TestSnapshotIsDueAcrossStarts: entries from before a start count, or a node that is
 // often started would never make a snapshot, and its log would grow for ever.
 func TestSnapshotIsDueAcrossStarts(t *testing.T) {
+	t.Parallel()
 	const threshold = 60
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
 		cfg.SnapshotInterval, cfg.SnapshotThreshold = 20*time.Millisecond, threshold

@@ -187,6 +187,7 @@ func keysOf(t *testing.T, file []byte) map[string]bool {
 // Fault: The leader dies while a restore is staged.
 // Expected: The next leader goes on, or the restore is refused whole.
 func TestRestoreSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	var file []byte
 	var h backup.Header
 	t.Run("save", func(t *testing.T) {
@@ -254,6 +255,7 @@ func incompressible(seed, size int) string {
 // Fault: A voter is away when the index must be raised.
 // Expected: Refused, nothing changes.
 func TestRaiseNeedsEveryVoter(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	var file bytes.Buffer
 	_, err := c.Node(0).View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
@@ -293,6 +295,7 @@ func TestRaiseNeedsEveryVoter(t *testing.T) {
 
 // TestRaiseMark keeps a leader that died while it raised the index from going on.
 func TestRaiseMark(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 1)
 	dir := c.Config(0).DataDir
 	c.Crash(0)

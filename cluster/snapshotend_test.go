@@ -17,6 +17,7 @@ import (
 // Fault: A node is told to stop (SIGTERM) while it writes a snapshot.
 // Expected: The node abandons the snapshot: the log still holds its entries.
 func TestCloseEndsSnapshot(t *testing.T) {
+	t.Parallel()
 	var writes atomic.Int64
 	begun, release := make(chan struct{}), make(chan struct{})
 	c := testcluster.New(t, 1,

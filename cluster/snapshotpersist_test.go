@@ -16,6 +16,7 @@ import (
 // Fault: A snapshot is written slowly, or installed meanwhile.
 // Expected: Entries are applied beside it; open views keep the old file.
 func TestSnapshotHoldsUpNoWrite(t *testing.T) {
+	t.Parallel()
 	const writes = 200
 	begun, release := make(chan struct{}), make(chan struct{})
 	var once sync.Once

@@ -11,6 +11,7 @@ import (
 // The only voter does not wait for a leader to be heard of: neither when it founds
 // its cluster nor when it comes back.
 func TestOnlyVoterLeadsAtOnce(t *testing.T) {
+	t.Parallel()
 	const timeout = time.Minute // longer than anything here takes
 	begin := time.Now()
 	c := testcluster.New(t, 1, testcluster.WithConfig(func(_ int, c *cluster.Config) {
@@ -29,6 +30,7 @@ func TestOnlyVoterLeadsAtOnce(t *testing.T) {
 
 // A node without a leader is starting until it has been ready once.
 func TestStarting(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	for i := range 3 {
 		c.Stop(i)

@@ -280,6 +280,7 @@ func (l *lagging) onlyOne(t *testing.T) {
 
 // If the log may not grow as long as a node needs it, the node needs another snapshot.
 func TestKeptLogIsBounded(t *testing.T) {
+	t.Parallel()
 	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 1 << 20 })
 	l.hold(t, func() {
 		node := l.Node(l.leader)
@@ -293,6 +294,7 @@ func TestKeptLogIsBounded(t *testing.T) {
 
 // A leader closes at once, also while it sends a snapshot.
 func TestLeaderClosesWhileANodeCatchesUp(t *testing.T) {
+	t.Parallel()
 	l := newLagging(t, smallInstall, func(*cluster.Config) {})
 	l.hold(t, func() {
 		leader := l.Node(l.leader)

@@ -16,6 +16,7 @@ import (
 // Fault: Large entries go over a slow link.
 // Expected: Messages are bounded in bytes.
 func TestLargeEntriesOverASlowLink(t *testing.T) {
+	t.Parallel()
 	const size, entries = 60 << 10, 40
 	link := newSlowLink(2)
 	c := testcluster.New(t, 3, link.option(), testcluster.WithConfig(func(_ int, cfg *cluster.Config) {

@@ -79,6 +79,7 @@ func wantRefused(t *testing.T, err error, addr string) {
 // Expected: The second is refused with both addresses, and changes nothing; of two that start at
 // once at most one runs.
 func TestCopyOfARunningNodeIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	first := (c.Leader(t) + 1) % 3
@@ -98,6 +99,7 @@ func TestCopyOfARunningNodeIsRefused(t *testing.T) {
 // The original is down while its copy runs: then the copy is the node, and the original
 // is refused when it comes back.
 func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	original := (c.Leader(t) + 1) % 3
@@ -113,6 +115,7 @@ func TestOriginalIsRefusedWhileItsCopyRuns(t *testing.T) {
 
 // Both copies are started at once: at most one of them runs.
 func TestTwoCopiesStartAtOnce(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	mustPut(t, c.Node(0), "p", "1")
 	down := (c.Leader(t) + 1) % 3
@@ -166,6 +169,7 @@ func yesterdayOfAFollower(t *testing.T, c *testcluster.Cluster) (node int, dir, 
 // Fault: A node starts with an old copy of its volume.
 // Expected: It does not vote. It moves the old data aside and joins anew.
 func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	node, dir, yesterday := yesterdayOfAFollower(t, c)
 	id := c.Node(node).ID()
@@ -203,6 +207,7 @@ func TestDirectoryOfYesterdayDoesNotVote(t *testing.T) {
 // Expected: Refused with both addresses. Members of an earlier release that share a name stay while
 // they run.
 func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	first := (c.Leader(t) + 1) % 3
 	second := c.Add(3)
@@ -232,6 +237,7 @@ func TestSecondNodeOfOneNameIsRefused(t *testing.T) {
 // Fault: A second machine with a node's name joins while that node restarts.
 // Expected: The second is added, gives way when the first is back, and says why.
 func TestNamesakeOfANodeThatStartsAgainGivesWay(t *testing.T) {
+	t.Parallel()
 	for _, gone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("gone=%t", gone), func(t *testing.T) {
 			c := testcluster.New(t, 3, testcluster.WithConfig(func(_ int, cfg *cluster.Config) {
@@ -295,6 +301,7 @@ func snapshotOf(t *testing.T, dir string) string {
 // A leader sends no acknowledgments, but is still part of the majority that has an entry. So, like
 // a follower, it must not vote after its volume is rolled back.
 func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	mustPut(t, c.Node(0), "p", "1")
 	leader := c.Leader(t)
@@ -328,6 +335,7 @@ func TestLeaderOfYesterdayDoesNotVote(t *testing.T) {
 // Expected: No node can detect that. They go on with what a majority has; a node that would have
 // to delete an applied entry exits.
 func TestAppliedEntriesAreNeverDeleted(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3, calm)
 	c.WaitApplied(t, mustPut(t, c.Node(0), "p", "yesterday").Index)
 	leader := c.Leader(t)

@@ -13,6 +13,7 @@ import (
 // other node. With five they are not. A leader of an earlier release gets the request in a form
 // that it understands.
 func TestFollowersVouchForTheLeader(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name            string
 		nodes, features int
@@ -55,6 +56,7 @@ func TestFollowersVouchForTheLeader(t *testing.T) {
 
 // A follower in another term, or a non-voter, does not vouch for the leader.
 func TestOnlyVotersOfTheTermVouch(t *testing.T) {
+	t.Parallel()
 	c := testcluster.New(t, 3)
 	testcluster.MustPut(t, c.Node(0), "p", "1")
 	testcluster.Wait(t, "the leader takes the word of voters of its term, and of nobody else", func() error {

@@ -60,6 +60,7 @@ func withFault(disk *faultyDisk, node int) testcluster.Option {
 // Expected: Log, vote, state: the node stops with code 70, names the file and what to do.
 // Snapshots, compaction, addresses: it goes on.
 func TestWriteFaults(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		survives bool
@@ -98,6 +99,7 @@ func TestWriteFaults(t *testing.T) {
 		}
 		for _, errno := range errnos {
 			t.Run(fmt.Sprintf("%s %s %v", site.op, filepath.Base(site.path), errno), func(t *testing.T) {
+				t.Parallel()
 				// The state waits in memory for room.
 				survives := site.survives || site.provoke == nil && site.path == "fsm/state.db" && errors.Is(errno, syscall.ENOSPC)
 				testWriteFault(t, site.op, site.path, errno, survives, provoke)
@@ -228,6 +230,7 @@ func newPeer(t *testing.T, c *testcluster.Cluster, arm func()) {
 // Fault: A write, sync or rename fails (ENOSPC, EIO) while the node starts.
 // Expected: The node does not start, and leaves nothing half written.
 func TestWriteFaultsAtTheStart(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
 	whole := testcluster.StoppedNode(t, c)
@@ -301,6 +304,7 @@ func wantNoRest(t *testing.T, dir string) {
 // Fault: A write, sync or rename fails (ENOSPC, EIO) while the node closes.
 // Expected: The next start trusts no more than what was synced.
 func TestWriteFaultsAtTheClose(t *testing.T) {
+	t.Parallel()
 	disk := &faultyDisk{}
 	c := testcluster.New(t, 1, withFault(disk, 0))
 	dir := testcluster.StoppedNode(t, c)
@@ -353,6 +357,7 @@ func TestWriteFaultsAtTheClose(t *testing.T) {
 // Expected: No promise is given and no cluster joined that cannot be kept; half a founding is taken
 // back.
 func TestWriteFaultsWhileFounding(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		// from is the first time that it fails.
@@ -412,6 +417,7 @@ func since(n int64, match func(string, string) bool) func(string, string) bool {
 // TestWriteFaultsOfAPromise: a founder gives no promise until it can store it, and a node joins no
 // cluster until it can store the cluster's id.
 func TestWriteFaultsOfAPromise(t *testing.T) {
+	t.Parallel()
 	for _, site := range []struct {
 		op, path string
 		from     int64

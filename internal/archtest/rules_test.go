@@ -162,7 +162,7 @@ var libraries = []library{
 	{module: "golang.org/x/time", rooms: []string{"httpapi"}},
 	{module: "golang.org/x/sync", rooms: []string{"*"}, inTests: true},
 	{module: "github.com/google/go-cmp", rooms: []string{"storage/storagetest"}, inTests: true},
-	{module: "go.uber.org/goleak", rooms: []string{"internal/testcluster", "internal/testleak"}, inTests: true},
+	{module: "go.uber.org/goleak", rooms: []string{"internal/testleak"}, inTests: true},
 	{module: "github.com/itchyny/gojq", inTests: true},
 	{module: "mvdan.cc/sh/v3", inTests: true},
 	{module: "github.com/anishathalye/porcupine", rooms: []string{"storage/storagetest", "internal/faults/campaign"}, inTests: true},

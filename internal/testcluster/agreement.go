@@ -3,22 +3,13 @@ package testcluster
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	"go.uber.org/goleak"
-
-	"github.com/oprc/oprc-pm/internal/testleak"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// living counts the clusters that are not cleaned up. Of several in one test, the
-// goroutines of one that lives are not left over by another: the last that goes,
-// which was the first to come, looks for them all.
-var living atomic.Int64
-
 // cleanup is the check at the end of every test.
-func (c *Cluster) cleanup(before goleak.Option) {
+func (c *Cluster) cleanup() {
 	c.Heal()
 	c.checkAgreement()
 	for _, i := range c.Up() {
@@ -29,13 +20,6 @@ func (c *Cluster) cleanup(before goleak.Option) {
 		}
 	}
 	c.logs.stop()
-	if living.Add(-1) > 0 {
-		return
-	}
-	// The gossip library's goroutines end soon after, not with, its shutdown.
-	if err := testleak.Find(before); err != nil {
-		c.t.Errorf("goroutines are left: %v", err)
-	}
 }
 
 // checkAgreement asserts that equal index means equal digest (I4), and that the nodes reach the

@@ -48,8 +48,8 @@ func FastConfig() cluster.Config {
 	cfg.HeartbeatTimeout = slowness * 200 * time.Millisecond
 	cfg.ElectionTimeout = slowness * 200 * time.Millisecond
 	cfg.LeaderLeaseTimeout = slowness * 150 * time.Millisecond
-	cfg.MembershipInterval = 50 * time.Millisecond
-	cfg.DigestInterval = 100 * time.Millisecond
+	cfg.MembershipInterval = slowness * 50 * time.Millisecond
+	cfg.DigestInterval = slowness * 100 * time.Millisecond
 	cfg.IOTimeout = 2 * time.Second
 	cfg.DefaultTimeout = patience // tests give many requests no deadline of their own
 	cfg.HistoryEntries = 4096

@@ -3,8 +3,7 @@
 //
 // Whatever a test does, its cleanup always checks that the nodes still running
 // agree: the same applied index, and at the same index the same digest. Then it
-// closes them and checks that no goroutine is left. Because of that check tests
-// that use it must not run in parallel with others of their package.
+// closes them. A package that uses it looks for leaked goroutines in TestMain, with testleak.Run.
 package testcluster
 
 import (
@@ -12,8 +11,6 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-
-	"go.uber.org/goleak"
 
 	"github.com/oprc/oprc-pm/cluster"
 )
@@ -50,9 +47,7 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	for _, o := range opts {
 		o(&c.opts)
 	}
-	before := goleak.IgnoreCurrent()
-	living.Add(1)
-	t.Cleanup(func() { c.cleanup(before) })
+	t.Cleanup(c.cleanup)
 	for range n {
 		c.Add(c.opts.expect)
 	}

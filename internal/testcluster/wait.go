@@ -87,7 +87,7 @@ func (c *Cluster) WaitVoters(t testing.TB, n int) {
 func Wait(t testing.TB, what string, cond func() error) {
 	t.Helper()
 	deadline := time.Now().Add(patience)
-	tick := time.NewTicker(5 * time.Millisecond)
+	tick := time.NewTicker(slowness * 10 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		err := cond()
@@ -105,7 +105,7 @@ func Wait(t testing.TB, what string, cond func() error) {
 func HoldsFor(t testing.TB, d time.Duration, cond func() error) {
 	t.Helper()
 	deadline := time.After(d)
-	tick := time.NewTicker(10 * time.Millisecond)
+	tick := time.NewTicker(slowness * 10 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		if err := cond(); err != nil {
