@@ -30,7 +30,7 @@ func TestIdleConnectionsHoldNoBodies(t *testing.T) {
 		a.must(a.do(call{"POST", pkgs, fmt.Sprintf(`{"name":"p%d","version":%q}`, i, version), nil}), 201)
 	}
 	for name, request := range map[string]string{
-		"request body":  "POST " + pkgs + " HTTP/1.1\r\nHost: x\r\nContent-Length: " + fmt.Sprint(bodyBytes) + "\r\n\r\n" + strings.Repeat(" ", bodyBytes),
+		"request body":  "POST " + pkgs + " HTTP/1.1\r\nHost: x\r\nContent-Length: " + fmt.Sprint(bodyBytes) + "\r\n\r\n{" + strings.Repeat(" ", bodyBytes-1),
 		"response body": "GET " + pkgs + " HTTP/1.1\r\nHost: x\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
