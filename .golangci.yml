@@ -9,7 +9,8 @@
 version: "2"
 
 run:
-  timeout: 10m
+  # The gate runs the linter with the lowest priority, beside its tests.
+  timeout: 90m
   # The gate has no stdin and no second chance: never change go.mod.
   modules-download-mode: readonly
 
