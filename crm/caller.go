@@ -31,7 +31,7 @@ type caller struct {
 func newCaller(cfg ClusterConfig, set *metrics.Set) caller {
 	return caller{
 		cluster: cfg.Name, timeout: cfg.Timeout, attempts: cfg.RetryAttempts,
-		metrics:     newClientMetrics(set, cfg.Name),
+		metrics:     newClientMetrics(set, cfg.Name, cfg.calls),
 		credentials: newCredentials(cfg),
 		leaderSlots: make(chan struct{}, cfg.MaxConcurrency),
 		otherSlots:  make(chan struct{}, cfg.MaxConcurrency),

@@ -27,6 +27,9 @@ type Fleet struct {
 	// members is replaced as a whole.
 	members atomic.Pointer[map[string]*member]
 
+	// calls counts the calls of all clients, including former ones.
+	calls atomic.Uint64
+
 	mu     sync.Mutex // serializes Sync and Close
 	closed bool       // guarded by mu
 }
@@ -70,6 +73,9 @@ func NewFleet(cfg Config, set *metrics.Set, logger *slog.Logger) (*Fleet, error)
 	f.members.Store(&map[string]*member{})
 	return f, nil
 }
+
+// Calls returns the number of calls to all CRMs so far.
+func (f *Fleet) Calls() uint64 { return f.calls.Load() }
 
 // Sync updates the fleet to match clusters: it creates clients for new clusters, replaces those
 // whose settings changed, and closes those of removed clusters. Calls in flight continue. A cluster
@@ -134,6 +140,7 @@ func (f *Fleet) make(version uint64, cfg ClusterConfig, err error) *member {
 		m.seen, _ = m.kubeconfig.ReadOptional() // creating the client reports the error
 	}
 	if err == nil {
+		cfg.calls = &f.calls
 		m.client, err = newClient(cfg, f.set, f.logger)
 	}
 	if err != nil {

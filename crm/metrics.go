@@ -3,6 +3,7 @@ package crm
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -17,15 +18,17 @@ type clientMetrics struct {
 	set      *metrics.Set
 	cluster  string
 	duration *metrics.PrometheusHistogram
+	// total is shared by the clients of a fleet; it may be nil.
+	total *atomic.Uint64
 
 	mu    sync.Mutex
 	calls map[[2]string]*metrics.Counter
 }
 
-func newClientMetrics(set *metrics.Set, cluster string) *clientMetrics {
+func newClientMetrics(set *metrics.Set, cluster string, total *atomic.Uint64) *clientMetrics {
 	return &clientMetrics{
 		set: set, cluster: cluster, duration: telemetry.Calls.Histogram(set, durationName(cluster)),
-		calls: map[[2]string]*metrics.Counter{},
+		total: total, calls: map[[2]string]*metrics.Counter{},
 	}
 }
 
@@ -40,6 +43,9 @@ func callsName(cluster, call, class string) string {
 func (m *clientMetrics) observe(call string, class Class, took time.Duration) {
 	m.counter(call, string(class)).Inc()
 	m.duration.Update(took.Seconds())
+	if m.total != nil {
+		m.total.Add(1)
+	}
 }
 
 func (m *clientMetrics) counter(call, class string) *metrics.Counter {

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/tracing"
+	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -96,6 +97,9 @@ type Deps struct {
 	// Inspect asks the node with the given id or name a question about itself; "" means this node.
 	// If nil, inspection is not available.
 	Inspect func(ctx context.Context, node string, question diagnosis.Question) ([]byte, error)
+	// Trends counts this node's requests and writes for the figures of the last hour. If nil, there
+	// are no figures.
+	Trends *trend.Recorder
 	// Issuers identify callers that have no oprc-pm token. If nil, there are none.
 	Issuers *issuers.Set
 	// Audit records who did what. If nil, nothing is recorded.

@@ -32,7 +32,7 @@ const public model.Role = "public"
 var leastRoles = map[model.Role][]string{
 	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "ui", "console", "getArtifact"},
 	model.RoleViewer: {
-		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "listRevisions", "getRevision", "diffRevisions",
+		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
 		"listDeploymentEvents", "listUnits", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",

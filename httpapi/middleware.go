@@ -82,6 +82,7 @@ func (s *Server) handle(rq request, r *servedRoute) {
 	rq.flushOld()
 	took := time.Since(ctx.Time())
 	r.metrics.observe(ctx.Response.StatusCode(), took)
+	rq.countAnswer(r, took)
 	if s.deps.Logger.Enabled(context.Background(), slog.LevelDebug) {
 		s.logger(ctx).Debug("request", "route", r.name, "method", string(ctx.Method()), "path", string(ctx.Path()),
 			"status", ctx.Response.StatusCode(), "request_id", rq.id(), "dur", took)

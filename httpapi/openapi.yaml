@@ -295,6 +295,27 @@ paths:
           $ref: '#/components/responses/E507'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/packages/{name}/tree:
+    get:
+      operationId: getPackageTree
+      tags: [packages]
+      summary: "Get a package with its classes and the trees of their deployments"
+      description: The tree holds the 100 worst deployments, or fewer if they have over 5,000 units. Each has its 10 worst clusters, and at most 5 have their rollout.
+      parameters:
+        - $ref: '#/components/parameters/name'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ResourceNode'
+        '404':
+          $ref: '#/components/responses/E404'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments:
     get:
       operationId: listDeployments
@@ -859,6 +880,27 @@ paths:
                   $ref: '#/components/schemas/Event'
         '400':
           $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/tree:
+    get:
+      operationId: getDeploymentTree
+      tags: [deployments]
+      summary: "Get a deployment with its clusters, units and their parts"
+      description: The states are the recorded ones. The tree holds all clusters of the deployment.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/minIndex'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ResourceNode'
         '404':
           $ref: '#/components/responses/E404'
         default:
@@ -1876,6 +1918,21 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/PlatformSummary'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/trends:
+    get:
+      operationId: getTrends
+      tags: [node]
+      summary: "Get the figures of the last hour, added up over all nodes"
+      description: Each node keeps its figures in memory, and loses them when it restarts. Over a shared etcd, only the node that answers is counted.
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Trends'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/session:
@@ -3723,6 +3780,65 @@ components:
         stranded: {type: boolean, description: 'it should leave a cluster, and no other one fits'}
         since: {type: string, format: date-time}
         resource_version: {type: integer}
+    ResourceNode:
+      type: object
+      required: [kind]
+      properties:
+        kind: {type: string, enum: [package, class, deployment, cluster, unit, function, data grid, volume, objects]}
+        name: {type: string, description: absent for a data grid and for objects}
+        state:
+          type: string
+          enum: [running, moving, degraded, down, unconfirmed, healthy, unhealthy, unknown]
+          description: A cluster has its own health. The state is absent if it is not known, as for the other parts of a unit that is down.
+        why: {type: string, description: the reason for the state}
+        detail: {type: string, description: a description for people}
+        since: {type: string, format: date-time}
+        broken: {type: boolean, description: 'the resource, or one below it, needs attention'}
+        rollout:
+          type: object
+          description: on a deployment whose rollout is under way
+          required: [revision, phase, steps]
+          properties:
+            revision: {type: integer}
+            phase: {type: string}
+            message: {type: string}
+            steps:
+              type: array
+              items:
+                type: object
+                required: [cluster, stage]
+                properties:
+                  cluster: {type: string}
+                  stage: {type: string, enum: [new, failed, moving, next, old, empty]}
+        children:
+          type: array
+          description: the worst first
+          items:
+            $ref: '#/components/schemas/ResourceNode'
+        omitted: {type: integer, description: the number of children that are left out}
+    Trends:
+      type: object
+      required: [minutes]
+      properties:
+        minutes:
+          type: array
+          description: 60 minutes, the oldest first. A figure is absent if no node knows it.
+          items:
+            type: object
+            required: [at]
+            properties:
+              at: {type: string, format: date-time}
+              units_running: {type: integer, description: 'at the end of the minute, without those in unhealthy clusters'}
+              changes_per_second: {type: number, description: "writes of clients and of the leader's orchestration"}
+              latency_ms: {type: number, description: 'the 99th percentile of the requests for documents, without those that wait'}
+              crm_calls_per_second: {type: number}
+              edits: {type: integer, description: 'requests that changed a package, deployment or cluster'}
+              partial: {type: boolean, description: 'some nodes have no figures of this minute, so the rates may be too low'}
+        missing:
+          type: array
+          description: the nodes that could not be asked
+          items: {type: string}
+        only: {type: string, description: 'the one node that is counted, if the nodes share an etcd'}
     DrainPlan:
       type: object
       required: [id, would, moves, omitted]

@@ -45,6 +45,9 @@ const (
 	auditBackup
 	// auditLogin marks a route that signs a user in or out.
 	auditLogin
+	// relayed marks a route whose work a CRM, the gateway, the compiler or another process does. It
+	// does not count towards the latency of the last hour.
+	relayed
 )
 
 func (r *route) has(t trait) bool { return r.traits&t != 0 }
@@ -65,6 +68,7 @@ var routes = []route{
 	{post, "/api/v1/packages/{name}", "updatePackage", (*Server).handleUpdatePackage, access.Packages, access.Write, access.One, forTenants},
 	{put, "/api/v1/packages/{name}", "putPackage", (*Server).handlePutPackage, access.Packages, access.Write, access.One, forTenants},
 	{del, "/api/v1/packages/{name}", "deletePackage", (*Server).handleDeletePackage, access.Packages, access.Write, access.One, forTenants},
+	{get, "/api/v1/packages/{name}/tree", "getPackageTree", (*Server).handlePackageTree, access.Packages, access.Read, access.One, forTenants},
 
 	{get, "/api/v1/deployments", "listDeployments", (*Server).handleListDeployments, access.Deployments, access.Read, access.Many, forTenants},
 	{post, "/api/v1/deployments", "postDeployment", (*Server).handlePostDeployment, access.Deployments, access.Write, access.Many, forTenants},
@@ -72,6 +76,7 @@ var routes = []route{
 	{put, "/api/v1/deployments/{key}", "putDeployment", (*Server).handlePutDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{del, "/api/v1/deployments/{key}", "deleteDeployment", (*Server).handleDeleteDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", (*Server).handleDeploymentPlan, access.Deployments, access.Read, access.One, forTenants},
+	{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", (*Server).handleDeploymentTree, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions", "listRevisions", (*Server).handleListRevisions, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", (*Server).handleGetRevision, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", (*Server).handleDiffRevisions, access.Deployments, access.Read, access.One, forTenants},
@@ -90,11 +95,11 @@ var routes = []route{
 	{get, "/api/v1/classes", "listClasses", (*Server).handleListClasses, access.Packages, access.Read, access.Many, forTenants},
 	{get, "/api/v1/functions", "listFunctions", (*Server).handleListFunctions, access.Packages, access.Read, access.Many, forTenants},
 
-	{get, "/api/v1/deployment-records", "listRecords", (*Server).handleListRecords, access.Deployments, access.Read, access.Many, forTenants},
-	{get, "/api/v1/deployment-records/{id}", "getRecord", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/class-runtimes", "listClassRuntimes", (*Server).handleListClassRuntimes, access.Deployments, access.Read, access.Many, forTenants},
-	{get, "/api/v1/class-runtimes/{id}", "getClassRuntime", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployment-status/{id}", "getDeploymentStatus", (*Server).handleDeploymentStatus, access.Deployments, access.Read, access.One, forTenants},
+	{get, "/api/v1/deployment-records", "listRecords", (*Server).handleListRecords, access.Deployments, access.Read, access.Many, forTenants | relayed},
+	{get, "/api/v1/deployment-records/{id}", "getRecord", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants | relayed},
+	{get, "/api/v1/class-runtimes", "listClassRuntimes", (*Server).handleListClassRuntimes, access.Deployments, access.Read, access.Many, forTenants | relayed},
+	{get, "/api/v1/class-runtimes/{id}", "getClassRuntime", (*Server).handleGetRecord, access.Deployments, access.Read, access.One, forTenants | relayed},
+	{get, "/api/v1/deployment-status/{id}", "getDeploymentStatus", (*Server).handleDeploymentStatus, access.Deployments, access.Read, access.One, forTenants | relayed},
 	{get, "/api/v1/topology", "getTopology", (*Server).handleTopology, access.Deployments, access.Read, access.Many, forTenants},
 	{get, "/api/v1/events", "listEvents", (*Server).handleListEvents, access.Deployments, access.Read, access.Many, forTenants},
 
@@ -118,9 +123,10 @@ var routes = []route{
 	{put, "/api/v1/runtime-states/{key}", "putRuntimeState", (*Server).handlePutRuntimeState, access.RuntimeStates, access.Write, access.One, forTenants},
 
 	{post, "/api/v1/apply", "apply", (*Server).handleApply, access.Packages, access.Write, access.Many, forTenants},
-	{post, "/api/v1/rehearse", "rehearse", (*Server).handleRehearse, access.Packages, access.Write, access.Many, 0},
+	{post, "/api/v1/rehearse", "rehearse", (*Server).handleRehearse, access.Packages, access.Write, access.Many, relayed},
 	{get, "/api/v1/watch", "watch", (*Server).handleWatch, access.Deployments, access.Read, access.Many, forTenants},
 	{get, "/api/v1/summary", "getSummary", (*Server).handleSummary, access.Nodes, access.Read, access.Everywhere, 0},
+	{get, "/api/v1/trends", "getTrends", (*Server).handleTrends, access.Nodes, access.Read, access.Everywhere, 0},
 	{get, "/api/v1/session", "getSession", (*Server).handleSession, access.Nodes, access.Read, access.Everywhere, forTenants},
 	{get, "/api/v1/members", "listMembers", (*Server).handleListMembers, access.Nodes, access.Read, access.Everywhere, 0},
 	{get, "/api/v1/cluster/health", "getControlPlaneHealth", (*Server).handleControlPlaneHealth, access.Nodes, access.Read, access.Everywhere, 0},
@@ -155,16 +161,16 @@ var routes = []route{
 
 	{get, "/api/v1/artifacts", "listArtifacts", (*Server).handleListArtifacts, access.Packages, access.Read, access.Many, forTenants},
 	{get, artifactPath + "{id}", "getArtifact", (*Server).handleGetArtifact, access.Public, access.Read, access.Everywhere, 0},
-	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants},
-	{post, "/api/v1/scripts/build", "buildScript", (*Server).handleBuildScript, access.Packages, access.Write, access.Many, forTenants},
-	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants},
-	{post, "/api/v1/scripts/deploy", "deployScript", (*Server).handleDeployScript, access.Packages, access.Write, access.Many, forTenants},
+	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Everywhere, relayed},
+	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{post, "/api/v1/scripts/build", "buildScript", (*Server).handleBuildScript, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{post, "/api/v1/scripts/deploy", "deployScript", (*Server).handleDeployScript, access.Packages, access.Write, access.Many, forTenants | relayed},
 	{get, "/api/v1/scripts/{name}/{function}", "getScript", (*Server).handleGetScript, access.Packages, access.Read, access.One, forTenants},
-	{get, gatewayRoute, "getFromGateway", (*Server).handleGateway, access.Deployments, access.Read, access.Everywhere, 0},
-	{post, gatewayRoute, "postToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, 0},
-	{put, gatewayRoute, "putToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, 0},
-	{del, gatewayRoute, "deleteAtGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, 0},
+	{get, gatewayRoute, "getFromGateway", (*Server).handleGateway, access.Deployments, access.Read, access.Everywhere, relayed},
+	{post, gatewayRoute, "postToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
+	{put, gatewayRoute, "putToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
+	{del, gatewayRoute, "deleteAtGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
 
 	{get, loginPath, "listDoors", (*Server).handleListDoors, access.Public, access.Read, access.Everywhere, 0},
 	{post, loginPath, "login", (*Server).handleLogin, access.Public, access.Write, access.Everywhere, auditLogin},

@@ -18,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/trend"
 )
 
 // Server is the HTTP side of one node. Its methods may be called from many
@@ -92,6 +93,9 @@ func New(cfg Config, deps Deps) *Server {
 	}
 	if deps.Clusters == nil {
 		deps.Clusters = withoutClusters{}
+	}
+	if deps.Trends == nil {
+		deps.Trends = trend.NewRecorder(time.Now())
 	}
 	if deps.Issuers == nil {
 		deps.Issuers = issuers.New(nil, deps.Logger)

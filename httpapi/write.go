@@ -105,6 +105,7 @@ func (rq request) apply(cmd storage.Command, id string) (storage.Result, error) 
 		}
 		return res, err
 	}
+	rq.countWrite(res)
 	return res, nil
 }
 

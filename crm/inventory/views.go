@@ -138,6 +138,19 @@ func collect(refs []UnitRef, s *snapshot, cluster string) []UnitRef {
 	return refs
 }
 
+// RunningUnits counts the units that are recorded as running, except in unhealthy clusters: their
+// records show only the last known state.
+func (i *Inventory) RunningUnits() (running int) {
+	s := i.current.Load()
+	s.units.Scan(func(_ string, ref *UnitRef) bool {
+		if health := s.entry(ref.Cluster).health; ref.Phase == model.UnitRunning && (health == nil || health.Status != model.ClusterUnhealthy) {
+			running++
+		}
+		return true
+	})
+	return running
+}
+
 // FindUnit returns the units with the given control plane id or CRM id, sorted by cluster. The
 // caller owns the slice.
 func (i *Inventory) FindUnit(id string) []UnitRef {

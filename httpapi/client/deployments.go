@@ -181,6 +181,11 @@ func (s Deployments) Units(ctx context.Context, key string, opts ...Option) iter
 	return whole[model.UnitStatus](ctx, s.c, read(nil, core.Deployments, key, "units"), opts)
 }
 
+// Tree returns a deployment with its clusters, units and their parts, each with its state.
+func (s Deployments) Tree(ctx context.Context, key string, opts ...Option) (model.ResourceNode, error) {
+	return get[model.ResourceNode](ctx, s.c, read(nil, core.Deployments, key, "tree"), opts)
+}
+
 // EndUnit deletes a unit that is held because an earlier package manager replaced it with another
 // one. The call returns before the unit is gone.
 func (s Deployments) EndUnit(ctx context.Context, key, id string) (Result, error) {

@@ -110,6 +110,9 @@ var operations = map[string]calls{
 		return only(c.Deployments.LoseObjects(ctx, "x", client.IfVersion(4)))
 	}},
 	"listDeploymentEvents": {func(ctx context.Context, c pm) error { return drain(c.Deployments.Events(ctx, "x", event, fresh...)) }},
+	"getDeploymentTree":    {func(ctx context.Context, c pm) error { return only(c.Deployments.Tree(ctx, "x", fresh...)) }},
+	"getPackageTree":       {func(ctx context.Context, c pm) error { return only(c.Packages.Tree(ctx, "x", fresh...)) }},
+	"getTrends":            {func(ctx context.Context, c pm) error { return only(c.Trends(ctx)) }},
 	"listUnits":            {func(ctx context.Context, c pm) error { return drain(c.Deployments.Units(ctx, "x", fresh...)) }},
 	"endUnit":              {func(ctx context.Context, c pm) error { return only(c.Deployments.EndUnit(ctx, "x", "y")) }},
 	"getClusterMappings":   {func(ctx context.Context, c pm) error { return only(c.Deployments.CRMIDs(ctx, "x", fresh...)) }},

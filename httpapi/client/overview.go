@@ -95,3 +95,8 @@ type BackupSummary struct {
 func (c *Client) Summary(ctx context.Context, opts ...Option) (Summary, error) {
 	return get[Summary](ctx, c, read(nil, "summary"), opts)
 }
+
+// Trends returns the control plane's figures of the last hour, minute by minute.
+func (c *Client) Trends(ctx context.Context) (model.Trends, error) {
+	return get[model.Trends](ctx, c, read(nil, "trends"), nil)
+}

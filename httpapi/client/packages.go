@@ -55,6 +55,11 @@ func (s Packages) Get(ctx context.Context, name string, opts ...Option) (model.P
 	return get[model.Package](ctx, s.c, read(nil, core.Packages, name), opts)
 }
 
+// Tree returns a package with its classes and the trees of its 100 worst deployments.
+func (s Packages) Tree(ctx context.Context, name string, opts ...Option) (model.ResourceNode, error) {
+	return get[model.ResourceNode](ctx, s.c, read(nil, core.Packages, name, "tree"), opts)
+}
+
 // YAML returns a package as a manifest that can be applied again.
 func (s Packages) YAML(ctx context.Context, name string, opts ...Option) (string, error) {
 	return s.c.text(ctx, read(url.Values{"view": {"yaml"}}, core.Packages, name), opts)

@@ -20,7 +20,7 @@ type room struct {
 // package needs a row here, and so a reason.
 var rooms = []room{
 	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
-	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/audit", "internal/backups", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/ownersocket", "internal/pki", "internal/secretfile", "internal/shell", "internal/tracing", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
+	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/audit", "internal/backups", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/ownersocket", "internal/pki", "internal/secretfile", "internal/shell", "internal/tracing", "internal/trend", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
@@ -47,7 +47,7 @@ var rooms = []room{
 	{path: "crm/records", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
 	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
-	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/access", "internal/audit", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/manifest", "internal/scripts", "internal/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
+	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/tree", "internal/trend", "internal/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/access", "internal/audit", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/manifest", "internal/scripts", "internal/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
 	{path: "httpapi/conns", about: "the connections below the HTTP server: limits, deadlines, closing"},
 	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/secretfile", "model", "storage"}},
 	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
@@ -72,6 +72,8 @@ var rooms = []room{
 	{path: "internal/webhooks", about: "posting events to the addresses of the settings: order, signatures, and where nothing may be sent", mayImport: []string{"internal/config", "internal/secretfile", "internal/wait", "model", "storage"}},
 	{path: "internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
 	{path: "internal/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},
+	{path: "internal/trend", about: "a node's figures of the last hour, and their sum over all nodes", mayImport: []string{"model"}},
+	{path: "internal/tree", about: "what runs for a package or deployment, as a tree; pure", mayImport: []string{"model", "crm/plan"}},
 	{path: "internal/tracing", about: "the spans of traces, what is traced, and the way to the collector", mayImport: []string{"internal/config"}},
 	{path: "internal/secretfile", about: "certificates and other secrets in files, read when they change, and TLS settings made of them", mayImport: []string{"internal/shell"}},
 	{path: "internal/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},

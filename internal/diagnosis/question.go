@@ -16,6 +16,8 @@ const (
 	AboutWebhookTest = "webhook-test"
 	// AboutModule is a module of a script, if the node has it.
 	AboutModule = "module"
+	// AboutTrends is the node's figures of the last hour.
+	AboutTrends = "trends"
 )
 
 // Question is a request for information about a node. Nodes forward it to each other.

@@ -69,6 +69,8 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 		return json.Marshal(result)
 	case diagnosis.AboutModule:
 		return s.api.Module(question.Module)
+	case diagnosis.AboutTrends:
+		return json.Marshal(s.trends.Minutes())
 	case diagnosis.AboutReport:
 		return diagnosis.Report(ctx, s.live.Load().Masker(), s.reportParts(question.For))
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/tracing"
+	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/internal/webhooks"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -64,6 +65,7 @@ type Service struct {
 	fleet        *crm.Fleet
 	backups      *backups.Manager
 	webhooks     *webhooks.Manager
+	trends       *trend.Recorder
 	api          *httpapi.Server
 	secure       *secureAPI
 	// probes is the port for metrics and probes; nil: there is none.
@@ -151,7 +153,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	if err != nil {
 		return fmt.Errorf("make CRM clients: %w", err)
 	}
-	s.fleet = fleet
+	s.fleet, s.trends = fleet, trend.NewRecorder(time.Now())
 	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, s.backend, s.logger, set, s.noteBackup); err != nil {
 		return err
 	}
@@ -160,7 +162,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	})
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
-		Store: s.backend.store, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
+		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
 		KnowVolumes: s.backend.knowNewFields,
 	})
 	if err != nil {
@@ -186,7 +188,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		},
 		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowNewFields: s.backend.knowNewFields,
 		NewMachine:   func() storage.Machine { return fsm.NewMachine() },
-		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse,
+		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
 	s.probes.attach(s.api)
@@ -269,6 +271,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 		}
 	})
 	s.working.Go(func() { orchestrator.Follow(work) })
+	s.working.Go(func() { s.sampleTrends(work, inv) })
 	s.working.Go(func() {
 		if err := s.backend.store.Lead(work, s.lead(orchestrator)); err != nil && work.Err() == nil {
 			s.Fail(fmt.Errorf("stand for leadership: %w", err))

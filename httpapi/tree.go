@@ -1,0 +1,181 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/tree"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// These bound the work for the tree of a package.
+const (
+	// mostRollouts is the number of its rollouts. Each needs a plan.
+	mostRollouts = 5
+	// mostTreeUnits is the number of units after which no further deployment is read.
+	mostTreeUnits = 5000
+)
+
+// branch is a deployment in a tree. subject is set if its rollout is to be shown.
+type branch struct {
+	tree.Deployment
+	subject *planSubject
+}
+
+// handleDeploymentTree returns the tree of one deployment.
+func (s *Server) handleDeploymentTree(rq request) error {
+	key, err := rq.pathParam("key")
+	if err != nil {
+		return err
+	}
+	var branches []branch
+	deployments, err := rq.viewTree(&branches, func(r storage.Reader) (err error) {
+		branches, err = readBranches(r, []string{key})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return rq.answerLarge(tree.OfDeployment(deployments[0], s.deps.Clusters.Cluster))
+}
+
+// handlePackageTree returns the tree of a package, with its worst deployments.
+func (s *Server) handlePackageTree(rq request) error {
+	name, err := rq.pathParam("name")
+	if err != nil {
+		return err
+	}
+	var pkg model.Package
+	var all []model.DeploymentSummary
+	var branches []branch
+	deployments, err := rq.viewTree(&branches, func(r storage.Reader) error {
+		doc, err := r.Get(storage.PackageKey(name))
+		if err != nil {
+			return err
+		}
+		if doc == nil {
+			return model.Errorf(model.CodeNotFound, "package %q does not exist", name)
+		}
+		if pkg, err = model.ParsePackage(bytes.Clone(doc)); err != nil {
+			return fmt.Errorf("read package %q: %w", name, err)
+		}
+		if all, err = s.summariesOf(r, name); err != nil {
+			return err
+		}
+		branches, err = readBranches(r, tree.Choose(all))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return rq.answerLarge(tree.OfPackage(pkg, all, deployments, s.deps.Clusters.Cluster))
+}
+
+// viewTree runs read, which fills branches, and then plans their rollouts outside the view.
+func (rq request) viewTree(branches *[]branch, read func(storage.Reader) error) ([]tree.Deployment, error) {
+	opts, err := rq.readOptions()
+	if err != nil {
+		return nil, err
+	}
+	info, err := rq.view(opts, read)
+	if err != nil {
+		return nil, err
+	}
+	if err := rq.awaitInventory(info.Index); err != nil {
+		return nil, err
+	}
+	deployments := make([]tree.Deployment, len(*branches))
+	for i, b := range *branches {
+		if b.subject != nil && rq.s.deps.PlanInput != nil {
+			b.Rollout = rq.s.rolloutOf(b)
+		}
+		deployments[i] = b.Deployment
+	}
+	return deployments, nil
+}
+
+// rolloutOf plans a deployment without asking its cluster about volumes: the tree must not be slow
+// when a cluster is. It returns nil if there is no plan; the deployment's state says why.
+func (s *Server) rolloutOf(b branch) *model.ResourceRollout {
+	subject := *b.subject
+	in := s.planInput(subject)
+	if persistent := subject.deployment.Persistent(); persistent.Reason == model.ReasonNoVolume {
+		in.NoVolume = persistent.Message
+	}
+	made, err := plan.Make(in)
+	if err != nil {
+		return nil
+	}
+	subject.have = plan.Adopt(made, subject.have)
+	made = s.keep(made, subject, in.Clusters)
+	return tree.RolloutOf(b.Deployment, made.Units, plan.Compare(made, subject.have), s.deps.Clusters.Cluster)
+}
+
+// summariesOf returns the summaries of a package's deployments.
+func (s *Server) summariesOf(r storage.Reader, pkg string) (all []model.DeploymentSummary, err error) {
+	err = storage.ListDeployments(r, storage.DeploymentQuery{Package: pkg}, "", func(_ string, doc []byte) (bool, error) {
+		var summary model.DeploymentSummary
+		text, err := s.summaries.of(doc)
+		if err == nil {
+			err = json.Unmarshal(text, &summary)
+		}
+		all = append(all, summary)
+		return true, err
+	})
+	return all, err
+}
+
+func readBranches(r storage.Reader, keys []string) ([]branch, error) {
+	branches, rollouts, units := make([]branch, len(keys)), 0, 0
+	for i, key := range keys {
+		if units >= mostTreeUnits {
+			return branches[:i], nil
+		}
+		d, err := readTreeDeployment(r, key)
+		if err != nil {
+			return nil, err
+		}
+		branches[i].Deployment, units = d, units+len(d.Units)
+		if tree.RollsOut(&d.Document) && rollouts < mostRollouts {
+			subject, err := readSubject(r, key)
+			if err != nil {
+				return nil, err
+			}
+			branches[i].subject = &subject
+			rollouts++
+		}
+	}
+	return branches, nil
+}
+
+// readTreeDeployment reads a deployment, its units and their revisions.
+func readTreeDeployment(r storage.Reader, key string) (d tree.Deployment, err error) {
+	var found bool
+	if d.Document, found, err = readDeployment(r, key); err != nil {
+		return d, err
+	}
+	if !found {
+		return d, deploymentMissing(key)
+	}
+	if d.Units, err = storage.DecodeUnits(r, key); err != nil {
+		return d, err
+	}
+	numbers := map[uint64]bool{d.Document.Revision: true}
+	for _, unit := range d.Units {
+		numbers[unit.Revision] = true
+	}
+	d.Revisions = map[uint64]model.Revision{}
+	for number := range numbers {
+		revision, found, err := storage.DecodeRevision(r, key, number)
+		if err != nil {
+			return d, err
+		}
+		if found {
+			d.Revisions[number] = revision
+		}
+	}
+	return d, nil
+}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// sampleTrends fills the node's figures of the last hour until ctx ends.
+func (s *Service) sampleTrends(ctx context.Context, inv *inventory.Inventory) {
+	tick := time.NewTicker(trend.Interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		status := s.backend.store.Status()
+		s.trends.Sample(time.Now(), trend.Reading{
+			Ready: status.Ready, Leads: status.Role == storage.RoleLeader, Units: inv.RunningUnits(), CRMCalls: s.fleet.Calls(),
+		})
+	}
+}
+
+// countedStore counts the writes of the leader's orchestration. The API counts its own.
+type countedStore struct {
+	storage.Store
+	trends *trend.Recorder
+}
+
+// Apply implements storage.Store.
+func (c countedStore) Apply(ctx context.Context, request storage.Request) (storage.Result, error) {
+	result, err := c.Store.Apply(ctx, request)
+	if err == nil && !result.Duplicate && result.Outcome != storage.Unchanged {
+		c.trends.Changed()
+	}
+	return result, err
+}

@@ -1,0 +1,129 @@
+package tree
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Deployment is the recorded state of one deployment.
+type Deployment struct {
+	Document model.Deployment
+	Units    []model.UnitStatus
+	// Revisions holds the revisions of the units and the newest one, as far as they are still stored.
+	Revisions map[uint64]model.Revision
+	// Rollout is the result of RolloutOf, or nil.
+	Rollout *model.ResourceRollout
+}
+
+// Clusters looks up a cluster by name.
+type Clusters func(name string) (model.ClusterInfo, bool)
+
+// OfDeployment returns the tree of a deployment, with all its clusters.
+func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
+	summary := d.Document.Summary()
+	node := model.ResourceNode{
+		Kind: model.ResourceDeployment, Name: summary.Key, State: model.ResourceState(summary.State), Why: summary.Why, Since: summary.Since,
+		Detail: revisionText(summary.Revision), Rollout: d.Rollout,
+	}
+	// A cluster that the deployment is leaving has units, and one that it is entering may have none.
+	units, standsFor := map[string][]model.UnitStatus{}, map[string]string{}
+	for _, place := range d.Document.PlacedOn {
+		units[place.Cluster], standsFor[place.Cluster] = nil, place.For
+	}
+	for _, unit := range d.Units {
+		units[unit.Cluster] = append(units[unit.Cluster], unit)
+	}
+	for name, here := range units {
+		info, exists := clusters(name)
+		cluster := clusterNode(name, info, exists)
+		if target := standsFor[name]; target != "" {
+			cluster.Detail = "stands in for " + target
+		}
+		for _, unit := range here {
+			branch := unitNode(unit, exists && answers(info.Health), d.Document.RolloutStatus)
+			branch.Children = d.partsOf(unit, branch, d.functionsOf(unit, standsFor[name], info.Environments))
+			cluster.Children = append(cluster.Children, marked(branch))
+		}
+		node.Children = append(node.Children, sorted(marked(cluster)))
+	}
+	return sorted(marked(node))
+}
+
+// clusterNode shows the health of the cluster itself. A cluster is not down because a unit in it is.
+func clusterNode(name string, info model.ClusterInfo, exists bool) model.ResourceNode {
+	node := model.ResourceNode{Kind: model.ResourceCluster, Name: name, State: unknown, Why: "it is not registered"}
+	if !exists {
+		return node
+	}
+	health := info.Health
+	node.State, node.Why, node.Since = model.ResourceState(strings.ToLower(health.Status)), "", health.Since
+	if rank(node.State) < 0 || node.State == "" {
+		node.State = unknown
+	}
+	if node.State != healthy {
+		node.Why = cmp.Or(health.Message, health.Reason)
+	}
+	switch {
+	case info.Draining:
+		node.Detail = "being drained"
+	case info.Cordoned:
+		node.Detail = "cordoned"
+	}
+	return node
+}
+
+// answers reports whether a cluster's CRM answers. It may do so and report that it is unhealthy; the
+// reasons are those of package health.
+func answers(health model.ClusterHealth) bool {
+	if health.Status == model.ClusterUnhealthy {
+		return health.Reason == "ReportedUnhealthy" || health.Reason == "NoReadyNodes"
+	}
+	return health.Status != model.ClusterUnknown
+}
+
+// podTrouble matches the reasons with which package kube explains a pod that cannot start.
+var podTrouble = regexp.MustCompile(`cannot be pulled|container (crashed|ran out of memory|cannot be created|runs, but)|no node has room|pod failed|exceeded quota|machine \S+ does not answer`)
+
+// isStuck reports whether a unit that is not down cannot get what it should run. After a change in
+// place the old pods go on serving, so a unit with a bad image is DEPLOYING for ever.
+func isStuck(unit model.UnitStatus, rollout *model.RolloutStatus) bool {
+	if unit.LastError != "" {
+		return true
+	}
+	overdue := rollout != nil && rollout.Phase == model.RolloutFailed && unit.Revision == rollout.Revision
+	return unit.Phase == model.UnitDeploying && (overdue || podTrouble.MatchString(unit.Message))
+}
+
+// unitNode returns the node of a unit, without its parts. rollout may be nil.
+func unitNode(unit model.UnitStatus, reachable bool, rollout *model.RolloutStatus) model.ResourceNode {
+	node := model.ResourceNode{
+		Kind: model.ResourceUnit, Name: unit.ID, State: moving, Why: cmp.Or(unit.LastError, unit.Message), Detail: revisionText(unit.Revision),
+	}
+	if !unit.LastTransitionTime.IsZero() {
+		node.Since = &unit.LastTransitionTime
+	}
+	switch {
+	case unit.Phase == model.UnitDown:
+		node.State = down
+	case unit.Phase == model.UnitRunning && !reachable:
+		node.State, node.Why, node.Since = unconfirmed, "it was running when its cluster last answered", nil
+	case isStuck(unit, rollout):
+		node.State = degraded
+	case unit.Phase == model.UnitRunning:
+		node.State, node.Why = running, ""
+	case unit.Phase == model.UnitDeleting:
+		node.Why = strings.TrimSuffix("being deleted: "+node.Why, ": ")
+	}
+	return node
+}
+
+func revisionText(revision uint64) string {
+	if revision == 0 {
+		return ""
+	}
+	return fmt.Sprintf("revision %d", revision)
+}

@@ -1,0 +1,144 @@
+package tree
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// functionsOf returns the functions that a unit runs, with the overrides for its cluster.
+func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environments []string) []model.FunctionDeploymentSpec {
+	revision, stored := d.Revisions[unit.Revision]
+	if !stored {
+		// The unit's revision is no longer kept. Name the functions, but claim nothing about their images.
+		var named []model.FunctionDeploymentSpec
+		for _, f := range d.Revisions[d.Document.Revision].Deployment.Functions {
+			named = append(named, model.FunctionDeploymentSpec{FunctionKey: f.FunctionKey})
+		}
+		return named
+	}
+	wanted := revision.Deployment
+	// The planner looks for an override in this order.
+	names := []string{unit.Cluster, standsFor}
+	for _, target := range wanted.TargetEnvs {
+		if slices.Contains(environments, target) {
+			names = append(names, target)
+		}
+	}
+	for _, name := range names {
+		if override, given := wanted.EnvOverrides[name]; given {
+			return override.Apply(wanted.Functions)
+		}
+	}
+	return wanted.Functions
+}
+
+// partsOf returns the parts of a unit: its functions, data grid, volume and objects. They all run if
+// the unit does. Otherwise only the part that the unit's reason is about has a state, because the
+// cluster reports nothing about the others.
+func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, functions []model.FunctionDeploymentSpec) []model.ResourceNode {
+	var parts []model.ResourceNode
+	for _, f := range functions {
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceFunction, Name: f.FunctionKey, Detail: functionText(f.ProvisionConfig, unit.Runs != "")})
+	}
+	parts = append(parts, model.ResourceNode{Kind: model.ResourceDataGrid})
+	if unit.Volume != nil {
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceVolume, Name: unit.Volume.Claim, Detail: "outlives the unit and the deployment"})
+	}
+	switch node.State {
+	case running:
+		for i := range parts {
+			parts[i].State = running
+		}
+	case down, degraded, moving:
+		if i, why := culprit(unit, node.Why, functions); i >= 0 {
+			parts[i].State, parts[i].Why = node.State, why
+			parts[i] = marked(parts[i])
+		}
+	}
+	if where := d.objectsText(unit); where != "" {
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceObjects, Detail: where})
+	}
+	return parts
+}
+
+// culprit returns the index of the part that a unit's reason is about, or -1, and the reason
+// without the part's name. The parts begin with the functions. Package kube starts a reason with the
+// key of a function or with "data grid", unless the reason is about the only function.
+func culprit(unit model.UnitStatus, why string, functions []model.FunctionDeploymentSpec) (int, string) {
+	if why == "" {
+		return -1, ""
+	}
+	grid := len(functions)
+	if rest, named := strings.CutPrefix(why, "data grid: "); named {
+		return grid, rest
+	}
+	for i, f := range functions {
+		if rest, named := strings.CutPrefix(why, f.FunctionKey+": "); named {
+			return i, rest
+		}
+	}
+	words := strings.Fields(why)
+	mentions := func(name string) bool {
+		return name != "" && slices.ContainsFunc(words, func(word string) bool { return strings.Trim(word, `"',.:;`) == name })
+	}
+	if i := slices.IndexFunc(functions, func(f model.FunctionDeploymentSpec) bool { return mentions(imageOf(f.ProvisionConfig)) }); i >= 0 {
+		return i, why
+	}
+	switch {
+	case unit.Volume != nil && mentions(unit.Volume.Claim):
+		return grid + 1, why
+	case strings.Contains(why, "data grid"), unit.Volume != nil && strings.Contains(why, "volume"):
+		return -1, "" // the reason may be about what the data grid waits for
+	case len(functions) == 1 && unit.Grid != "" && unit.LastError == "" && (unit.Phase == model.UnitDown || podTrouble.MatchString(why)):
+		return 0, why // only the platform's units have Grid
+	}
+	return -1, ""
+}
+
+func imageOf(config *model.ProvisionConfig) string {
+	switch {
+	case config == nil:
+	case config.WasmModuleURL != nil && *config.WasmModuleURL != "":
+		return *config.WasmModuleURL
+	case config.ContainerImage != nil:
+		return *config.ContainerImage
+	}
+	return ""
+}
+
+// functionText describes what a function runs, and where. pending means that the cluster has not
+// accepted this configuration yet.
+func functionText(config *model.ProvisionConfig, pending bool) string {
+	switch image := imageOf(config); {
+	case image == "":
+		return ""
+	case pending:
+		return "is to run " + image
+	case config.WasmModuleURL != nil && *config.WasmModuleURL != "":
+		return "runs in the data grid: " + image
+	default:
+		return "pods of " + image
+	}
+}
+
+// objectsText says where the objects of a unit are. It is empty if none are known to exist.
+func (d Deployment) objectsText(unit model.UnitStatus) string {
+	places := 0
+	if d.Document.Status != nil {
+		places = int(d.Document.Status.ObjectPlaces)
+	}
+	switch {
+	case unit.Volume != nil:
+		return "on the volume"
+	case !unit.Stateful && places > 0:
+		return "in the data grid" // only the platform's CRM is known to keep them in memory
+	case !unit.Stateful:
+		return ""
+	case unit.Copies && places > 1:
+		return fmt.Sprintf("in memory, in %d data grids", places)
+	}
+	return "in memory; lost when the data grid's pod stops"
+}

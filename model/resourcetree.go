@@ -1,0 +1,76 @@
+package model
+
+import "time"
+
+// ResourceNode is a resource with everything that runs for it: package, class, deployment, cluster,
+// unit, and the parts of the unit.
+type ResourceNode struct {
+	Kind ResourceKind `json:"kind"`
+	// Name is empty for the data grid and the objects of a unit.
+	Name string `json:"name,omitempty"`
+	// State is empty if it is unknown, or if there is nothing that could run.
+	State ResourceState `json:"state,omitempty"`
+	// Why explains the state. Detail describes the resource, whatever its state.
+	Why    string     `json:"why,omitempty"`
+	Detail string     `json:"detail,omitempty"`
+	Since  *time.Time `json:"since,omitempty"`
+	// Broken means that the resource, or one below it, needs attention.
+	Broken bool `json:"broken,omitzero"`
+	// Rollout is set on a deployment whose rollout is under way.
+	Rollout *ResourceRollout `json:"rollout,omitempty"`
+	// Children are sorted with the worst first. Omitted counts those that are left out.
+	Children []ResourceNode `json:"children,omitempty"`
+	Omitted  int            `json:"omitted,omitzero"`
+}
+
+// ResourceKind is the kind of a ResourceNode.
+type ResourceKind string
+
+const (
+	ResourcePackage    ResourceKind = "package"
+	ResourceClass      ResourceKind = "class"
+	ResourceDeployment ResourceKind = "deployment"
+	ResourceCluster    ResourceKind = "cluster"
+	ResourceUnit       ResourceKind = "unit"
+	ResourceFunction   ResourceKind = "function"
+	ResourceDataGrid   ResourceKind = "data grid"
+	ResourceVolume     ResourceKind = "volume"
+	ResourceObjects    ResourceKind = "objects"
+)
+
+// ResourceState is the state of a ResourceNode. A cluster has its own health, in lower case: healthy,
+// degraded, unhealthy or unknown. All other kinds have a DeploymentState.
+type ResourceState string
+
+// ResourceRollout shows how far a revision has come, cluster by cluster.
+type ResourceRollout struct {
+	Revision uint64       `json:"revision"`
+	Phase    RolloutPhase `json:"phase"`
+	Message  string       `json:"message,omitempty"`
+	// Steps are sorted by stage, in the order of the constants.
+	Steps []RolloutStep `json:"steps"`
+}
+
+// RolloutStep is one cluster of a rollout.
+type RolloutStep struct {
+	Cluster string       `json:"cluster"`
+	Stage   RolloutStage `json:"stage"`
+}
+
+// RolloutStage is how far a rollout has come in one cluster.
+type RolloutStage string
+
+const (
+	// StageNew: the cluster runs the new revision.
+	StageNew RolloutStage = "new"
+	// StageFailed: the new revision is down there, or the cluster does not accept it.
+	StageFailed RolloutStage = "failed"
+	// StageMoving: the new revision is starting there.
+	StageMoving RolloutStage = "moving"
+	// StageNext: the cluster is in the next wave.
+	StageNext RolloutStage = "next"
+	// StageOld: the cluster keeps an earlier revision until a later wave.
+	StageOld RolloutStage = "old"
+	// StageEmpty: the cluster has no unit until a later wave.
+	StageEmpty RolloutStage = "empty"
+)
