@@ -1,130 +1,140 @@
 package main
 
 import (
-	"os/exec"
-	"slices"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/spf13/cobra"
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
 )
 
-// everyCommand calls fn for each command that help shows.
-func everyCommand(cmd *cobra.Command, fn func(*cobra.Command)) {
-	fn(cmd)
-	for _, child := range cmd.Commands() {
-		if child.IsAvailableCommand() && child.Name() != "help" {
-			everyCommand(child, fn)
-		}
-	}
-}
-
-func newRoot() *cobra.Command { return (&program{}).rootCommand() }
-
-// Every command says in one line what it does, and shows how, with examples
-// whose verbs and flags exist.
-func TestEveryCommandHasExamples(t *testing.T) {
-	t.Parallel()
-	count := 0
-	everyCommand(newRoot(), func(cmd *cobra.Command) {
-		count++
-		if cmd.Short == "" || strings.HasSuffix(cmd.Short, ".") {
-			t.Errorf("%s: the short help is %q", cmd.CommandPath(), cmd.Short)
-		}
-		shown := 0
-		for line := range strings.Lines(cmd.Example) {
-			for _, words := range invocations(line) {
-				shown++
-				checkExample(t, cmd, words)
+// waitForTree waits until the tree of D has all texts, and returns it.
+func waitForTree(t *testing.T, server string, texts ...string) (out string) {
+	t.Helper()
+	waitFor(t, "the tree", func() error {
+		out = cli(t, server, "", "tree", "D").want(t, exitOK).out
+		for _, text := range texts {
+			if !strings.Contains(out, text) {
+				return fmt.Errorf("%q is not in:\n%s", text, out)
 			}
 		}
-		if shown == 0 {
-			t.Errorf("%s: there is no example that begins with oprc-pm", cmd.CommandPath())
-		}
+		return nil
 	})
-	if count < 15 {
-		t.Errorf("only %d commands were found", count)
-	}
+	return out
 }
 
-// invocations returns the words after each oprc-pm of a line, up to the next command.
-func invocations(line string) [][]string {
-	var found [][]string
-	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune("|()<>", r) }) {
-		words := strings.Fields(command)
-		if i := slices.Index(words, "oprc-pm"); i >= 0 {
-			found = append(found, words[i+1:])
-		}
-	}
-	return found
-}
-
-func checkExample(t *testing.T, cmd *cobra.Command, words []string) {
-	t.Helper()
-	found, rest, err := newRoot().Find(words)
-	if err != nil {
-		t.Errorf("%s: example %q: %v", cmd.CommandPath(), words, err)
-		return
-	}
-	for _, word := range rest {
-		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		switch {
-		case strings.HasPrefix(word, "--") && found.Flags().Lookup(name) == nil,
-			strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "--") && len(word) > 1 && found.Flags().ShorthandLookup(name) == nil:
-			t.Errorf("%s: example %q: there is no flag %s", cmd.CommandPath(), words, word)
-		}
-	}
-}
-
-// Help of every command can be shown, on stdout.
-func TestHelp(t *testing.T) {
-	t.Parallel()
-	everyCommand(newRoot(), func(cmd *cobra.Command) {
-		args := append(strings.Fields(cmd.CommandPath())[1:], "--help")
-		r := cli(t, "", "", args...).want(t, exitOK)
-		contains(t, r.out, "Usage:", "Examples:")
-	})
-}
-
-func TestCompletionScripts(t *testing.T) {
-	t.Parallel()
-	for _, shell := range shells {
-		r := cli(t, "", "", "completion", shell).want(t, exitOK)
-		contains(t, r.out, "oprc-pm", "__complete")
-		if shell != "bash" {
-			continue
-		}
-		check := exec.CommandContext(t.Context(), "bash", "-n")
-		check.Stdin = strings.NewReader(r.out)
-		if out, err := check.CombinedOutput(); err != nil {
-			t.Errorf("bash does not take the script: %v\n%s", err, out)
-		}
-	}
-}
-
-// What the shell asks for on Tab.
-func TestCompletion(t *testing.T) {
+// The tree follows a rollout in waves, and the cluster that it calls next is the one that the
+// dispatcher takes next.
+func TestTreeFollowsARollout(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example).want(t, exitOK)
-	for line, want := range map[string]string{
-		"get |":             "packages\ndeployments\nclasses\n",
-		"get packages |":    "example\n",
-		"get deployment/|":  "deployment/Record\n",
-		"delete |":          "packages\ndeployments\nclusters\n:4\n",
-		"describe class |":  "example.Record\n",
-		"get packages -o |": "table\nwide\njson\nyaml\n",
-		"get packages --server http://127.0.0.1:1 |": ":4\n",
-		"cluster m|":   "members",
-		"completion |": "bash\nzsh\nfish\npowershell\n",
+	broken := sim.Faults{Units: []sim.UnitFault{{Image: "img:2", Condition: "Down", Message: "image img:2 not found"}}}
+	edges := map[string]*sim.Server{}
+	for _, name := range []string{"edge-1", "edge-2", "edge-3"} {
+		edges[name] = addSim(t, server, name)
+		edges[name].SetFaults(broken)
+	}
+	text := shopWith("target_envs: [edge-3, edge-1, edge-2], rollout: {wave: 1}")
+	cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	if out := waitForTree(t, server, "deployment D: running (revision 1)", "function F: running (pods of img:1)"); strings.ContainsAny(out, "!") || strings.Contains(out, "Rollout") {
+		t.Errorf("a healthy deployment has a mark or a rollout:\n%s", out)
+	}
+
+	cli(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, exitOK)
+	out := waitForTree(t, server, "Rollout of D, revision 2", "failed    1", "next      1", "old       1", "! function F: DOWN (pods of img:2)", "running (pods of img:1)")
+	contains(t, out, "├─ ! cluster edge-", "image img:2 not found")
+	var root model.ResourceNode
+	if err := json.Unmarshal([]byte(cli(t, server, "", "tree", "deployment/D", "-o", "json").want(t, exitOK).out), &root); err != nil {
+		t.Fatal(err)
+	}
+	failed, next, old := root.Rollout.Steps[0].Cluster, root.Rollout.Steps[1].Cluster, root.Rollout.Steps[2].Cluster
+	edges[failed].SetFaults(sim.Faults{})
+	waitForTree(t, server, "new       1  "+failed, "failed    1  "+next, "next      1  "+old)
+}
+
+// On the platform a change happens in place. The old pods go on serving, so the unit is never down; the
+// tree must still lead to the function whose new pods can't start.
+func TestTreeOfAChangeInPlace(t *testing.T) {
+	t.Parallel()
+	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	secrets := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
+		t.Fatal(err)
+	}
+	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
+	server := "http://" + node.Addresses().HTTPAddr
+	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	cli(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	waitForTree(t, server, "data grid: running", "volume d-", "objects (on the volume)")
+	for waiting, why := range map[string]string{
+		"ImagePullBackOff": "cannot be pulled", "CrashLoopBackOff": "container crashed", "Unschedulable": "no node has room", "FailedCreate": "exceeded quota",
 	} {
-		args := append([]string{"__complete"}, strings.Fields(strings.TrimSuffix(line, "|"))...)
-		if strings.HasSuffix(line, " |") {
-			args = append(args, "")
+		image := "img:" + strings.ToLower(waiting)
+		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
+		cli(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, exitOK)
+		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED (pods of "+image+")", why)
+	}
+}
+
+func TestTreeNames(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	for _, name := range []string{"shop", "package/shop", "package shop"} {
+		out := cli(t, server, "", append([]string{"tree"}, strings.Fields(name)...)...).want(t, exitOK).out
+		contains(t, out, "package shop: running (1 deployment)\n└─ class C: running", "deployment D: running", "cluster oaas-1: healthy")
+	}
+	contains(t, cli(t, server, "", "tree", "none").want(t, exitNotFound).err, `there is no deployment and no package "none"`)
+	contains(t, cli(t, server, "", "tree", "deployment/shop").want(t, exitNotFound).err, `deployment "shop" does not exist`)
+	contains(t, cli(t, server, "", "tree", "cluster/oaas-1").want(t, exitUsage).err, "name one deployment or one package")
+}
+
+// Japanese text has no spaces and takes two columns for each character. Control characters must not
+// reach the terminal, and an address stays whole.
+func TestTreeText(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	why := strings.Repeat("イメージが見つかりません。", 4) + "\x1b[2J"
+	image := "registry.example.com/" + strings.Repeat("x", 20) + "/cart:1.9"
+	root := model.ResourceNode{
+		Kind: model.ResourceDeployment, Name: "買い物かご", State: "down", Why: "東京: " + why, Since: new(now.Add(-4 * time.Minute)), Broken: true, Omitted: 2,
+		Children: []model.ResourceNode{{Kind: model.ResourceCluster, Name: "東京", State: "healthy", Broken: true, Children: []model.ResourceNode{
+			{Kind: model.ResourceFunction, Name: "商品を追加する", State: "down", Why: why, Detail: "pods of " + image, Broken: true},
+			{Kind: model.ResourceObjects, Detail: "on the volume"},
+		}}},
+	}
+	equal(t, treeText(root, false, now), `! deployment 買い物かご: DOWN for 4m
+├─ ! cluster 東京: healthy
+│  ├─ ! function 商品を追加する: DOWN
+│  │     (pods of `+image+`)
+│  │     イメージが見つかりません。イメージが見つかりません。イメージが見つかり
+│  │     ません。イメージが見つかりません。 [2J
+│  └─ objects (on the volume)
+└─ 2 more clusters: see oprc-pm tree deployment/買い物かご
+`)
+}
+
+func TestLargeTreeIsFolded(t *testing.T) {
+	t.Parallel()
+	root := model.ResourceNode{Kind: model.ResourceDeployment, Name: "D", State: "moving"}
+	for i := range wholeTreeNodes {
+		unit := model.ResourceNode{Kind: model.ResourceUnit, Name: "u", State: "running"}
+		if i == 0 {
+			unit.State = "moving"
 		}
-		r := cli(t, server, "", args...).want(t, exitOK)
-		if !strings.HasPrefix(r.out, want) {
-			t.Errorf("%s: got %q, want %q first", line, r.out, want)
+		root.Children = append(root.Children, model.ResourceNode{Kind: model.ResourceCluster, Name: fmt.Sprint("c", i), State: "healthy", Children: []model.ResourceNode{unit}})
+	}
+	for wide, want := range map[bool]int{false: 1, true: wholeTreeNodes} {
+		text := treeText(root, wide, time.Now())
+		if got := strings.Count(text, "unit u"); got != want || strings.Contains(text, "-o wide") == wide {
+			t.Errorf("wide %t: got %d units, want %d:\n%s", wide, got, want, text)
 		}
 	}
 }

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+func (p *program) treeCommand() *cobra.Command {
+	var output string
+	cmd := p.clientFlags(&cobra.Command{
+		Use:   "tree NAME | deployment/NAME | package/NAME",
+		Short: "Show what runs for a deployment or package, as a tree",
+		Long: `Show a deployment or a package with everything that runs for it: classes,
+deployments, clusters, units, and each unit's functions, data grid, volume and
+objects. The worst comes first, and ! marks the path to it. A rollout that is
+under way is shown above the tree.
+
+A plain NAME is a deployment if there is one, and otherwise a package. In a
+large tree the healthy branches are folded; -o wide unfolds them. The tree of a
+package holds at most 100 deployments, each with its 10 worst clusters.`,
+		Example: `  oprc-pm tree Record
+  oprc-pm tree package/example
+  oprc-pm tree Record -o json`,
+		Args:              usageArgs(cobra.RangeArgs(1, 2)),
+		ValidArgsFunction: p.completeNames(client.Deployments),
+		RunE:              func(cmd *cobra.Command, args []string) error { return p.tree(cmd.Context(), args, output) },
+	})
+	p.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (p *program) tree(ctx context.Context, args []string, output string) error {
+	if err := checkOutput(output); err != nil {
+		return err
+	}
+	name, collections, err := treeTarget(args)
+	if err != nil {
+		return err
+	}
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	root, err := readTree(ctx, c, name, collections)
+	if err != nil {
+		return err
+	}
+	if output == outputJSON || output == outputYAML {
+		return p.printStructured(output, root)
+	}
+	p.printf("%s", treeText(root, output == outputWide, p.now()))
+	return nil
+}
+
+// treeTarget returns the name in the arguments, and the collections in which to look for it.
+func treeTarget(args []string) (name string, collections []string, err error) {
+	if len(args) == 1 && args[0] != "" && !strings.Contains(args[0], "/") {
+		return args[0], []string{client.Deployments, client.Packages}, nil
+	}
+	targets, err := parseTargets(args)
+	if err != nil {
+		return "", nil, err
+	}
+	if t := targets[0]; len(targets) == 1 && (t.kind.collection == client.Deployments || t.kind.collection == client.Packages) {
+		return t.name, []string{t.kind.collection}, nil
+	}
+	return "", nil, usagef("name one deployment or one package (see oprc-pm tree --help)")
+}
+
+// readTree returns the tree from the first collection that has the name.
+func readTree(ctx context.Context, c *client.Client, name string, collections []string) (root model.ResourceNode, err error) {
+	for _, collection := range collections {
+		if root, err = client.Get[model.ResourceNode](ctx, c, client.Resource(collection, name, "tree"), nil); !client.NotFound(err) {
+			return root, err
+		}
+	}
+	switch {
+	case strings.Contains(err.Error(), "no such path"):
+		return root, fmt.Errorf("the server runs an older release, which has no trees; use oprc-pm describe: %w", err)
+	case len(collections) > 1:
+		return root, model.Errorf(model.CodeNotFound, "there is no deployment and no package %q", name)
+	}
+	return root, err
+}

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// treeColumns is the width of a tree. It is the same on a terminal and in a pipe.
+	treeColumns = 80
+	// wholeTreeNodes is the size up to which a tree is printed in full.
+	wholeTreeNodes = 60
+)
+
+// treePrinter draws a tree with lines, and without colours or columns.
+type treePrinter struct {
+	text strings.Builder
+	// whole means that healthy branches are not folded.
+	whole, folded bool
+	now           time.Time
+}
+
+// treeText returns the rollouts in a tree, and then the tree.
+func treeText(root model.ResourceNode, wide bool, now time.Time) string {
+	p := treePrinter{whole: wide || countNodes(root) <= wholeTreeNodes, now: now}
+	p.rollouts(root)
+	p.node(root, "", "")
+	if p.folded {
+		p.text.WriteString("\nBranches that end in … are healthy and folded; -o wide shows them.\n")
+	}
+	return p.text.String()
+}
+
+func countNodes(node model.ResourceNode) int {
+	count := 1
+	for _, child := range node.Children {
+		count += countNodes(child)
+	}
+	return count
+}
+
+// rollouts prints each rollout as one line for each stage.
+func (p *treePrinter) rollouts(node model.ResourceNode) {
+	if r := node.Rollout; r != nil {
+		title := fmt.Sprintf("Rollout of %s, revision %d: %s", node.Name, r.Revision, strings.ToLower(string(r.Phase)))
+		p.wrap("", "  ", strings.TrimSuffix(title+"; "+r.Message, "; "))
+		var clusters []string
+		for i, step := range r.Steps {
+			clusters = append(clusters, step.Cluster)
+			if i == len(r.Steps)-1 || r.Steps[i+1].Stage != step.Stage {
+				label := fmt.Sprintf("  %-6s %4d  ", cell(string(step.Stage)), len(clusters))
+				p.wrap(label, strings.Repeat(" ", len(label)), model.NameList(clusters))
+				clusters = nil
+			}
+		}
+		p.text.WriteString("\n")
+	}
+	for _, child := range node.Children {
+		p.rollouts(child)
+	}
+}
+
+// node prints a node and its children. first begins its own line, and below all lines under it.
+func (p *treePrinter) node(node model.ResourceNode, first, below string) {
+	open := p.whole || first == "" || node.Kind == model.ResourceClass || !isSteady(node)
+	hasChildren := len(node.Children)+node.Omitted > 0
+	more := below + "   "
+	if open && hasChildren {
+		more = below + "│  "
+	}
+	title, detail := p.title(node)
+	if !open && hasChildren {
+		detail, p.folded = detail+" …", true
+	}
+	if line := title + " " + detail; detail == "" || columnsOf(first+line) <= treeColumns {
+		p.wrap(first, more, line)
+	} else {
+		p.wrap(first, more, title)
+		p.wrap(more, more, detail)
+	}
+	if node.Why != "" && !repeats(node.Why, node) {
+		p.wrap(more, more, node.Why)
+	}
+	if !open {
+		return
+	}
+	for i, child := range node.Children {
+		if i == len(node.Children)-1 && node.Omitted == 0 {
+			p.node(child, below+"└─ ", below+"   ")
+		} else {
+			p.node(child, below+"├─ ", below+"│  ")
+		}
+	}
+	if node.Omitted > 0 {
+		p.wrap(below+"└─ ", below+"   ", omittedText(node))
+	}
+}
+
+// title returns the two parts of a node's line: "! unit cart-k3v9: DOWN for 4m" and "(revision 6)".
+func (p *treePrinter) title(node model.ResourceNode) (title, detail string) {
+	title = strings.TrimSpace(string(node.Kind) + " " + node.Name)
+	if node.Broken {
+		title = "! " + title
+	}
+	if node.Detail != "" {
+		detail = "(" + node.Detail + ")"
+	}
+	switch {
+	case node.State == "":
+		return title, detail
+	case isWell(node.State):
+		return title + ": " + string(node.State), detail
+	}
+	title += ": " + strings.ToUpper(string(node.State))
+	if since := age(p.now, node.Since); since != "" {
+		title += " for " + since
+	}
+	return title, detail
+}
+
+func isWell(state model.ResourceState) bool {
+	return state == "" || state == "healthy" || state == model.ResourceState(model.StateRunning)
+}
+
+// isSteady reports whether nothing in a branch is broken or moving.
+func isSteady(node model.ResourceNode) bool {
+	return isWell(node.State) && !slices.ContainsFunc(node.Children, func(child model.ResourceNode) bool { return !isSteady(child) })
+}
+
+// repeats reports whether why quotes the reason of a node further down, where it is printed.
+func repeats(why string, node model.ResourceNode) bool {
+	return slices.ContainsFunc(node.Children, func(child model.ResourceNode) bool {
+		return child.Why != "" && strings.Contains(why, child.Why) || repeats(why, child)
+	})
+}
+
+func omittedText(node model.ResourceNode) string {
+	if node.Kind == model.ResourceDeployment {
+		return model.Counted(node.Omitted, "more cluster") + ": see oprc-pm tree deployment/" + node.Name
+	}
+	return model.Counted(node.Omitted, "more deployment") + ": see oprc-pm get deployments"
+}
+
+// wrap prints a text within treeColumns. first begins its first line, and more all others.
+func (p *treePrinter) wrap(first, more, text string) {
+	line, empty := first, true
+	for _, word := range strings.Fields(cell(text)) {
+		for i, piece := range pieces(word, treeColumns-columnsOf(more)) {
+			switch {
+			case empty:
+			case i > 0 || columnsOf(line)+1+columnsOf(piece) > treeColumns:
+				p.text.WriteString(line + "\n")
+				line = more
+			default:
+				line += " "
+			}
+			line, empty = line+piece, false
+		}
+	}
+	p.text.WriteString(line + "\n")
+}
+
+// pieces cuts a word that is wider than a line, next to wide characters only: Japanese and Chinese
+// have no spaces. Other long words are names and addresses, and stay whole so that they can be copied.
+func pieces(word string, room int) (all []string) {
+	start, used, afterWide := 0, 0, false
+	for at, r := range word {
+		width := columnsOf(string(r))
+		if width > 0 && used+width > room && (width > 1 || afterWide) {
+			all = append(all, word[start:at])
+			start, used = at, 0
+		}
+		used, afterWide = used+width, width > 1
+	}
+	return append(all, word[start:])
+}
