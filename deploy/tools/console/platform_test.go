@@ -15,6 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -28,6 +29,8 @@ type platform struct {
 	url      string
 	store    *memory.Store
 	clusters []model.ClusterInfo
+	shop     model.Package
+	trends   *trend.Recorder
 	// lost, when not empty, is a server that does not answer.
 	lost string
 	// running is the backup that is being made.
@@ -42,7 +45,7 @@ func newPlatform(t testing.TB, change func(*httpapi.Config)) *platform {
 // newPlatformWith is newPlatform that believes issuers.
 func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issuers.Set) *platform {
 	t.Helper()
-	p := &platform{TB: t, store: memory.New(fsm.NewMachine())}
+	p := &platform{TB: t, store: memory.New(fsm.NewMachine()), trends: trend.NewRecorder(time.Now().Add(-time.Hour))}
 	cfg := httpapi.DefaultConfig()
 	if change != nil {
 		change(&cfg)
@@ -50,6 +53,7 @@ func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issue
 	server := httpapi.New(cfg, httpapi.Deps{
 		Store: p.store, Clusters: knownClusters{p}, Admin: threeServers{platform: p}, Snapshots: dailyBackups{platform: p}, PlanInput: p.planInput,
 		NewMachine: func() storage.Machine { return fsm.NewMachine() }, Version: "1.2.3", NodeName: "node-1", Issuers: believed, Kubernetes: talkingPods{},
+		Trends: p.trends,
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -124,6 +128,9 @@ func (p *platform) addPackages() {
 			pkg.Dependencies = []string{packages[0]}
 		}
 		pkg.SetDefaults()
+		if i == 0 {
+			p.shop = pkg
+		}
 		command, err := storage.NewPutPackage(pkg, storage.Create, 0)
 		p.apply(command, err)
 	}
@@ -139,6 +146,12 @@ func (p *platform) deploy(i int, key string, state model.DeploymentState) {
 	if state == model.StateUnconfirmed {
 		homes = []string{p.clusters[3].Name}
 	}
+	p.deployIn(i, key, state, homes)
+}
+
+// deployIn is deploy with given clusters.
+func (p *platform) deployIn(i int, key string, state model.DeploymentState, homes []string) {
+	p.Helper()
 	d := model.Deployment{Key: key, PackageName: packages[i%5], ClassKey: classes[i%5], TargetEnvs: homes}
 	d.SetDefaults()
 	command, err := storage.NewPutDeployment(d, storage.Create, 0)
@@ -183,7 +196,7 @@ func observedAs(state model.DeploymentState, homes []string) (model.DeploymentOb
 	case model.StateUnconfirmed:
 		since = ago(12 * time.Minute)
 		reachable = condition(model.ConditionReachable, no, "ClusterUnreachable",
-			fmt.Sprintf("0 of 1 units confirmed; north-02 unreachable since %s (cannot connect)", since.Format(time.RFC3339)))
+			fmt.Sprintf("0 of 1 units confirmed; %s unreachable since %s (cannot connect)", homes[0], since.Format(time.RFC3339)))
 	}
 	o.RolloutStatus = &rollout
 	o.Conditions = []model.Condition{planned, condition(model.ConditionDispatched, yes, "Accepted", "accepted by "+model.NameList(homes)), ready, progressing, reachable}

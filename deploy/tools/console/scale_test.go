@@ -75,7 +75,11 @@ func TestFigures(t *testing.T) {
 	}))
 	var first, typed, tasks []float64
 	look := func() {
-		tasks = append(tasks, eval[[]float64](b, "tasks.splice(0)")...)
+		long := eval[[]float64](b, "tasks.splice(0)")
+		if len(long) > 0 && slices.Max(long) > 200 {
+			t.Logf("a stutter at %q: %v ms", eval[string](b, "location.hash"), long)
+		}
+		tasks = append(tasks, long...)
 	}
 	for range 9 {
 		b.open("about:blank")
@@ -85,10 +89,32 @@ func TestFigures(t *testing.T) {
 		b.see("Live")
 		look()
 	}
+	var picture, tree []float64
+	for range 9 {
+		b.open("about:blank")
+		b.open(p.url)
+		b.wait("the map", "firstPicture > 0")
+		picture = append(picture, eval[float64](b, "firstPicture"))
+		b.see("Live")
+		look()
+		b.open("about:blank")
+		b.open(p.url + "/#/deployments/" + companyKey(11))
+		b.wait("the tree", "firstPicture > 0")
+		tree = append(tree, eval[float64](b, "firstPicture"))
+		b.see("Live")
+		look()
+	}
 	heap, rows := 0.0, 0
 	pause := time.NewTicker(10 * time.Second) // people read, too
 	defer pause.Stop()
 	for end := time.Now().Add(*figures); time.Now().Before(end); <-pause.C {
+		for _, route := range []string{"#/?map=zone", "#/packages/shop"} {
+			b.goTo(route)
+			<-pause.C
+			look()
+		}
+		b.goTo("#/deployments")
+		b.wait("the filter", `document.querySelector("input.filter")`)
 		for _, word := range []string{"shop-01", "media-0099", "is:down", "cluster:north-12"} {
 			for _, letter := range word {
 				typed = append(typed, eval[float64](b, fmt.Sprintf(letterDrawn, quoted(string(letter)))))
@@ -101,20 +127,24 @@ func TestFigures(t *testing.T) {
 		look()
 	}
 	t.Logf("first rows: %s", spread(first, "ms"))
+	t.Logf("first picture, the map: %s", spread(picture, "ms"))
+	t.Logf("first picture, a tree: %s", spread(tree, "ms"))
 	t.Logf("a letter, until its rows are drawn: %s", spread(typed, "ms"))
 	t.Logf("tasks over 50 ms: %d; longest %s", len(tasks), spread(append(tasks, 0), "ms"))
 	t.Logf("rows in the document: %d at most", rows)
 	t.Logf("heap after %s: %.0f MB at most, %.0f MB in use", *figures, heap, b.heap(true))
 }
 
-// watchful notes when the first rows are drawn, and every long task.
+// watchful notes when the first rows and the first picture are drawn, and every long task.
 const watchful = `
-window.firstRows = 0; window.tasks = [];
+window.firstRows = 0; window.firstPicture = 0; window.tasks = [];
 new PerformanceObserver(l => l.getEntries().forEach(e => tasks.push(e.duration))).observe({type: "longtask", buffered: true});
-(function look() {
-	if (document.querySelectorAll("tbody tr").length > 10) requestAnimationFrame(() => setTimeout(() => firstRows = performance.now()));
-	else requestAnimationFrame(look);
-})();`
+function look(name, selector) {
+	if (document.querySelector(selector)) requestAnimationFrame(() => setTimeout(() => window[name] = performance.now()));
+	else requestAnimationFrame(() => look(name, selector));
+}
+if (location.hash === "#/deployments") look("firstRows", "tbody tr:nth-child(11)");
+else look("firstPicture", ".map a:nth-child(1000), .tree");`
 
 // letterDrawn is the time from a key to the end of the frame in which its effect is drawn.
 const letterDrawn = `new Promise(done => {

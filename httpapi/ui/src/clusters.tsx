@@ -4,6 +4,7 @@ import { send } from "./api";
 import { DeploymentTable } from "./deployments";
 import { clusters, connection, deployments } from "./live";
 import { Named, Names, Why } from "./cells";
+import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
 import { Ago, Empty, Failure, Loading, Mark, Said, count, counted, lookOf } from "./parts";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -12,18 +13,21 @@ import { useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan } from "./types";
 
+/** The value of ?map= for a map without groups; no label has this name. */
+const ungrouped = "-";
+
 export function Clusters() {
   const query = useStore(route).query;
   const all = useStore(clusters);
   const { state } = useStore(connection);
   if (state === "loading" && all.length === 0) return <Loading />;
   const filter = query.get("q") ?? "";
-  const label = query.get("map") ?? "";
-  const labels = [...new Set(all.flatMap((c) => Object.keys(c.labels ?? {})))].sort();
+  const map = query.get("map") ?? "";
+  const label = map === ungrouped ? "" : map;
   const word = filter.trim().toLowerCase();
   const shown = all
     .filter((c) => [c.name, c.health.status, ...labelsOf(c)].some((part) => part.toLowerCase().includes(word)))
-    .sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+    .sort(byHealth);
   return (
     <>
       <h1>Clusters</h1>
@@ -33,20 +37,17 @@ export function Clusters() {
           aria-label="Filter clusters"
           placeholder="Name, state or label"
           value={filter}
-          onInput={(e) => replace(href(["clusters"], { q: e.currentTarget.value, map: label }))}
+          onInput={(e) => replace(href(["clusters"], { q: e.currentTarget.value, map }))}
         />
-        {labels.length > 0 && (
-          <nav class="choices" aria-label="View">
-            <a href={href(["clusters"], { q: filter })} aria-current={label === "" ? "true" : undefined}>
-              Table
-            </a>
-            {labels.slice(0, 6).map((l) => (
-              <a key={l} href={href(["clusters"], { q: filter, map: l })} aria-current={label === l ? "true" : undefined}>
-                Map by {l}
-              </a>
-            ))}
-          </nav>
-        )}
+        <nav class="choices" aria-label="View">
+          <a href={href(["clusters"], { q: filter })} aria-current={map === "" ? "true" : undefined}>
+            Table
+          </a>
+          <a href={href(["clusters"], { q: filter, map: map || ungrouped })} aria-current={map ? "true" : undefined}>
+            Map
+          </a>
+        </nav>
+        {map && <GroupBy clusters={all} label={label} choose={(l) => replace(href(["clusters"], { q: filter, map: l || ungrouped }))} />}
       </div>
       {shown.length === 0 ? (
         <Empty>
@@ -58,8 +59,8 @@ export function Clusters() {
             "No cluster matches this filter."
           )}
         </Empty>
-      ) : label ? (
-        <ClusterMap clusters={shown} label={label} />
+      ) : map ? (
+        <FleetMap key={label} clusters={shown} label={label} />
       ) : (
         <Table label="Clusters" keyOf={(c) => c.name} rows={shown} columns={clusterColumns} />
       )}
@@ -67,60 +68,17 @@ export function Clusters() {
   );
 }
 
-/** Sorts the worst health first. */
-const rank = (c: Cluster): number => (isWell(c) ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
-const isWell = (c: Cluster): boolean => c.health.status === "Healthy" && !c.draining;
 const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map((l) => l.join("="));
-
-/** Says whether a cluster is cordoned or draining, and why it is unhealthy. */
-export function clusterWhy(c: Cluster): string {
-  const wish = c.draining ? "being drained" : c.cordoned ? "accepts no new units" : "";
-  const told = c.health.status === "Healthy" ? "" : c.health.message || c.health.reason || "";
-  return [wish, told].filter(Boolean).join("; ");
-}
-
-const unitsText = (c: Cluster): string => (c.capacity === undefined ? count(c.units) : `${count(c.units)} of ${count(c.capacity)}`);
 
 const clusterColumns = [
   { title: "State", kind: "state", cell: (c: Cluster) => <Mark look={lookOf(c.health.status)} /> },
-  { title: "Name", kind: "name", cell: (c: Cluster) => <Named name={c.name} href={clusterHref(c.name)} why={clusterWhy(c) || `${unitsText(c)} units`} /> },
-  { title: "Units", kind: "number wide", cell: (c: Cluster) => unitsText(c) },
+  { title: "Name", kind: "name", cell: (c: Cluster) => <Named name={c.name} href={clusterHref(c.name)} why={clusterWhy(c) || unitsText(c)} /> },
+  { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) + (c.capacity === undefined ? "" : ` of ${count(c.capacity)}`) },
   { title: "Nodes", kind: "number wide", cell: (c: Cluster) => c.health.node_count != null && `${c.health.ready_nodes ?? "?"} of ${c.health.node_count}` },
   { title: "Why", kind: "why", cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
   { title: "Labels", kind: "class wide", cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
   { title: "Since", kind: "time", cell: (c: Cluster) => <Ago at={c.health.since} /> },
 ];
-
-/** A square for each cluster, by the value of a label: what belongs together fails together. */
-function ClusterMap({ clusters, label }: { clusters: Cluster[]; label: string }) {
-  const groups = new Map<string, Cluster[]>();
-  for (const c of clusters) {
-    const value = c.labels?.[label] ?? "";
-    groups.set(value, [...(groups.get(value) ?? []), c]);
-  }
-  return (
-    <>
-      {[...groups].sort().map(([value, members]) => {
-        const ill = members.filter((c) => !isWell(c)).length;
-        return (
-          <section key={value} class="group">
-            <h2>
-              {value || `without ${label}`}{" "}
-              <span class="soft">{ill ? `${count(ill)} of ${counted(members.length, "cluster")} not well` : counted(members.length, "cluster")}</span>
-            </h2>
-            <div class="map">
-              {members.map((c) => (
-                <a key={c.name} href={clusterHref(c.name)} title={`${c.name}: ${c.draining ? "Draining" : c.health.status}`} aria-label={`${c.name}: ${c.health.status}`}>
-                  <Mark look={{ ...lookOf(c.health.status), word: "" }} />
-                </a>
-              ))}
-            </div>
-          </section>
-        );
-      })}
-    </>
-  );
-}
 
 export function ClusterPage({ name }: { name: string }) {
   const all = useStore(clusters);
@@ -138,7 +96,7 @@ export function ClusterPage({ name }: { name: string }) {
         <span class="soft">
           <Ago at={cluster.health.since} />
         </span>
-        <span>{unitsText(cluster) + (cluster.units === 1 && cluster.capacity === undefined ? " unit" : " units")}</span>
+        <span>{unitsText(cluster)}</span>
         <span class="soft">{labelsOf(cluster).join(", ")}</span>
         <ClusterActions cluster={cluster} />
       </div>

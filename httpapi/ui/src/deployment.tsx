@@ -7,12 +7,13 @@ import { Revisions, RollBack } from "./history";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
-import { clusterHref, deploymentHref, href, packageHref } from "./route";
+import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { useStore } from "./store";
 import { summaryOf } from "./summary";
 import { Table } from "./table";
+import { Resources } from "./tree";
 import type { Deployment, Plan, PlatformEvent, Summary, Unit } from "./types";
 
 interface Details {
@@ -93,7 +94,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
           </a>
         ))}
       </nav>
-      {tab === "" && <Now document={document} units={units} />}
+      {tab === "" && <Now document={document} units={units} version={version} />}
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
       {tab === "events" && <DeploymentEvents name={name} version={version} />}
@@ -185,7 +186,7 @@ function Objects({ document }: { document: Deployment }) {
   return places ? <p class="soft">Objects are in memory, in {counted(places, "data grid")}. They are lost when the last pod that holds them stops.</p> : null;
 }
 
-function Now({ document, units }: { document: Deployment; units: Unit[] }) {
+function Now({ document, units, version }: { document: Deployment; units: Unit[]; version: number }) {
   const known = useStore(clusters);
   const target = document.rollout_status?.revision;
   const trouble = (name: string): string => {
@@ -194,6 +195,8 @@ function Now({ document, units }: { document: Deployment; units: Unit[] }) {
   };
   return (
     <>
+      <Resources path={deploymentPath(document.key)} versions={[version, known]} />
+      <h2>Units</h2>
       <Objects document={document} />
       {units.length === 0 ? (
         <Empty>Not running in any cluster.</Empty>
@@ -344,8 +347,19 @@ function placesOf(plan: Plan, document: Deployment): Place[] {
 
 function DeploymentEvents({ name, version }: { name: string; version: number }) {
   const { value, error, retry } = useRead(async () => (await read<PlatformEvent[]>(deploymentPath(name, "events?limit=500"))).body.reverse(), [name, version]);
+  const cluster = useStore(route).query.get("cluster");
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  return value.length === 0 ? <Empty>This deployment has no events.</Empty> : <EventTable events={value} about={false} />;
+  const shown = value.filter((e) => !cluster || !e.cluster || e.cluster === cluster);
+  return (
+    <>
+      {shown.length < value.length && (
+        <p class="soft">
+          Events of clusters other than {cluster} are hidden. <a href={deploymentHref(name, "events")}>Show all</a>
+        </p>
+      )}
+      {shown.length === 0 ? <Empty>This deployment has no events.</Empty> : <EventTable events={shown} about={false} />}
+    </>
+  );
 }
 
 function Yaml({ name, version }: { name: string; version: number }) {

@@ -164,14 +164,16 @@ export async function follow(): Promise<never> {
 
 /** Reads what all pages show, and returns from where on changes are to be followed. */
 async function readLists(): Promise<number> {
-  const [found, all, told] = await Promise.all([
+  const [found, told] = await Promise.all([
     readDeployments(),
-    fresh<Cluster[]>("/api/v1/clusters"),
     fresh<PlatformEvent[]>(`/api/v1/events?limit=${mostEvents}`),
+    // The map need not wait for the deployments.
+    fresh<Cluster[]>("/api/v1/clusters").then((all) => clusters.set(all.body)),
   ]);
-  deployments.set({ byKey: found.byKey, worst: inOrder([...found.byKey.values()]), more: found.more });
+  const worst = inOrder([...found.byKey.values()]);
+  await new Promise((resolve) => setTimeout(resolve)); // reading and drawing ten thousand in one task would block the page
+  deployments.set({ byKey: found.byKey, worst, more: found.more });
   changedKeys.clear();
-  clusters.set(all.body);
   events.set(told.body.reverse());
   packageChanges.set(packageChanges.value + 1);
   open?.changed();
@@ -270,7 +272,7 @@ function apply(change: Change): void {
       changedKeys.add(change.key);
       soon(drawDeployments);
       if (open?.key === change.key) soon(open.changed);
-      if (route.value.path[0] === "clusters") readClustersSoon(); // what they have changes with it
+      if ((route.value.path[0] ?? "clusters") === "clusters") readClustersSoon(); // the overview shows their units, too
       break;
     case "unit":
       if (open) soon(open.changed);

@@ -2,6 +2,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Lack, useLack } from "./actions";
 import { type ApiError, deploymentPath, read, words } from "./api";
 import { Empty, Failure, Loading, clock } from "./parts";
+import { route } from "./route";
 
 interface Answer {
   lines: { time: string; cluster: string; pod: string; text: string }[];
@@ -55,9 +56,9 @@ export function Logs(props: { name: string; clusters: string[] }) {
 }
 
 function Lines({ name, clusters }: { name: string; clusters: string[] }) {
-  const [grid, setGrid] = useState(false);
+  const [grid, setGrid] = useState(route.value.query.has("grid"));
   const [previous, setPrevious] = useState(false);
-  const [cluster, setCluster] = useState("");
+  const [cluster, setCluster] = useState(route.value.query.get("cluster") ?? "");
   const { logs, error, retry } = useLogs(`${deploymentPath(name, "logs")}?data_grid=${grid}&previous=${previous}${cluster && "&cluster=" + encodeURIComponent(cluster)}`);
   // The box follows new lines unless the reader has scrolled up.
   const box = useRef<HTMLPreElement>(null);

@@ -44,7 +44,7 @@ function Console() {
   useEffect(() => {
     const title = name || pages.find(([id]) => id === page)?.[1];
     document.title = title && page ? `${title} – oprc-pm` : "oprc-pm";
-    // On a narrow screen the pages' names are wider than it.
+    // On a screen of medium width the pages' names don't all fit.
     document.querySelector("header [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
   }, [page, name]);
   return (

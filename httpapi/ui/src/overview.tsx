@@ -2,11 +2,13 @@ import { ApiError } from "./api";
 import { Named, Why } from "./cells";
 import { serversText } from "./controlplane";
 import { clusters, connection, controlPlane, deployments, events, platform, session } from "./live";
+import { FleetMap, GroupBy } from "./map";
 import { Ago, Empty, Loading, Mark, count, counted, lookOf, stateLooks } from "./parts";
 import type { Look } from "./parts";
-import { clusterHref, deploymentHref, filterHref, href } from "./route";
+import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
+import { LastHour } from "./trends";
 import type { Cluster, ControlPlane, Platform, State, Summary } from "./types";
 import { EventTable } from "./events";
 import { worstFirst } from "./filter";
@@ -64,13 +66,23 @@ function platformNeeds(plane: ControlPlane | ApiError | null, told: Platform | n
   return needs;
 }
 
+/** Each part follows its own data, so a change of a deployment does not draw the map again. */
 export function Overview() {
+  return (
+    <>
+      <Attention />
+      <Pictures />
+      <News />
+    </>
+  );
+}
+
+function Attention() {
   const { byKey, more } = useStore(deployments);
   const all = useStore(clusters);
   const plane = useStore(controlPlane);
   const told = useStore(platform);
   const { state } = useStore(connection);
-  const news = useStore(events);
   if (state === "loading" && byKey.size === 0) return <Loading />;
   const list = [...byKey.values()];
   const tally = tallyOf(list);
@@ -109,8 +121,38 @@ export function Overview() {
         </p>
       )}
       <Facts tally={tally} more={more} clusters={all} plane={plane} told={told} />
+    </>
+  );
+}
+
+function News() {
+  const news = useStore(events);
+  if (useStore(connection).state === "loading") return null;
+  return (
+    <>
       <h2>Latest events</h2>
       {news.length === 0 ? <Empty>Nothing has happened yet.</Empty> : <EventTable events={news.slice(0, 8)} />}
+    </>
+  );
+}
+
+/** The map of the fleet, and the last hour for users with a role in all projects. */
+function Pictures() {
+  const all = useStore(clusters);
+  const label = useStore(route).query.get("map") ?? "";
+  const user = useStore(session);
+  return (
+    <>
+      {all.length > 0 && (
+        <>
+          <div class="heading">
+            <h2>The fleet</h2>
+            <GroupBy clusters={all} label={label} choose={(map) => replace(href([], { map }))} />
+          </div>
+          <FleetMap key={label} clusters={all} label={label} />
+        </>
+      )}
+      {user && !user.projects && <LastHour />}
     </>
   );
 }

@@ -1,14 +1,15 @@
 import { read, send } from "./api";
 import { DeploymentTable, useAnswer } from "./deployments";
 import { worstFirst } from "./filter";
-import { deployments, packageChanges } from "./live";
+import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
 import { Ago, Empty, Failure, Loading, count } from "./parts";
 import { useCalm, useRead } from "./read";
 import { Removal } from "./remove";
 import { filterHref, href, packageHref } from "./route";
-import { useStore } from "./store";
+import { useNow, useStore } from "./store";
 import { Table } from "./table";
+import { Resources } from "./tree";
 import type { Package, Summary } from "./types";
 
 const mostDeployments = 20;
@@ -52,8 +53,11 @@ function Contents({ document, changes }: { document: Package; changes: number })
   const mine = [...(asked.found ?? known.byKey.values())].filter((d) => d.package_name === name).sort(worstFirst);
   const classes = document.classes ?? [];
   const functions = document.functions ?? [];
+  // The stream has no units here. Most of their changes change the deployment too; the clock finds the rest.
+  const versions = [changes, mine.length, mine.reduce((newest, d) => Math.max(newest, d.resource_version), 0), useStore(clusters), useNow(10)];
   return (
     <>
+      <Resources path={"/api/v1/packages/" + encodeURIComponent(name)} versions={versions} />
       <dl class="facts">
         <div>
           <dt>Depends on</dt>

@@ -7,19 +7,20 @@ import type { ChangedBy, State } from "./types";
 /** A state has a sign, a word and a colour. Healthy states stay grey. */
 export type Tone = "calm" | "warn" | "bad";
 
-type Sign = "check" | "moving" | "warning" | "cross" | "question";
+type SignName = "check" | "moving" | "warning" | "cross" | "question" | "pause";
 
-const drawings: Record<Sign, string> = {
+const drawings: Record<SignName, string> = {
   check: "M3.5 8.5 6.5 11.5 12.5 4.5",
   moving: "M13 8a5 5 0 1 1-1.6-3.7M13 2.2v2.9h-2.9",
   warning: "M8 2.6 14 13H2ZM8 6.6v3M8 11.2v.1",
   cross: "M4 4l8 8M12 4l-8 8",
   question: "M5.6 5.9A2.4 2.4 0 1 1 8.9 8.1C8.2 8.5 8 8.9 8 9.8M8 12.4v.1",
+  pause: "M6 4.5v7M10 4.5v7",
 };
 
 export interface Look {
   word: string;
-  sign: Sign;
+  sign: SignName;
   tone: Tone;
 }
 
@@ -57,12 +58,18 @@ export function lookOf(word: string): Look {
   }
 }
 
+export function Sign({ sign }: { sign: SignName }) {
+  return (
+    <svg class="sign" viewBox="0 0 16 16" aria-hidden="true">
+      <path d={drawings[sign]} />
+    </svg>
+  );
+}
+
 export function Mark({ look }: { look: Look }) {
   return (
     <span class={"mark " + look.tone}>
-      <svg viewBox="0 0 16 16" aria-hidden="true">
-        <path d={drawings[look.sign]} />
-      </svg>
+      <Sign sign={look.sign} />
       {look.word}
     </span>
   );
@@ -169,7 +176,8 @@ export function Empty({ children }: { children: ComponentChildren }) {
   return <p class="empty">{children}</p>;
 }
 
-export const count = (n: number): string => n.toLocaleString("en");
+/** 1,000. toLocaleString would do the same, a hundred times slower. */
+export const count = (n: number): string => (n < 1000 ? String(n) : String(n).replace(/\B(?=(\d{3})+$)/g, ","));
 
 /** 1 deployment, 2 deployments. */
 export const counted = (n: number, thing: string): string => `${count(n)} ${thing}${n === 1 ? "" : "s"}`;

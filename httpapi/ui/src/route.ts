@@ -26,7 +26,7 @@ addEventListener("hashchange", () => route.set(read()));
 /** The address of a page. */
 export function href(path: string[], query: Record<string, string> = {}): string {
   const given = Object.entries(query).filter(([, value]) => value !== "");
-  const search = new URLSearchParams(given).toString();
+  const search = given.length > 0 ? new URLSearchParams(given).toString() : "";
   return "#/" + path.map(encodeURIComponent).join("/") + (search ? "?" + search : "");
 }
 

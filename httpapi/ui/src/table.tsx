@@ -91,7 +91,7 @@ function useWindow(body: { current: HTMLTableSectionElement | null }, length: nu
       setShown((now) => (now.first === first && now.height === height ? now : { first, height }));
     };
     const later = (): void => void (frame ||= requestAnimationFrame(look));
-    look();
+    later();
     addEventListener("scroll", later, { passive: true });
     addEventListener("resize", later);
     return () => {

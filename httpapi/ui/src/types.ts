@@ -108,12 +108,59 @@ export interface Cluster {
     node_count?: number | null;
     ready_nodes?: number | null;
     crm_version?: string | null;
+    /** The shares in use, from 0 to 1. */
+    load?: { cpu?: number; memory?: number };
   };
   labels?: Record<string, string>;
   cordoned?: boolean;
   draining?: boolean;
   units: number;
   capacity?: number;
+}
+
+/** A resource with everything that runs for it. */
+export interface ResourceNode {
+  kind: string;
+  name?: string;
+  /** A State, or for a cluster its health in lower case. */
+  state?: string;
+  why?: string;
+  detail?: string;
+  since?: string;
+  /** It needs attention, or a node below it does. */
+  broken?: boolean;
+  rollout?: ResourceRollout;
+  /** The worst first; omitted counts those that are left out. */
+  children?: ResourceNode[];
+  omitted?: number;
+}
+
+export type Stage = "new" | "failed" | "moving" | "next" | "old" | "empty";
+
+export interface ResourceRollout {
+  revision: number;
+  phase: string;
+  message?: string;
+  steps: { cluster: string; stage: Stage }[];
+}
+
+/** The figures of the last hour, and the nodes that could not be asked for theirs. */
+export interface Trends {
+  minutes: TrendMinute[];
+  missing?: string[];
+  /** The one node that is counted, if the nodes share an etcd. */
+  only?: string;
+}
+
+/** A figure is absent if no node knows it. */
+export interface TrendMinute {
+  at: string;
+  units_running?: number;
+  changes_per_second?: number;
+  latency_ms?: number;
+  crm_calls_per_second?: number;
+  edits?: number;
+  partial?: boolean;
 }
 
 /** The clusters to which a drain would move deployments. */

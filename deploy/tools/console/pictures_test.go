@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// misfits lists the texts in the tree, the map and the figures that are cut off or leave the page.
+const misfits = `[...document.querySelectorAll(":is(.tree, .map, .trends, .rollout, .legend, .readout) :is(div, p, a, li)")]
+	.filter(e => e.innerText && (e.scrollWidth > e.clientWidth + 2 && e.clientWidth > 0 || e.getBoundingClientRect().right > document.documentElement.clientWidth)).map(e => e.innerText)`
+
+// TestFleetPictures: with few clusters and many, all well and half of them lost, no text is cut off on
+// a wide or a narrow screen. With -pictures it saves what it sees; make ui-picture takes the README's
+// pictures from here.
+func TestFleetPictures(t *testing.T) {
+	t.Parallel()
+	half := func(i int) bool { return i%3 == 1 || i%6 == 2 }
+	for name, build := range map[string]func(testing.TB) *platform{
+		"few-well":  func(t testing.TB) *platform { return newFleet(t, 12, 6, noCluster) },
+		"few-lost":  func(t testing.TB) *platform { return withRollout(newFleet(t, 12, 12, half), 6, 1) },
+		"many-well": func(t testing.TB) *platform { return newFleet(t, 1_000, 1_000, noCluster) },
+		"many-lost": func(t testing.TB) *platform { return withRollout(newFleet(t, 1_000, 1_000, half), 300, 180) },
+		"readme":    newShowcase,
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newTab(t)
+			b.open(build(t).url)
+			for page, route := range map[string]struct{ address, ready string }{
+				"overview": {"#/?map=zone", `document.querySelector(".plot .whole")?.getAttribute("d") && document.querySelector(".map section:last-child a")`},
+				"package":  {"#/packages/shop", `document.querySelector(".tree")?.ariaLabel.endsWith("shop")`},
+				"cart":     {"#/deployments/cart", `document.querySelector(".tree")?.ariaLabel.endsWith("cart") || document.body.innerText.includes("does not exist")`},
+			} {
+				for _, width := range []int64{1280, 360} {
+					b.size(width, 810)
+					b.goTo("#/events") // a new page scrolls the navigation to its name
+					b.wait("another page", `!document.querySelector(".tree, .map")`)
+					b.goTo(route.address)
+					b.wait(page, route.ready)
+					if cut := eval[[]string](b, misfits); len(cut) > 0 {
+						t.Errorf("%s, %d pixels wide: cut off: %.200q", page, width, cut)
+					}
+					b.bothSchemes(fmt.Sprintf("fleet-%s-%s-%d", name, page, width))
+				}
+			}
+		})
+	}
+}
+
+func (b *tab) bothSchemes(name string) {
+	b.Helper()
+	if *pictures == "" {
+		return
+	}
+	for _, scheme := range []string{"light", "dark"} {
+		b.scheme(scheme)
+		b.shoot(filepath.Join(*pictures, name+"-"+scheme+".png"))
+	}
+}
+
+func withRollout(p *platform, clusters, done int) *platform {
+	p.rollOut("cart", p.healthy(clusters), done)
+	return p
+}
+
+// newShowcase is the platform in the README: a few clusters in trouble, and a rollout that is stuck.
+func newShowcase(t testing.TB) *platform {
+	t.Helper()
+	p := newPlatform(t, nil)
+	p.addClusters(240)
+	p.addPackages()
+	for i := range p.clusters {
+		p.clusters[i].Units = unitsIn(i)
+		if i > 40 {
+			p.clusters[i].Health = p.clusters[0].Health
+		}
+	}
+	p.clusters[11].Cordoned = true
+	for i := range 1_200 {
+		p.deploy(i, companyKey(i), model.StateRunning)
+	}
+	p.passHour(7_640, false)
+	p.tell()
+	return withRollout(p, 8, 3)
+}

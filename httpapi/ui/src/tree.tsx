@@ -1,0 +1,159 @@
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useFollowed } from "./follow";
+import { Ago, Failure, Loading, Mark, Said, lookOf, stateLooks } from "./parts";
+import type { Look } from "./parts";
+import { Rollout } from "./rollout";
+import { clusterHref, deploymentHref, filterHref, href } from "./route";
+import { type Item, arrange, firstBroken, inSight, repeats, rolloutsIn } from "./treeitems";
+import type { State, ResourceNode } from "./types";
+
+/** What runs for a package or deployment. It is read again when one of versions changes. */
+export function Resources({ path, versions }: { path: string; versions: unknown[] }) {
+  const { value, error, retry } = useFollowed<ResourceNode>(path + "/tree", versions);
+  // A node of an earlier release has no trees. The tables below say nearly as much.
+  const failure = error && error.status !== 404 && <Failure error={error} retry={retry} />;
+  if (!value) return error ? <>{failure}</> : <Loading />;
+  return (
+    <>
+      {failure}
+      {rolloutsIn(value).map((d) => (
+        <Rollout key={d.name} of={d === value ? "" : d.name!} rollout={d.rollout!} />
+      ))}
+      <Tree root={value} />
+    </>
+  );
+}
+
+/** Follows the tree pattern of WAI-ARIA: one tab stop, arrows to move, and the selection follows the focus. */
+function Tree({ root }: { root: ResourceNode }) {
+  const [opened, setOpened] = useState<Record<string, boolean>>({});
+  const [chosen, setChosen] = useState("");
+  const top = arrange(root, opened);
+  const items = inSight(top);
+  const selected = items.find((item) => item.id === chosen) ?? firstBroken(top);
+  const list = useRef<HTMLUListElement>(null);
+  // An item loses the focus when a change moves it to another place.
+  const focused = useRef(false);
+  focused.current ||= document.activeElement?.getAttribute("role") === "treeitem";
+  useLayoutEffect(() => {
+    if (focused.current) list.current?.querySelector<HTMLElement>("[aria-selected=true]")?.focus({ preventScroll: true });
+    focused.current = false;
+  });
+  const select = (item: Item | undefined): void => {
+    if (!item) return;
+    focused.current = item.id !== chosen; // otherwise nothing is drawn, and the flag would stay
+    setChosen(item.id);
+  };
+  const toggle = (item: Item, open: boolean): void => {
+    if (item.opens) setOpened({ ...opened, [item.id]: open });
+    // The row that shows the remaining children makes way for the first of them.
+    select(item.rest ? item.parent : item);
+  };
+  useLayoutEffect(() => {
+    if (chosen) list.current?.querySelector("[aria-selected=true] > .row")?.scrollIntoView({ block: "nearest" });
+  }, [chosen]);
+  const press = (event: KeyboardEvent): void => {
+    if ((event.target as Element).closest("a") || event.ctrlKey || event.metaKey || event.altKey) return;
+    const at = items.indexOf(selected);
+    const action = {
+      ArrowDown: () => select(items[at + 1]),
+      ArrowUp: () => select(items[at - 1]),
+      Home: () => select(items[0]),
+      End: () => select(items.at(-1)),
+      ArrowRight: () => (selected.open ? select(selected.children[0]) : toggle(selected, true)),
+      ArrowLeft: () => (selected.open ? toggle(selected, false) : select(selected.parent)),
+      Enter: () => toggle(selected, !selected.open),
+    }[event.key];
+    if (!action) return;
+    event.preventDefault();
+    action();
+  };
+  return (
+    <ul role="tree" class="tree" aria-label={"What runs for " + root.name} ref={list} onKeyDown={press}>
+      <Branch item={top} selected={selected} toggle={toggle} />
+    </ul>
+  );
+}
+
+function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle: (item: Item, open: boolean) => void }) {
+  const { node } = item;
+  const look = lookOfNode(node);
+  const isSelected = item === selected;
+  const why = node.why && (isSelected || !item.open || !repeats(node.why, node)) ? node.why : "";
+  // A closed cluster still says what runs in it.
+  const units = node.kind === "cluster" && !item.open ? (node.children ?? []).map((u) => `${u.detail ?? "unit"} ${u.state}`) : [];
+  const detail = [node.detail, ...units].filter(Boolean).join(", ");
+  const click = (event: MouseEvent): void => {
+    const target = event.target as Element;
+    if (target.closest("a") || getSelection()?.toString()) return; // a reason can be copied
+    toggle(item, target.closest(".twist") ? !item.open : true);
+  };
+  return (
+    <li
+      role="treeitem"
+      class={node.broken ? "broken " + item.tone : undefined}
+      tabIndex={isSelected ? 0 : -1}
+      aria-selected={isSelected}
+      aria-expanded={item.opens ? item.open : undefined}
+    >
+      <div class="row" onClick={click}>
+        <svg class="twist" viewBox="0 0 16 16" aria-hidden="true">
+          {item.opens ? <path d={item.open ? "M4 6l4 4 4-4" : "M6 4l4 4-4 4"} /> : <path d="M8 8v.1" />}
+        </svg>
+        <div>
+          <span class="soft">{node.kind}</span> <strong>{node.name}</strong> {look && <Mark look={look} />}{" "}
+          {node.since && node.state !== "running" && node.state !== "healthy" && (
+            <span class="soft">
+              <Ago at={node.since} />
+            </span>
+          )}{" "}
+          <span class="soft detail">{detail}</span>
+          {why && (
+            <p>
+              <Said text={why} />
+            </p>
+          )}
+          {isSelected && <Links item={item} />}
+        </div>
+      </div>
+      {item.open && (
+        <ul role="group">
+          {item.children.map((child) => (
+            <Branch key={child.id} item={child} selected={selected} toggle={toggle} />
+          ))}
+        </ul>
+      )}
+    </li>
+  );
+}
+
+/** A cluster has its own health; everything else has the state of a deployment. */
+function lookOfNode({ kind, state }: ResourceNode): Look | undefined {
+  if (!state) return undefined;
+  return kind === "cluster" ? lookOf(state.charAt(0).toUpperCase() + state.slice(1)) : stateLooks[state as State];
+}
+
+/** The pages that tell more about an item: its own, its events and its logs. */
+function Links({ item }: { item: Item }) {
+  const { package: pkg, class: key, deployment, cluster = "" } = item.names;
+  const { kind, detail } = item.node;
+  const links: [string, string][] = [];
+  if (item.rest) return null;
+  if (!deployment) links.push(["List the deployments", filterHref(`package:${pkg}` + (key ? ` class:${key}` : ""))]);
+  else {
+    const inGrid = ["data grid", "volume", "objects"].includes(kind) || detail?.startsWith("runs in the data grid");
+    if (pkg) links.push(["Open " + deployment, deploymentHref(deployment)]);
+    if (cluster) links.push(["Open " + cluster, clusterHref(cluster)]);
+    links.push(["Its events", href(["deployments", deployment, "events"], { cluster })]);
+    links.push(["Its logs", href(["deployments", deployment, "logs"], { cluster, grid: inGrid ? "true" : "" })]);
+  }
+  return (
+    <p class="links">
+      {links.map(([text, address]) => (
+        <a key={text} href={address}>
+          {text}
+        </a>
+      ))}
+    </p>
+  );
+}

@@ -1,0 +1,101 @@
+import { useState } from "preact/hooks";
+import { useFollowed } from "./follow";
+import { events } from "./live";
+import { clock, count, counted } from "./parts";
+import { useNow, useStore } from "./store";
+import type { PlatformEvent, TrendMinute, Trends } from "./types";
+
+interface Figure {
+  title: string;
+  of: (m: TrendMinute) => number | undefined;
+  unit: string;
+  /** It is a sum, and so too low if a node is missing. */
+  summed: boolean;
+}
+
+const figures: Figure[] = [
+  { title: "Units running", of: (m) => m.units_running, unit: "", summed: false },
+  { title: "Changes a second", of: (m) => m.changes_per_second, unit: "", summed: true },
+  { title: "Latency (p99)", of: (m) => m.latency_ms, unit: " ms", summed: true },
+  { title: "CRM calls a second", of: (m) => m.crm_calls_per_second, unit: "", summed: true },
+];
+
+const minuteOf = (m: TrendMinute): string => clock(m.at).slice(0, 5);
+const brief = (n: number): string => count(n >= 100 ? Math.round(n) : Number(n.toPrecision(2)));
+
+/** The figures of the last hour, as small lines. The pointer picks a minute in all of them. */
+export function LastHour() {
+  const { value, error } = useFollowed<Trends>("/api/v1/trends", [useNow(10)]);
+  const news = useStore(events);
+  const [pointed, setPointed] = useState(-1);
+  if (error?.status === 404) return null; // a node of an earlier release
+  const minutes = value?.minutes ?? [];
+  const edited = pointed < 0 ? minutes.filter((m) => m.edits).at(-1) : minutes[pointed];
+  return (
+    <section>
+      <h2>The last hour</h2>
+      <div class="trends">
+        {figures.map((figure) => (
+          <Line key={figure.title} figure={figure} minutes={minutes} pointed={pointed} point={setPointed} />
+        ))}
+      </div>
+      <p class="readout soft">
+        {edited && (edited.edits ? `▲ ${minuteOf(edited)}: ${editsText(edited, news)}. ` : `${minuteOf(edited)}. `)}
+        {minutes.some((m) => m.partial) && "Dotted: some nodes have no figures of that time. "}
+        {value?.missing && `Without ${value.missing.join(", ")}, which could not be asked. `}
+        {value?.only && `Only ${value.only} is counted: nodes that share an etcd can't ask each other. `}
+        {error?.message}
+      </p>
+    </section>
+  );
+}
+
+/** 3 edits; Ana changed cart. */
+function editsText(m: TrendMinute, news: PlatformEvent[]): string {
+  const begin = Date.parse(m.at);
+  const event = news.find((e) => e.by && Date.parse(e.at) >= begin && Date.parse(e.at) < begin + 60_000);
+  return counted(m.edits ?? 0, "edit") + (event ? `; ${event.by_name || event.by} changed ${event.name}` : " by users or their programs");
+}
+
+// The drawing has one unit of width for each minute, and is stretched to fit.
+const height = 40;
+
+function Line({ figure, minutes, pointed, point }: { figure: Figure; minutes: TrendMinute[]; pointed: number; point: (minute: number) => void }) {
+  const values = minutes.map(figure.of);
+  const known = values.filter((v) => v !== undefined);
+  const highest = Math.max(0, ...known);
+  // The current minute may have no sample yet.
+  const shown = pointed < 0 ? (values.at(-1) ?? values.at(-2)) : values[pointed];
+  const text = (n: number | undefined): string => (n === undefined ? "–" : brief(n) + figure.unit);
+  const at = (i: number): string => `${i + 0.5} ${(height - 2 - ((height - 4) * values[i]!) / (highest || 1)).toFixed(1)}`;
+  const paths = { whole: "", partial: "", ground: "" };
+  values.forEach((v, i) => {
+    if (v === undefined) return;
+    const from = values[i - 1] === undefined ? i : i - 1; // a point of its own is a line of no length
+    const kind = figure.summed && (minutes[i]!.partial || minutes[from]!.partial) ? "partial" : "whole";
+    paths[kind] += (paths[kind].endsWith("L" + at(from)) ? "" : "M" + at(from)) + "L" + at(i);
+    paths.ground += `M${from + 0.5} ${height}L${at(from)}L${at(i)}V${height}Z`;
+  });
+  const summary = known.length === 0 ? "no figures" : `lowest ${text(Math.min(...known))}, highest ${text(highest)}, no figures for ${counted(values.length - known.length, "minute")}`;
+  const move = (event: PointerEvent): void => {
+    const box = (event.currentTarget as Element).getBoundingClientRect();
+    point(Math.min(minutes.length - 1, Math.floor(((event.clientX - box.left) / box.width) * 60)));
+  };
+  return (
+    <div>
+      <div class="soft">{figure.title}</div>
+      <div>
+        <strong>{text(shown)}</strong> {known.length > 0 && <small class="soft">highest {text(highest)}</small>}
+      </div>
+      <div class="plot" role="img" aria-label={`${figure.title} in the last hour: ${summary}`} onPointerMove={move} onPointerLeave={() => point(-1)}>
+        <svg viewBox={`0 0 60 ${height}`} preserveAspectRatio="none">
+          {Object.entries(paths).map(([kind, d]) => (
+            <path key={kind} class={kind} d={d} />
+          ))}
+          {pointed >= 0 && <path class="cursor" d={`M${pointed + 0.5} 0V${height}`} />}
+        </svg>
+        {minutes.map((m, i) => !!m.edits && <i key={m.at} style={{ left: `${((i + 0.5) / 60) * 100}%` }} />)}
+      </div>
+    </div>
+  );
+}
