@@ -3,6 +3,7 @@ package crm
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -54,3 +55,5 @@ func (b *brokenClient) Topology(context.Context) (model.TopologySnapshot, error)
 
 // Close does nothing, because there is nothing to release.
 func (b *brokenClient) Close() {}
+
+func (*brokenClient) countInto(*atomic.Uint64) {}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -31,12 +32,14 @@ type caller struct {
 func newCaller(cfg ClusterConfig, set *metrics.Set) caller {
 	return caller{
 		cluster: cfg.Name, timeout: cfg.Timeout, attempts: cfg.RetryAttempts,
-		metrics:     newClientMetrics(set, cfg.Name, cfg.calls),
+		metrics:     newClientMetrics(set, cfg.Name),
 		credentials: newCredentials(cfg),
 		leaderSlots: make(chan struct{}, cfg.MaxConcurrency),
 		otherSlots:  make(chan struct{}, cfg.MaxConcurrency),
 	}
 }
+
+func (c *caller) countInto(total *atomic.Uint64) { c.metrics.total = total }
 
 // read tries a call up to attempts times, with backoff.
 func (c *caller) read(ctx context.Context, call string, from Origin, do func(context.Context) error) error {

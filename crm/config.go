@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -75,9 +74,6 @@ type ClusterConfig struct {
 	Labels           map[string]string
 	Environments     []string
 	Weight, Capacity *uint32
-
-	// calls is the fleet's count of calls, or nil. It is set only in the copy that a client gets.
-	calls *atomic.Uint64
 }
 
 // KubernetesConfig describes where a CRM creates its units, like kube.Config.

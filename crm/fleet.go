@@ -59,6 +59,8 @@ func (m *member) outdated() bool {
 type closingClient interface {
 	Client
 	Close()
+	// countInto adds the client's calls to total. It must be called before the client is used.
+	countInto(total *atomic.Uint64)
 }
 
 // NewFleet returns an empty fleet; Sync creates the clients. It does no I/O. logger may be nil.
@@ -140,7 +142,6 @@ func (f *Fleet) make(version uint64, cfg ClusterConfig, err error) *member {
 		m.seen, _ = m.kubeconfig.ReadOptional() // creating the client reports the error
 	}
 	if err == nil {
-		cfg.calls = &f.calls
 		m.client, err = newClient(cfg, f.set, f.logger)
 	}
 	if err != nil {
@@ -148,6 +149,7 @@ func (f *Fleet) make(version uint64, cfg ClusterConfig, err error) *member {
 		m.client = &brokenClient{cluster: cfg.Name, err: err}
 		f.logger.Warn("cluster cannot be called", "cluster", cfg.Name, "err", err)
 	}
+	m.client.countInto(&f.calls)
 	return m
 }
 

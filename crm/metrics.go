@@ -18,17 +18,17 @@ type clientMetrics struct {
 	set      *metrics.Set
 	cluster  string
 	duration *metrics.PrometheusHistogram
-	// total is shared by the clients of a fleet; it may be nil.
+	// total is shared by the clients of a fleet, and nil outside of one.
 	total *atomic.Uint64
 
 	mu    sync.Mutex
 	calls map[[2]string]*metrics.Counter
 }
 
-func newClientMetrics(set *metrics.Set, cluster string, total *atomic.Uint64) *clientMetrics {
+func newClientMetrics(set *metrics.Set, cluster string) *clientMetrics {
 	return &clientMetrics{
 		set: set, cluster: cluster, duration: telemetry.Calls.Histogram(set, durationName(cluster)),
-		total: total, calls: map[[2]string]*metrics.Counter{},
+		calls: map[[2]string]*metrics.Counter{},
 	}
 }
 

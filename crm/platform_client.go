@@ -62,6 +62,11 @@ func (c *platformClient) Close() {
 	c.namespace.Close()
 }
 
+func (c *platformClient) countInto(total *atomic.Uint64) {
+	c.closingClient.countInto(total)
+	c.caller.countInto(total)
+}
+
 // Deploy implements Client. If permissions allow, it first prepares the objects that the CRM will
 // create for a new unit.
 func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {
