@@ -9,8 +9,7 @@
 version: "2"
 
 run:
-  # The gate runs the linter with the lowest priority, beside its tests.
-  timeout: 90m
+  timeout: 10m
   # The gate has no stdin and no second chance: never change go.mod.
   modules-download-mode: readonly
 

@@ -54,8 +54,8 @@ test: ## the tests, without the slow ones that .ci/slow-tests names: a few minut
 	@CGO_ENABLED=0 $(GO_TEST) -trimpath -vet=off -p 4 $(if $(GOTESTFLAGS),$(GOTESTFLAGS) ./...,-skip '^($(SLOW))$$' $(QUICK))
 
 .PHONY: test-all
-test-all: ## every test, with the race detector and in random order: 20 minutes, and a C compiler
-	$(GO_TEST) -race -p 3 -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
+test-all: ## every test, with the race detector and in random order: half an hour, and a C compiler
+	$(GO_TEST) -race -shuffle=on -timeout 40m $(GOTESTFLAGS) $(FIRST) ./...
 
 .PHONY: conformance
 conformance: ## the suite of all storage drivers, as one table: driver by case

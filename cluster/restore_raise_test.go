@@ -70,7 +70,6 @@ func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byt
 // Fault: The leader dies while it raises the index.
 // Expected: The others go on without the restore; it refuses to start, and says how it rejoins.
 func TestRaiseSurvivesTheLeader(t *testing.T) {
-	t.Parallel()
 	link := newSlowLink(0, 1, 2)
 	c := testcluster.New(t, 3, calm, link.option()) // only the leader that begins the raise can end it
 	node := c.Node(c.Leader(t))
