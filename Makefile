@@ -136,7 +136,7 @@ ui-check: ui-modules ## check the types of the console's sources, and that the p
 	@CGO_ENABLED=0 go -C deploy/tools run -trimpath ./console -check $(CURDIR)/httpapi/ui
 
 .PHONY: ui-picture
-ui-picture: ui-modules ## draw the README's pictures of the console, in docs; needs Chromium
+ui-picture: ui-modules ## draw the manual's pictures of the console, in docs; needs Chromium
 	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
 	  go -C deploy/tools test ./console -count=1 -run TestFleetPictures/readme -args -pictures "$$dir" && \
 	  cp "$$dir/fleet-readme-overview-1280-light.png" docs/console.png && cp "$$dir/fleet-readme-cart-1280-light.png" docs/tree.png

@@ -31,11 +31,7 @@ func (s *Server) handleDeploymentTree(rq request) error {
 	if err != nil {
 		return err
 	}
-	var branches []branch
-	deployments, err := rq.viewTree(&branches, func(r storage.Reader) (err error) {
-		branches, err = readBranches(r, []string{key})
-		return err
-	})
+	deployments, err := rq.viewTree(func(storage.Reader) ([]string, error) { return []string{key}, nil })
 	if err != nil {
 		return err
 	}
@@ -50,23 +46,19 @@ func (s *Server) handlePackageTree(rq request) error {
 	}
 	var pkg model.Package
 	var all []model.DeploymentSummary
-	var branches []branch
-	deployments, err := rq.viewTree(&branches, func(r storage.Reader) error {
+	deployments, err := rq.viewTree(func(r storage.Reader) ([]string, error) {
 		doc, err := r.Get(storage.PackageKey(name))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if doc == nil {
-			return model.Errorf(model.CodeNotFound, "package %q does not exist", name)
+			return nil, model.Errorf(model.CodeNotFound, "package %q does not exist", name)
 		}
 		if pkg, err = model.ParsePackage(bytes.Clone(doc)); err != nil {
-			return fmt.Errorf("read package %q: %w", name, err)
+			return nil, fmt.Errorf("read package %q: %w", name, err)
 		}
-		if all, err = s.summariesOf(r, name); err != nil {
-			return err
-		}
-		branches, err = readBranches(r, tree.Choose(all))
-		return err
+		all, err = s.summariesOf(r, name)
+		return tree.Choose(all), err
 	})
 	if err != nil {
 		return err
@@ -74,21 +66,29 @@ func (s *Server) handlePackageTree(rq request) error {
 	return rq.answerLarge(tree.OfPackage(pkg, all, deployments, s.deps.Clusters.Cluster))
 }
 
-// viewTree runs read, which fills branches, and then plans their rollouts outside the view.
-func (rq request) viewTree(branches *[]branch, read func(storage.Reader) error) ([]tree.Deployment, error) {
+// viewTree reads the deployments whose keys choose returns, in one view. It plans their rollouts
+// after the view has ended.
+func (rq request) viewTree(choose func(storage.Reader) ([]string, error)) ([]tree.Deployment, error) {
 	opts, err := rq.readOptions()
 	if err != nil {
 		return nil, err
 	}
-	info, err := rq.view(opts, read)
+	var branches []branch
+	info, err := rq.view(opts, func(r storage.Reader) error {
+		keys, err := choose(r)
+		if err == nil {
+			branches, err = readBranches(r, keys)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	if err := rq.awaitInventory(info.Index); err != nil {
 		return nil, err
 	}
-	deployments := make([]tree.Deployment, len(*branches))
-	for i, b := range *branches {
+	deployments := make([]tree.Deployment, len(branches))
+	for i, b := range branches {
 		if b.subject != nil && rq.s.deps.PlanInput != nil {
 			b.Rollout = rq.s.rolloutOf(b)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -59,24 +60,6 @@ func (o observer) hears(cluster string) (text string, answers bool) {
 	return cluster + " " + silent.text(o.cfg.CalmPeriod), false
 }
 
-// Reasons that apply when a cluster reports itself as unhealthy.
-const (
-	reasonReportedUnhealthy = "ReportedUnhealthy"
-	reasonNoReadyNodes      = "NoReadyNodes"
-)
-
-// canBeAsked reports whether a cluster is reachable. It ignores the circuit, which opens and closes
-// too often to record.
-func canBeAsked(h model.ClusterHealth) bool {
-	switch h.Status {
-	case model.ClusterUnknown:
-		return false
-	case model.ClusterUnhealthy:
-		return h.Reason == reasonReportedUnhealthy || h.Reason == reasonNoReadyNodes
-	}
-	return true
-}
-
 // outage is a period in which a cluster is unreachable. It lasts until the cluster has answered for
 // a while, because each start and end causes a write for every deployment there, and a cluster may
 // flap all day.
@@ -126,7 +109,7 @@ func (r *run) outageOf(cluster string) *outage {
 	if known != nil {
 		return known
 	}
-	if view, exists := r.deps.Inventory.Cluster(cluster); exists && !canBeAsked(view.Health) {
+	if view, exists := r.deps.Inventory.Cluster(cluster); exists && !plan.Reachable(view.Health) {
 		return outageOf(view.Health)
 	}
 	return nil
@@ -141,7 +124,7 @@ func (r *run) listen(c inventory.Change) (news bool) {
 	}
 	known := r.outages[c.Cluster]
 	before, now := c.Before.Health, c.After.Health
-	switch was, is := canBeAsked(before), canBeAsked(now); {
+	switch was, is := plan.Reachable(before), plan.Reachable(now); {
 	case !is && known == nil:
 		r.outages[c.Cluster] = outageOf(now)
 		return was || !sameTime(before.Since, now.Since)

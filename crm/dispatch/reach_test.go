@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -12,7 +13,7 @@ func none(string) *outage { return nil }
 func TestReachable(t *testing.T) {
 	t.Parallel()
 	all := []model.UnitStatus{rec("a", "u1", model.UnitRunning), rec("b", "u2", model.UnitRunning), rec("c", "u3", model.UnitRunning)}
-	plan := planOf("a", "u1", "b", "u2", "c", "u3")
+	planned := planOf("a", "u1", "b", "u2", "c", "u3")
 	health := func(status, reason string) model.ClusterHealth {
 		return model.ClusterHealth{Status: status, Reason: reason, Message: "cannot connect", Since: &before}
 	}
@@ -25,18 +26,18 @@ func TestReachable(t *testing.T) {
 		want    string // "": reachable
 		unknown string
 	}{
-		"all": {desired: desiredState{plan: plan}, units: all},
-		"one is lost": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
+		"all": {desired: desiredState{plan: planned}, units: all},
+		"one is lost": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")},
 			want: "2 of 3 units confirmed; c unreachable" + since + " (cannot connect)"},
-		"two, one that flaps and one that nobody may ask": {desired: desiredState{plan: plan}, units: all,
+		"two, one that flaps and one that nobody may ask": {desired: desiredState{plan: planned}, units: all,
 			health: map[string]model.ClusterHealth{"a": health(model.ClusterUnknown, "CallerRefused"), "c": health(model.ClusterUnhealthy, "Flapping")},
 			want:   "1 of 3 units confirmed; a unreachable" + since + " (cannot connect), c unreachable" + since + " (cannot connect)"},
-		"never probed": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
+		"never probed": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{"b": {Status: model.ClusterUnknown, Reason: "NotProbed"}},
 			want: "2 of 3 units confirmed; b unreachable"},
-		"not registered": {desired: desiredState{plan: plan}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
-		"unhealthy by their own word": {desired: desiredState{plan: plan}, units: all, health: map[string]model.ClusterHealth{
+		"not registered": {desired: desiredState{plan: planned}, units: all, missing: "b", want: "2 of 3 units confirmed; b is not registered"},
+		"unhealthy by their own word": {desired: desiredState{plan: planned}, units: all, health: map[string]model.ClusterHealth{
 			"a": health(model.ClusterUnhealthy, "NoReadyNodes"), "b": health(model.ClusterUnhealthy, "ReportedUnhealthy"), "c": health(model.ClusterDegraded, "ProbeFailed")}},
-		"nothing was ever heard from there": {desired: desiredState{plan: plan}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
+		"nothing was ever heard from there": {desired: desiredState{plan: planned}, units: []model.UnitStatus{all[0], rec("c", "u3", model.UnitPending)},
 			health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "ProbeFailed")}, unknown: "no unit accepted yet; c unreachable" + since + " (cannot connect)"},
 		"an old unit does not count": {desired: desiredState{plan: planOf("a", "u1")}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")}},
 		"all count when there is no plan": {desired: desiredState{unplanned: true}, units: all, health: map[string]model.ClusterHealth{"c": health(model.ClusterUnhealthy, "")},
@@ -50,7 +51,7 @@ func TestReachable(t *testing.T) {
 			t.Parallel()
 			q := input{desired: c.desired, known: func(cluster string) bool { return cluster != c.missing }}
 			q.outage = func(cluster string) *outage {
-				if h, special := c.health[cluster]; special && !canBeAsked(h) {
+				if h, special := c.health[cluster]; special && !plan.Reachable(h) {
 					return outageOf(h)
 				}
 				return nil

@@ -2,5 +2,5 @@
 
 package testcluster
 
-// slowness stretches the election timers.
+// slowness stretches timers and polling.
 const slowness = 1

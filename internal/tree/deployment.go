@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -44,7 +45,7 @@ func OfDeployment(d Deployment, clusters Clusters) model.ResourceNode {
 			cluster.Detail = "stands in for " + target
 		}
 		for _, unit := range here {
-			branch := unitNode(unit, exists && answers(info.Health), d.Document.RolloutStatus)
+			branch := unitNode(unit, exists && plan.Reachable(info.Health), d.Document.RolloutStatus)
 			branch.Children = d.partsOf(unit, branch, d.functionsOf(unit, standsFor[name], info.Environments))
 			cluster.Children = append(cluster.Children, marked(branch))
 		}
@@ -74,15 +75,6 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 		node.Detail = "cordoned"
 	}
 	return node
-}
-
-// answers reports whether a cluster's CRM answers. It may do so and report that it is unhealthy; the
-// reasons are those of package health.
-func answers(health model.ClusterHealth) bool {
-	if health.Status == model.ClusterUnhealthy {
-		return health.Reason == "ReportedUnhealthy" || health.Reason == "NoReadyNodes"
-	}
-	return health.Status != model.ClusterUnknown
 }
 
 // podTrouble matches the reasons with which package kube explains a pod that cannot start.

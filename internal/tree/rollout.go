@@ -39,7 +39,7 @@ func RolloutOf(d Deployment, planned []model.DeploymentUnit, changes []plan.Chan
 	for i, unit := range planned {
 		steps[i] = stepOf(unit, units[unit.TargetCluster], status)
 		info, exists := clusters(unit.TargetCluster)
-		steps[i].reachable = exists && answers(info.Health)
+		steps[i].reachable = exists && plan.Reachable(info.Health)
 	}
 	// A failed rollout starts no further wave, unless it is told to.
 	if spec := d.Document.Rollout; status.Phase != model.RolloutFailed || spec.FailureAction() == model.OnFailureContinue {

@@ -46,7 +46,7 @@ function Tree({ root }: { root: ResourceNode }) {
   };
   const toggle = (item: Item, open: boolean): void => {
     if (item.opens) setOpened({ ...opened, [item.id]: open });
-    // The row that shows the remaining children makes way for the first of them.
+    // The row for the remaining children disappears when it is opened, so its parent is selected.
     select(item.rest ? item.parent : item);
   };
   useLayoutEffect(() => {
