@@ -168,7 +168,9 @@ func (n *Node) restoreSnapshot(path string, size int64, index uint64) error {
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
 	answer := make(chan error, 1)
 	go func() { // exits when Raft responds
-		answer <- errors.Join(n.raft.Restore(meta, file, n.cfg.IOTimeout), file.Close())
+		// No timeout: the library would count the time that this node takes to install the
+		// snapshot, and give up between that and telling the others.
+		answer <- errors.Join(n.raft.Restore(meta, file, 0), file.Close())
 	}()
 	select {
 	case err := <-answer:

@@ -3,8 +3,10 @@ package cluster_test
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,12 +22,12 @@ import (
 const raisedTo = 1 << 20
 
 // laterBackup is a backup of what a node holds, as if it were of a later index.
-func laterBackup(t *testing.T, n *cluster.Node) []byte {
+func laterBackup(t *testing.T, n *cluster.Node, index uint64) []byte {
 	t.Helper()
 	var file bytes.Buffer
 	_, err := n.View(t.Context(), storage.ReadOptions{}, func(r storage.Reader) error {
 		file.Reset()
-		_, err := backup.Write(t.Context(), &file, backup.Header{Index: raisedTo}, r)
+		_, err := backup.Write(t.Context(), &file, backup.Header{Index: index}, r)
 		return err
 	})
 	if err != nil {
@@ -70,11 +72,12 @@ func raiseAlone(t *testing.T, c *testcluster.Cluster, link *slowLink, file []byt
 // Fault: The leader dies while it raises the index.
 // Expected: The others go on without the restore; it refuses to start, and says how it rejoins.
 func TestRaiseSurvivesTheLeader(t *testing.T) {
+	t.Parallel()
 	link := newSlowLink(0, 1, 2)
 	c := testcluster.New(t, 3, calm, link.option()) // only the leader that begins the raise can end it
 	node := c.Node(c.Leader(t))
 	mustPut(t, node, "p", "restored")
-	file := laterBackup(t, node)
+	file := laterBackup(t, node, raisedTo)
 	mustPut(t, node, "p", "kept")
 	var last storage.Result
 	for i := range 64 { // data that is slow to transfer
@@ -126,4 +129,44 @@ func TestRaiseSurvivesTheLeader(t *testing.T) {
 		wantValue(t, c.Node(i), storage.ReadOptions{}, "p", "restored")
 		wantValue(t, c.Node(i), storage.ReadOptions{}, "after", "")
 	}
+}
+
+// A large state takes longer to install than an exchange with a peer may last. With a timeout, the
+// library gave up after about every second such install, so the test raises the index eight times.
+//
+// Fault: The leader is slow to install the state with the raised index.
+// Expected: The restore waits for it.
+func TestRaiseWaitsForASlowInstall(t *testing.T) {
+	t.Parallel()
+	const timeout = 300 * time.Millisecond
+	var slowed atomic.Int64
+	c := testcluster.New(t, 1, calm,
+		testcluster.WithConfig(func(_ int, cfg *cluster.Config) { cfg.IOTimeout = timeout }),
+		testcluster.WithDeps(func(_ int, d *cluster.Deps) {
+			d.DiskFault = func(op, path string) error {
+				if op == "rename" && filepath.Base(filepath.Dir(path)) == datadir.StateDir {
+					slowed.Add(1)
+					<-time.After(timeout)
+				}
+				return nil
+			}
+		}))
+	node := c.Node(0)
+	mustPut(t, node, "p", "restored")
+	for i := range uint64(8) {
+		index, before := (i+1)*raisedTo, slowed.Load()
+		file := laterBackup(t, node, index)
+		// On a busy machine the node may not say in time that it is there.
+		testcluster.Wait(t, "a restore", func() error {
+			_, _, err := backup.Restore(t.Context(), node, bytes.NewReader(file), backup.RestoreOptions{Force: true})
+			if stopped := node.Err(); stopped != nil {
+				t.Fatal(stopped)
+			}
+			return err
+		})
+		if at := node.Status().AppliedIndex; at <= index || slowed.Load() == before {
+			t.Fatalf("the node is at index %d after %d slow installs, want beyond %d after one", at, slowed.Load()-before, index)
+		}
+	}
+	wantValue(t, node, storage.ReadOptions{}, "p", "restored")
 }
