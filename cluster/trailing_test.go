@@ -191,30 +191,40 @@ func (l *lagging) hold(t *testing.T, do func()) {
 	do()
 }
 
-// overrun writes documents of so many bytes until the log would be compacted past every
-// entry that is there now. It returns whether it was.
-func (l *lagging) overrun(t *testing.T, size int, ended func() bool) (compacted bool) {
+// writeUntil writes documents of so many bytes, one after the other, until done.
+func (l *lagging) writeUntil(t *testing.T, what string, size int, done func() bool) {
+	t.Helper()
+	ctx := ctxFor(t, l.patience)
+	for i := 0; !done(); i++ {
+		if err := putState(ctx, l.Node(l.leader), fmt.Sprint("o", i%8), incompressible(i, size)); err != nil {
+			t.Fatalf("wrote until %s: %v", what, err)
+		}
+	}
+}
+
+// compactedAway writes until the leader has deleted every entry that it has now.
+func (l *lagging) compactedAway(t *testing.T) {
 	t.Helper()
 	node := l.Node(l.leader)
 	at := node.Status().AppliedIndex
-	for i := 0; !ended(); i++ {
-		if err := putState(ctxFor(t, time.Minute), node, fmt.Sprint("o", i%8), incompressible(i, size)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return node.FirstLogIndex() > at
+	l.writeUntil(t, "the log is compacted", 256, func() bool { return node.FirstLogIndex() > at })
 }
 
-// compactions returns whether a node has taken some snapshots more.
-func (l *lagging) compactions(more int) func() bool {
-	node, last, seen := l.Node(l.leader), uint64(0), 0
-	return func() bool {
-		if at := node.NewestSnapshot(); at != last {
-			last = at
+// logIsKept writes until the leader would have deleted every entry that it has now, and reports
+// whether it has kept some. That takes five snapshots: the first may have begun earlier, the log
+// trails by the second and the third, and the fourth is compacted only when the fifth begins.
+func (l *lagging) logIsKept(t *testing.T) bool {
+	t.Helper()
+	node := l.Node(l.leader)
+	at, last, seen := node.Status().AppliedIndex, node.NewestSnapshot(), 0
+	l.writeUntil(t, "five snapshots are taken", 256, func() bool {
+		if newest := node.NewestSnapshot(); newest != last {
+			last = newest
 			seen++
 		}
-		return seen > more
-	}
+		return seen == 5
+	})
+	return node.FirstLogIndex() <= at
 }
 
 // The other nodes keep writing, so a snapshot transfer takes longer than the log reaches back. The
@@ -226,17 +236,13 @@ func (l *lagging) compactions(more int) func() bool {
 func TestSnapshotInstallLoop(t *testing.T) {
 	t.Run("without", func(t *testing.T) {
 		l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 0 })
-		l.hold(t, func() {
-			if !l.overrun(t, 256, l.compactions(3)) {
-				t.Error("the log was not compacted past the snapshot")
-			}
-		})
+		l.hold(t, func() { l.compactedAway(t) })
 		l.needsAnother(t)
 	})
 	t.Run("with", func(t *testing.T) {
 		l := newLagging(t, smallInstall, func(*cluster.Config) {})
 		l.hold(t, func() {
-			if l.overrun(t, 256, l.compactions(3)) {
+			if !l.logIsKept(t) {
 				t.Error("the log was compacted past what the node needs")
 			}
 			if l.Node(l.leader).CatchingUp() != 1 {
@@ -245,9 +251,7 @@ func TestSnapshotInstallLoop(t *testing.T) {
 		})
 		l.joined(t)
 		l.onlyOne(t)
-		if !l.overrun(t, 256, l.compactions(3)) {
-			t.Error("the log is kept although nobody needs it any more")
-		}
+		l.compactedAway(t) // nobody needs it any more
 	})
 	t.Run("beside writers", func(t *testing.T) {
 		scale := smallInstall
@@ -265,9 +269,13 @@ func TestSnapshotInstallLoop(t *testing.T) {
 func (l *lagging) needsAnother(t *testing.T) {
 	t.Helper()
 	l.WaitApplied(t, l.Node(l.leader).Status().AppliedIndex)
-	if sent := l.Node(l.leader).SnapshotsSent(); sent < 2 {
-		t.Errorf("it took %d snapshots, want another one", sent)
-	}
+	// The leader counts a snapshot only when the node has answered, after it has applied it.
+	l.wait(t, "another snapshot", func() error {
+		if sent := l.sent(); sent < 2 {
+			return fmt.Errorf("%d were sent", sent)
+		}
+		return nil
+	})
 }
 
 // onlyOne checks that one snapshot was enough.
@@ -284,10 +292,8 @@ func TestKeptLogIsBounded(t *testing.T) {
 	l := newLagging(t, smallInstall, func(cfg *cluster.Config) { cfg.CatchUp.LogBytes = 1 << 20 })
 	l.hold(t, func() {
 		node := l.Node(l.leader)
-		l.overrun(t, 16<<10, func() bool { return node.CatchingUp() == 0 })
-		if !l.overrun(t, 256, l.compactions(3)) {
-			t.Error("the log is kept beyond its bound")
-		}
+		l.writeUntil(t, "the kept log exceeds its bound", 16<<10, func() bool { return node.CatchingUp() == 0 })
+		l.compactedAway(t)
 	})
 	l.needsAnother(t)
 }
