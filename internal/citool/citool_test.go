@@ -32,13 +32,14 @@ func TestReportTests(t *testing.T) {
 		{
 			name: "err_failed",
 			events: `{"Action":"run","Package":"p","Test":"TestA"}
-{"Action":"output","Package":"p","Test":"TestA","Output":"got 1, want 2\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"    a_test.go:7: got 1, want 2\n"}
+{"Action":"output","Package":"p","Test":"TestA","Output":"    log.go:23: node closed\n"}
 {"Action":"fail","Package":"p","Test":"TestA","Elapsed":0.1}
 {"Action":"output","Package":"p","Output":"FAIL\n"}
 {"Action":"fail","Package":"p","Elapsed":0.2}
 `,
 			totals:  "0 passed, 1 failed\n",
-			shown:   []string{"--- FAIL p TestA\ngot 1, want 2", "FAIL  p  0.2s"},
+			shown:   []string{"--- FAIL p TestA\n    a_test.go:7: got 1, want 2\n    log.go", "FAIL  p  0.2s", "failed: p TestA\n    a_test.go:7: got 1, want 2\n"},
 			wantErr: "1 tests failed",
 		},
 		{

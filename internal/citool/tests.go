@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,12 @@ import (
 
 // slowest is how many tests the report names as the slowest.
 const slowest = 10
+
+// The summary repeats the last lines that a failed test wrote itself, since logs are long and a CI
+// may keep only their end.
+const repeated = 3
+
+var ownLine = regexp.MustCompile(`(?m)^ +\w+_test\.go:\d+: .*\n`)
 
 // A testEvent is one line of go test -json (go doc test2json).
 type testEvent struct {
@@ -40,6 +47,8 @@ type testReport struct {
 	passed  []testResult
 	failed  []testID
 	skipped []testID
+	// said holds what each failed test reported last, without the logs of its nodes.
+	said map[testID][]string
 }
 
 type testID struct{ pkg, name string }
@@ -68,6 +77,7 @@ func reportTests(r io.Reader, out, totals io.Writer) error {
 		paused:  map[testID]bool{},
 		unrun:   map[string]int{},
 		builds:  map[string]*strings.Builder{},
+		said:    map[testID][]string{},
 	}
 	lines := bufio.NewReader(r)
 	for {
@@ -194,6 +204,10 @@ func (rep *testReport) failedIn(pkg string) bool {
 
 func (rep *testReport) fail(id testID) {
 	rep.failed = append(rep.failed, id)
+	if b := rep.output[id]; b != nil {
+		lines := ownLine.FindAllString(b.String(), -1)
+		rep.said[id] = lines[max(0, len(lines)-repeated):]
+	}
 	rep.show("FAIL", id)
 }
 
@@ -245,7 +259,7 @@ func (rep *testReport) finish() {
 		fmt.Fprintf(rep.out, "never ran: %d tests of %s\n", rep.unrun[pkg], pkg)
 	}
 	for _, id := range rep.failed {
-		fmt.Fprintf(rep.out, "failed: %s\n", id)
+		fmt.Fprintf(rep.out, "failed: %s\n%s", id, strings.Join(rep.said[id], ""))
 	}
 }
 
