@@ -55,7 +55,7 @@ func nearestFirst(word string, names []string) (ordered []string, distance int) 
 
 // plainName normalizes the style of a name, so that targetEnvs equals target_envs.
 func plainName(name string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(name))
+	return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", ""))
 }
 
 // slips returns the edit distance between a and b in bytes (insertions, deletions and
