@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,6 +57,18 @@ func TestEtcd(t *testing.T) {
 		}
 		if seen := health.Storage.Details.Etcd; len(seen) != 1 || !seen[0].Reachable || seen[0].Version == "" {
 			return fmt.Errorf("it says %+v", seen)
+		}
+		return nil
+	})
+	// These nodes can't call each other, so the last hour is that of one node, and says so.
+	waitFor(t, time.Minute, "the last hour of one node", func() error {
+		var hour model.Trends
+		if err := c.GetJSON(other, "/api/v1/trends", &hour); err != nil {
+			return err
+		}
+		edited := slices.ContainsFunc(hour.Minutes, func(m model.TrendMinute) bool { return m.Edits > 0 })
+		if hour.Only != other.Name || len(hour.Missing) > 0 || !edited {
+			return fmt.Errorf("only %q, missing %q, edited: %t", hour.Only, hour.Missing, edited)
 		}
 		return nil
 	})
