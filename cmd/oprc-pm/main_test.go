@@ -176,20 +176,20 @@ func (b *background) end(t *testing.T) int {
 	}
 }
 
-// waitFor polls until cond returns nil.
+// waitFor polls until cond returns nil. It polls a slow cond less often, so as not to starve the
+// work that it waits for.
 func waitFor(t *testing.T, what string, cond func() error) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
 	for {
+		begun := time.Now()
 		err := cond()
 		if err == nil {
 			return
 		}
 		select {
-		case <-poll.C:
+		case <-time.After(min(max(10*time.Millisecond, 4*time.Since(begun)), 100*time.Millisecond)):
 		case <-deadline.C:
 			t.Fatalf("%s: %v", what, err)
 		}

@@ -33,16 +33,15 @@ func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
 // patience bounds every wait for a condition.
 const patience = time.Minute
 
-// until waits for a condition, looking often.
+// until polls a condition. It polls expensive conditions less often, so as not to starve the work
+// that it waits for.
 func until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
+	for begun := time.Now(); !condition(); begun = time.Now() {
 		select {
-		case <-tick.C:
+		case <-time.After(min(max(2*time.Millisecond, 6*time.Since(begun)), 20*time.Millisecond)):
 		case <-deadline.C:
 			t.Fatalf("waited in vain for: %s", what)
 		}
