@@ -1,13 +1,16 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -88,5 +91,35 @@ func TestWhyUnhealthy(t *testing.T) {
 		if got := whyUnhealthy(model.Cluster{BaseURL: "http://crm:1", Health: &model.ClusterHealth{Message: message}}); got != want {
 			t.Errorf("%q: got %q, want %q", message, got, want)
 		}
+	}
+}
+
+// Applying the previous file changes only the package, so the deployment says that it is on hold
+// until the leader has looked at it again. A wait that reads it in between must go on.
+func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	cli(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
+	former := shopWith("target_envs: [edge]")
+	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	held := cli(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	contains(t, held.err, "error: the rollout of deployment/D is paused: objects would be lost")
+
+	c, err := client.New(client.Config{Servers: []string{server}, Timeout: client.DefaultConfig().Timeout})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	r := &rollout{p: &program{err: io.Discard}, c: c, order: []string{"D"}, applied: map[string]appliedDeployment{"D": {key: "D", repackaged: true}}}
+	r.reset()
+	if err := r.look(ctx); err != nil || !waitsForObjects(r.deployments["D"]) {
+		t.Fatalf("the deployment is not on hold: %v", err)
+	}
+	cli(t, server, former, "apply", "-f", "-").want(t, exitOK)
+	if err := r.follow(ctx); err != nil {
+		t.Errorf("the wait ended with %q, want that the deployment runs", err)
 	}
 }

@@ -141,12 +141,10 @@ func (r *rollout) follow(ctx context.Context) error {
 	for {
 		r.show()
 		if done, err := r.outcome(); done {
-			if down, is := errors.AsType[*downError](err); is {
-				if err = r.stillDown(ctx, down); err != nil {
+			if err != nil {
+				if !r.outdated(ctx, err) {
 					return err
 				}
-			} else if err != nil {
-				return err
 			} else if final, err := r.final(ctx); err != nil {
 				return err
 			} else if final {

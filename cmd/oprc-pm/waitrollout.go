@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,6 +14,18 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// pausedError means that a rollout waits for a user.
+type pausedError struct{ deployment model.Deployment }
+
+func (e *pausedError) Error() string {
+	d := e.deployment
+	next := "oprc-pm rollout resume " + d.Key + " continues it"
+	if waitsForObjects(d) {
+		next = rolloutNext(d)
+	}
+	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Message, next)
+}
+
 // givenUp returns an error if the rollout of a deployment can't proceed by itself.
 func (r *rollout) givenUp(d model.Deployment) error {
 	s := d.RolloutStatus
@@ -20,11 +33,7 @@ func (r *rollout) givenUp(d model.Deployment) error {
 		return nil
 	}
 	if s.Phase == model.RolloutPaused {
-		next := "oprc-pm rollout resume " + d.Key + " continues it"
-		if waitsForObjects(d) {
-			next = rolloutNext(d)
-		}
-		return fmt.Errorf("the rollout of deployment/%s is paused: %s; %s", d.Key, s.Message, next)
+		return &pausedError{d}
 	}
 	if before := r.before[d.Key]; r.applied[d.Key].repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
 		return nil // that is the earlier rollout; the package's change is still to come
@@ -142,20 +151,22 @@ func comes(c plan.Change) bool {
 	return c.Action == plan.ChangeCreate || c.Action == plan.ChangeReplace || c.Action == plan.ChangeInPlace
 }
 
-// stillDown returns down, unless it refers to the previous version of the deployment's package. In
-// that case units are still to be created.
-func (r *rollout) stillDown(ctx context.Context, down *downError) error {
-	if !r.applied[down.key].repackaged {
-		return down
+// outdated reports whether a failure refers to a status that the leader has yet to replace. A change
+// of the package leaves the deployment's generation as it is, so only the plan can tell.
+func (r *rollout) outdated(ctx context.Context, failure error) bool {
+	if paused, is := errors.AsType[*pausedError](failure); is && waitsForObjects(paused.deployment) {
+		planned, err := r.c.GetPlan(ctx, paused.deployment.Key)
+		return err == nil && planned.Reason == "" && planned.Waits == ""
+	}
+	down, is := errors.AsType[*downError](failure)
+	if !is || !r.applied[down.key].repackaged {
+		return false
 	}
 	planned, err := r.c.GetPlan(ctx, down.key)
-	if err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
+	return err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
 		phase := r.units[down.key][c.Cluster+"/"+c.Unit].Phase
 		return comes(c) || phase == model.UnitPending || phase == model.UnitDeploying
-	}) {
-		return nil
-	}
-	return down
+	})
 }
 
 // unplanned returns why a deployment has no plan, which leaves its units unchanged. It returns ""
