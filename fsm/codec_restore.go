@@ -40,6 +40,9 @@ func (d *decoder) restore(k kind, id string) storage.Command {
 		c := storage.CommitRestore{ID: id, Parts: d.uint32(), Sha256: [32]byte(d.bytes(32)), Force: d.bool(), MinIndex: d.uvarint()}
 		if k != kindCommitRestore {
 			c.Format, c.Access = int(d.uint32()), d.bool()
+			if c.Format == 0 { // such a restore is always written as kindCommitRestore
+				d.fail(errMalformed)
+			}
 		}
 		return c
 	default:
