@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -49,7 +50,7 @@ func (l *load) judge(ctx context.Context, number int) error {
 	}
 	err = l.registers.judge(c.dir)
 	for _, s := range c.servers {
-		err = errors.Join(err, l.judgeWriters(ctx, s))
+		err = errors.Join(err, l.judgeWriters(ctx, s, marker))
 	}
 	for _, d := range l.deployments {
 		err = errors.Join(append(d.faults, err)...)
@@ -69,10 +70,18 @@ func (l *load) judge(ctx context.Context, number int) error {
 		l.judgeJournals(ctx))
 }
 
-// judgeWriters checks one server's local state.
-func (l *load) judgeWriters(ctx context.Context, s *server) error {
+// judgeWriters checks one server's local state, as of the package marker. A server with a flipped bit
+// may find it only now, and stop to be rebuilt. So the read is repeated, but never the verdict.
+func (l *load) judgeWriters(ctx context.Context, s *server, marker string) error {
 	var list []storedPackage
-	if err := l.cluster.getJSON(ctx, s, "/api/v1/packages?consistency=stale", &list); err != nil {
+	if err := until(ctx, convergeLimit, s.name+" lists its packages", func() error {
+		list = nil
+		err := l.cluster.getJSON(ctx, s, "/api/v1/packages?consistency=stale", &list)
+		if err == nil && !slices.ContainsFunc(list, func(p storedPackage) bool { return p.Name == marker }) {
+			err = fmt.Errorf("package %s was acknowledged and is missing", marker)
+		}
+		return err
+	}); err != nil {
 		return err
 	}
 	packages := make(map[string]storedPackage, len(list))
