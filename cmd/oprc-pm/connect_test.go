@@ -40,15 +40,23 @@ func TestConnectCluster(t *testing.T) {
 	}
 }
 
+// startShopOnEdge runs package shop in a cluster whose Kubernetes is out of reach, so a change of
+// its bindings would lose objects. It returns the node's URL and the file that was applied.
+func startShopOnEdge(t *testing.T) (server, file string) {
+	t.Helper()
+	server = startNode(t)
+	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	cli(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
+	file = shopWith("target_envs: [edge]")
+	cli(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	return server, file
+}
+
 // TestWaysOfAChangeThatWaits: each command suggests only next steps that work in its context, and
 // applying the previous file ends the wait without data loss.
 func TestWaysOfAChangeThatWaits(t *testing.T) {
 	t.Parallel()
-	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
-	cli(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
-	former := shopWith("target_envs: [edge]")
-	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	server, former := startShopOnEdge(t)
 	unit := func() string {
 		return regexp.MustCompile(`"id": ".*"`).FindString(cli(t, server, "", "get", "units", "-o", "json").want(t, exitOK).out)
 	}
@@ -98,11 +106,7 @@ func TestWhyUnhealthy(t *testing.T) {
 // until the leader has looked at it again. A wait that reads it in between must go on.
 func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	t.Parallel()
-	server := startNode(t)
-	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
-	cli(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
-	former := shopWith("target_envs: [edge]")
-	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	server, former := startShopOnEdge(t)
 	held := cli(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	contains(t, held.err, "error: the rollout of deployment/D is paused: objects would be lost")
 
