@@ -33,8 +33,9 @@ func recordSettings(t *testing.T) {
 	lines := released(t, "settings")
 	usual, _ := settingsInEffect(t, "", nil)
 	add := func(key, source, form string) {
+		start, _, _ := strings.Cut(form, "%s")
 		for _, line := range lines {
-			if strings.HasPrefix(line, source+"\t") && strings.Contains(line, strings.TrimSuffix(form, "%s")) {
+			if strings.HasPrefix(line, source+"\t") && (strings.Contains(line, start) || source == "file" && strings.Contains(line, key+"=")) {
 				return
 			}
 		}

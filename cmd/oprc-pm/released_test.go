@@ -204,7 +204,7 @@ func TestReleasedRoutesAndAnswers(t *testing.T) {
 			}
 			asked := strings.NewReplacer("{name}", "oaas-1", "{key}", "Record", "{revision}", "1", "{id}", unit).Replace(path)
 			if strings.HasPrefix(path, "/api/v1/packages/") {
-				asked = "/api/v1/packages/example"
+				asked = strings.Replace(path, "{name}", "example", 1)
 			}
 			status, text := ask(http.MethodGet, asked, "")
 			var answer any
