@@ -4151,6 +4151,7 @@ components:
     Deployment:
       type: object
       required: [key, package_name, class_key]
+      not: {required: [state, clusters]} # that is a DeploymentSummary
       properties:
         resource_version: {type: integer, readOnly: true}
         generation: {type: integer, readOnly: true}
@@ -4618,6 +4619,7 @@ components:
         waits: {type: boolean, description: objects would be lost; it waits until that is allowed}
     PackagePlan:
       type: object
+      required: [id, would]
       properties:
         id: {type: string}
         would: {type: string, enum: [create, update, nothing]}

@@ -294,3 +294,68 @@ func TestFiltersAreHeeded(t *testing.T) {
 		t.Errorf("only %d parameters were asked for", asked)
 	}
 }
+
+// TestAnswersMatchOneBranch compares the branches of every oneOf in pairs. checkDescribed holds
+// each answer to one branch; here no other branch may accept it. A validating client allows
+// members that a schema does not name.
+//
+// Fault: a plan of a package required no member, so every outcome matched it too, and a summary of
+// a deployment matched the deployment. Validating clients refused these answers.
+// Expected: each answer matches exactly one branch.
+func TestAnswersMatchOneBranch(t *testing.T) {
+	t.Parallel()
+	pairs := 0
+	var visit func(at string, v any)
+	visit = func(at string, v any) {
+		switch v := v.(type) {
+		case node:
+			branches, _ := v["oneOf"].([]any)
+			for i, answer := range branches {
+				for j, other := range branches {
+					if i == j {
+						continue
+					}
+					pairs++
+					if !refuses(resolve(other.(node)), resolve(answer.(node))) {
+						t.Errorf("%s: an answer of %v may also match %v", at, answer, other)
+					}
+				}
+			}
+			for name, inner := range v {
+				visit(at+"/"+name, inner)
+			}
+		case []any:
+			for _, inner := range v {
+				visit(at, inner)
+			}
+		}
+	}
+	visit("", description())
+	if pairs == 0 {
+		t.Error("no oneOf was found")
+	}
+}
+
+// refuses reports whether schema refuses every object that has the members that answer requires,
+// and none that answer does not describe.
+func refuses(schema, answer node) bool {
+	described, _ := answer["properties"].(node)
+	present, _ := answer["required"].([]any)
+	_, open := answer["additionalProperties"]
+	required, _ := schema["required"].([]any)
+	if !open && described != nil && slices.ContainsFunc(required, func(name any) bool { return described[name.(string)] == nil }) {
+		return true
+	}
+	not, _ := schema["not"].(node)
+	if forbidden, ok := not["required"].([]any); ok && !slices.ContainsFunc(forbidden, func(name any) bool { return !slices.Contains(present, name) }) {
+		return true
+	}
+	properties, _ := schema["properties"].(node)
+	return slices.ContainsFunc(slices.Concat(present, required), func(name any) bool {
+		want, _ := properties[name.(string)].(node)
+		got, _ := described[name.(string)].(node)
+		// Only a list against something else: other types overlap, as integer and number do.
+		wanted, given := resolve(want)["type"], resolve(got)["type"]
+		return wanted != nil && given != nil && (wanted == "array") != (given == "array")
+	})
+}
