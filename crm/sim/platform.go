@@ -97,3 +97,6 @@ func (s *Sim) DeleteObject(kind, name string) error {
 
 // CrashGrid restarts the container of a unit's data grid.
 func (s *Sim) CrashGrid(id string) error { return s.platform.CrashGrid(id) }
+
+// EvictGrid evicts the pod of a unit's data grid, which stays in phase Failed.
+func (s *Sim) EvictGrid(id string) error { return s.platform.EvictGrid(id) }

@@ -18,6 +18,7 @@ import (
 //	GET    /sim/losses                               losses by class, and the data grids that stopped
 //	POST   /sim/gateway/restart                      makes the gateway forget the data grids that it found
 //	POST   /sim/units/{id}/crash                     restarts the container of the data grid
+//	POST   /sim/units/{id}/evict                     evicts the pod of the data grid, which stays as Failed
 func addPlatformControl(mux *http.ServeMux) {
 	control := func(pattern string, handle func(s *Sim, r *http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -51,6 +52,9 @@ func addPlatformControl(mux *http.ServeMux) {
 	})
 	control("POST /sim/units/{id}/crash", func(s *Sim, r *http.Request) (any, error) {
 		return map[string]string{"id": r.PathValue("id"), "status": "crashed"}, s.CrashGrid(r.PathValue("id"))
+	})
+	control("POST /sim/units/{id}/evict", func(s *Sim, r *http.Request) (any, error) {
+		return map[string]string{"id": r.PathValue("id"), "status": "evicted"}, s.EvictGrid(r.PathValue("id"))
 	})
 }
 

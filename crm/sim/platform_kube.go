@@ -24,6 +24,7 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 	mux.HandleFunc("POST /apis/authorization.k8s.io/v1/selfsubjectaccessreviews", serveRights)
 	mux.HandleFunc("GET /api/v1/namespaces/{namespace}/pods/{name}/log", serveLog)
 	mux.HandleFunc("GET /openapi/v3/apis/oaas.io/v1alpha1", serveSchema)
+	mux.HandleFunc("GET /apis/security.openshift.io", serveOpenShift)
 	addControl(mux)
 	addPlatformControl(mux)
 	mux.HandleFunc("/", noKubeRoute)
@@ -67,6 +68,15 @@ func serveSchema(w http.ResponseWriter, r *http.Request) {
 		properties["zenoh_mode"] = map[string]any{"type": "string"}
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"properties": properties})
+}
+
+// serveOpenShift serves the API group that only OpenShift has.
+func serveOpenShift(w http.ResponseWriter, r *http.Request) {
+	if simOf(r).faults.get().Volumes != platform.OpenShift {
+		noKubeRoute(w, r)
+		return
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"kind": "APIGroup", "apiVersion": "v1", "name": "security.openshift.io"})
 }
 
 // serveLog sends the log of a pod, always with timestamps.

@@ -143,6 +143,7 @@ func TestPlatformControl(t *testing.T) {
 		{"GET", "/sim/objects/shop.Cart/o1", "", 200, `{"data":"blue","id":"o1"}`},
 		{"POST", "/sim/objects/shop.Cart/o1/invoke/add", "", 200, `{"cluster":"edge","image":"cart:1","unit":"u1"}`},
 		{"POST", "/sim/units/u1/crash", "", 200, `{"id":"u1","status":"crashed"}`},
+		{"POST", "/sim/units/u1/evict", "", 200, `{"id":"u1","status":"evicted"}`},
 	} {
 		status, body := kube(t, v, tt.method, tt.path, tt.body)
 		if got, err := json.Marshal(body); status != tt.status || string(got) != tt.want || err != nil {

@@ -101,7 +101,7 @@ func (c *Cluster) names(k kind) []string {
 	}
 	var names []string
 	for name, p := range c.pods {
-		if !p.ended {
+		if c.exists(p) {
 			names = append(names, name)
 		}
 	}
@@ -129,7 +129,7 @@ func (c *Cluster) find(k kind, name string) *resource {
 			return &v.resource
 		}
 	case pods:
-		if p := c.pods[name]; p != nil && !p.ended {
+		if p := c.pods[name]; p != nil && c.exists(p) {
 			return &p.resource
 		}
 	}
@@ -196,7 +196,7 @@ func (c *Cluster) patch(k kind, r Request) (Result, error) {
 	before := present.version
 	switch k {
 	case claims:
-		err = c.change(present, edit, func(tree) error { return nil }, func() {})
+		err = c.change(present, edit, func(body tree) error { return c.admitGrowth(c.claims[r.Name], body) }, func() {})
 	case deployments:
 		d := c.deployments[r.Name]
 		err = c.change(present, edit, d.read, func() { c.roll(d) })
@@ -318,6 +318,10 @@ func (c *Cluster) remove(k kind, r Request) (Result, error) {
 	case pods:
 		result.Body = c.show(k, r.Name)
 		p := c.pods[r.Name]
+		if p.evicted {
+			delete(c.pods, p.name)
+			break
+		}
 		if p.forced = grace == 0 && p.claim != nil; p.forced {
 			grace = 2 * time.Second // the kubelet's minimum
 		}

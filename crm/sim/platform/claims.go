@@ -22,11 +22,15 @@ const (
 	NeverBinds     VolumeFault = "never-binds"
 	// LostMachine silences the kubelets of pods that have a volume.
 	LostMachine VolumeFault = "lost-machine"
+	// NoGrowth is a storage class that cannot expand volumes.
+	NoGrowth VolumeFault = "no-growth"
+	// OpenShift refuses pods that name their own fsGroup.
+	OpenShift VolumeFault = "openshift"
 )
 
 // Validate refuses an unknown fault.
 func (f VolumeFault) Validate() error {
-	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine}; f != "" && !slices.Contains(known, f) {
+	if known := []VolumeFault{OldRelease, OldDataGrid, OldRole, NoDefaultClass, NeverBinds, LostMachine, NoGrowth, OpenShift}; f != "" && !slices.Contains(known, f) {
 		return fmt.Errorf("volumes must be one of %v", known)
 	}
 	return nil
@@ -60,11 +64,26 @@ func (c *Cluster) createClaim(r Request) (Result, error) {
 	if c.volumes() != NoDefaultClass {
 		setDefault(body, storageClass, "spec", "storageClassName")
 	}
+	setDefault(body, []any{tree{"manager": r.Manager, "operation": "Update"}}, "metadata", "managedFields")
 	v := &claim{resource: c.platform.newResource(claims, name, body), folders: map[string]*folder{}}
 	if !r.DryRun {
 		c.claims[name] = v
 	}
 	return Result{Body: v.render(c.name), Created: !r.DryRun}, nil
+}
+
+// admitGrowth refuses a new size for a claim that cannot grow.
+func (c *Cluster) admitGrowth(v *claim, body tree) error {
+	size := []string{"spec", "resources", "requests", "storage"}
+	switch {
+	case text(body, size...) == text(v.body, size...):
+	case !v.bound():
+		return invalid("PersistentVolumeClaim %q is invalid: spec is immutable after creation except resources.requests for bound claims", v.name)
+	case c.volumes() == NoGrowth:
+		return &Refusal{http.StatusForbidden, "Forbidden", fmt.Sprintf("%s %q is forbidden: only dynamically provisioned pvc can be resized "+
+			"and the storageclass that provisions the pvc must support resize", claims.plural, v.name)}
+	}
+	return nil
 }
 
 // inUse reports whether a scheduled pod uses the claim.

@@ -25,6 +25,8 @@ type pod struct {
 	// zero until it is deleted.
 	deleted, ends time.Time
 	ended         bool
+	// evicted: it has ended, and Kubernetes keeps it in phase Failed.
+	evicted bool
 	// orphan: its ReplicaSet was deleted without it.
 	orphan bool
 	// grid is what a data grid's pod holds, while it runs.
@@ -60,6 +62,7 @@ type podSpec struct {
 			PreStop struct{ Sleep struct{ Seconds int } }
 		}
 	}
+	SecurityContext               struct{ FSGroup *int64 }
 	TerminationGracePeriodSeconds *int
 	Volumes                       []struct{ PersistentVolumeClaim struct{ ClaimName string } }
 }
@@ -89,7 +92,11 @@ func (p *pod) isUp(now time.Time) bool {
 func (c *Cluster) startPod(set *replicaSet) {
 	platform, owner := c.platform, set.owner
 	owner.failure = ""
-	if image := c.images(set.spec.Containers[0].Image); image.Waiting == failedCreate {
+	image := c.images(set.spec.Containers[0].Image)
+	if group := set.spec.SecurityContext.FSGroup; group != nil && c.volumes() == OpenShift {
+		image.Waiting, image.Message = failedCreate, fmt.Sprintf("unable to validate against any security context constraint: %d is not an allowed group", *group)
+	}
+	if image.Waiting == failedCreate {
 		owner.failure = image.Message
 		platform.at(platform.again(platform.cfg.Delays.Again), func() {
 			if owner.failure != "" {
@@ -206,7 +213,9 @@ func (c *Cluster) podEnded(p *pod) {
 	c.collect(p.claim)
 	// Callers keep trying it for a while.
 	c.platform.in(c.platform.cfg.Delays.Endpoints, func() {
-		delete(c.pods, p.name)
+		if !p.evicted {
+			delete(c.pods, p.name)
+		}
 		unindex(c.callable, text(p.labels(), "app"), p.name)
 	})
 	c.platform.in(0, func() { c.roll(p.set.owner) })
@@ -255,4 +264,29 @@ func (c *Cluster) CrashGrid(unit string) error {
 		c.platform.in(c.platform.cfg.Delays.Start, func() { c.startContainer(p) })
 	}
 	return nil
+}
+
+// EvictGrid evicts the pod of a unit's data grid, as a kubelet does when memory or disk runs short.
+// The pod stays in phase Failed, and its ReplicaSet creates another one.
+func (c *Cluster) EvictGrid(unit string) error {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	d := c.deployments[gridName(unit)]
+	if d == nil {
+		return notFound("unit %q has no data grid", unit)
+	}
+	for _, p := range podsOf(d) {
+		p.evicted = true
+		delete(d.pods, p.name)
+		c.platform.touch(&p.resource)
+		c.podEnded(p)
+	}
+	return nil
+}
+
+// exists reports whether the API server has a pod. It keeps an evicted pod until somebody deletes
+// the pod or its owner.
+func (c *Cluster) exists(p *pod) bool {
+	d := p.set.owner
+	return !p.ended || p.evicted && (p.orphan || c.deployments[d.name] == d && d.sets[p.set.hash] == p.set)
 }

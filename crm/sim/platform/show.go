@@ -187,7 +187,12 @@ func (c *Cluster) showPod(p *pod, shown, metadata tree) {
 			shown["status"].(tree)["conditions"] = []tree{{"type": "Ready", "status": "False"}, {"type": "ContainersReady", "status": "True"}}
 		}
 	}
-	if p.waiting == unschedulable {
+	if p.evicted {
+		shown["status"] = tree{
+			"phase": "Failed", "reason": "Evicted", "message": "The node was low on resource: memory.",
+			"conditions": []tree{{"type": "Ready", "status": "False", "reason": "PodFailed"}},
+		}
+	} else if p.waiting == unschedulable {
 		status := shown["status"].(tree)
 		delete(status, "containerStatuses")
 		status["conditions"] = []tree{{"type": "PodScheduled", "status": "False", "reason": unschedulable, "message": p.message}}
