@@ -28,7 +28,8 @@ func (n *Namespace) Finish(ctx context.Context, id string) (gone bool, err error
 	if err != nil || u.grid() != nil {
 		return false, err
 	}
-	grids, err := n.gridPods(ctx, u.base)
+	// This includes pods that have ended: if Retire has detached one, nobody else deletes it.
+	grids, err := selected[pod](ctx, n, pods, "app="+gridName(u.base))
 	if err != nil {
 		return false, err
 	}

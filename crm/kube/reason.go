@@ -70,9 +70,6 @@ func (p *pod) trouble() string {
 	if p.onLostMachine() {
 		return p.machineReason()
 	}
-	if p.Status.Phase == "Failed" {
-		return strings.TrimSpace("pod failed: " + p.Status.Reason + " " + p.Status.Message)
-	}
 	for i := range p.Status.ContainerStatuses {
 		if reason := p.Status.ContainerStatuses[i].trouble(p.image(p.Status.ContainerStatuses[i].Name)); reason != "" {
 			return reason

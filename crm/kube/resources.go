@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -52,6 +53,9 @@ type metadata struct {
 		Kind string `json:"kind"`
 		Name string `json:"name"`
 	} `json:"ownerReferences"`
+	ManagedFields []struct {
+		Manager string `json:"manager"`
+	} `json:"managedFields"`
 	// DeletionGracePeriodSeconds is set together with DeletionTimestamp.
 	DeletionGracePeriodSeconds int64 `json:"deletionGracePeriodSeconds"`
 }
@@ -170,12 +174,14 @@ type pod struct {
 	Spec     podSpec  `json:"spec"`
 	Status   struct {
 		Phase             string            `json:"phase"`
-		Reason            string            `json:"reason"`
-		Message           string            `json:"message"`
 		Conditions        []condition       `json:"conditions"`
 		ContainerStatuses []containerStatus `json:"containerStatuses"`
 	} `json:"status"`
 }
+
+// ended reports whether a pod will never run again, as after an eviction. Kubernetes keeps such a
+// pod and creates another one.
+func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
 
 func (p *pod) ready() bool {
 	return !p.Metadata.deleting() && find(p.Status.Conditions, "Ready").Status == "True"
@@ -215,9 +221,13 @@ func get[T any](ctx context.Context, n *Namespace, r resource, name string) (obj
 	return object, decode(answer.Object, &object)
 }
 
-// list reads the objects that carry a label.
+// list reads the objects that carry a label. It leaves out pods that have ended.
 func list[T any](ctx context.Context, n *Namespace, r resource, label, value string) ([]T, error) {
-	return selected[T](ctx, n, r, label+"="+value)
+	objects, err := selected[T](ctx, n, r, label+"="+value)
+	return slices.DeleteFunc(objects, func(object T) bool {
+		p, isPod := any(&object).(*pod)
+		return isPod && p.ended()
+	}), err
 }
 
 // selected reads the objects with the labels that a selector names.

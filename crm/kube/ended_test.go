@@ -1,0 +1,58 @@
+package kube
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// endedPod is a pod of sampleUnit's data grid that is older than the running one.
+func endedPod(phase string) string {
+	return `---
+apiVersion: v1
+kind: Pod
+metadata: {name: u-odgm-0, labels: {oaas.io/owner: u, app: u-odgm}, creationTimestamp: "2025-01-01T00:00:00Z"}
+spec: {containers: [{name: odgm, image: "odgm:1"}]}
+status: {phase: ` + phase + `}
+`
+}
+
+// Fault: Kubernetes keeps a pod that has ended, as after an eviction or the shutdown of a machine.
+// Expected: Every call answers as if the pod were gone.
+func TestEndedPodChangesNoAnswer(t *testing.T) {
+	t.Parallel()
+	answers := func(t *testing.T, objects string) []any {
+		s, n := newAPIServer(t, objects)
+		var all []any
+		note := func(answer ...any) { all = append(all, answer...) }
+		note(n.Protect(t.Context(), "u"))
+		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
+		note(n.LogSources(t.Context(), "u", true))
+		s.drop("pods/u-odgm-1")
+		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
+		note(n.Retire(t.Context(), "u"))
+		s.drop("classruntimes/u", "deployments/u", "deployments/u-odgm", "pods/u-1")
+		note(n.Finish(t.Context(), "u"))
+		return all
+	}
+	for _, phase := range []string{"Failed", "Succeeded"} {
+		t.Run(phase, func(t *testing.T) {
+			t.Parallel()
+			if diff := cmp.Diff(answers(t, sampleUnit+endedPod(phase)), answers(t, sampleUnit)); diff != "" {
+				t.Errorf("answers (-got +want):\n%s", diff)
+			}
+		})
+	}
+}
+
+// Retire may have detached the pod from its ReplicaSet, and then nobody else deletes it.
+func TestFinishDeletesAnEndedPod(t *testing.T) {
+	t.Parallel()
+	s, n := newAPIServer(t, endedPod("Failed"))
+	if gone, err := n.Finish(t.Context(), "u"); !gone || err != nil {
+		t.Errorf("gone is %v, %v, want true", gone, err)
+	}
+	if diff := cmp.Diff(s.written(), []string{"DELETE pods/u-odgm-0"}); diff != "" {
+		t.Errorf("writes (-got +want):\n%s", diff)
+	}
+}
