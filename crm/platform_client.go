@@ -93,12 +93,14 @@ func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.Dep
 func (c *platformClient) Change(ctx context.Context, from Origin, unit model.DeploymentUnit) error {
 	functions := withMinScale(unit.Functions, c.minScale)
 	return c.once(ctx, CallChange, from, func(ctx context.Context) error {
+		var refusal, err error
 		if unit.Volume != nil {
-			if err := c.namespace.EnsureClaim(ctx, &unit); err != nil {
-				return c.explain(CallChange, err)
-			}
+			refusal, err = c.fitClaim(ctx, &unit)
 		}
-		return c.explain(CallChange, c.namespace.Change(ctx, unit.ID, functions))
+		if err == nil {
+			err = c.namespace.Change(ctx, unit.ID, functions)
+		}
+		return c.explain(CallChange, cmp.Or(err, refusal))
 	})
 }
 

@@ -15,6 +15,7 @@ type Volumes interface {
 	// RequireClaim returns an error if the claim was deleted.
 	RequireClaim(ctx context.Context, from Origin, name string) error
 	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
+	// Differs then means that the claim is not as requested.
 	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
 	// StandBy is SyncUnit for a unit on a volume that is no longer desired. If a successor took
 	// over the volume and is gone, the unit's data grid starts again.
@@ -24,7 +25,7 @@ type Volumes interface {
 // VolumeAdmin is a Client that serves user requests about volumes.
 type VolumeAdmin interface {
 	// CheckVolume checks whether a unit can get its volume, without changing anything; see NoVolume
-	// for the error. If the claim is already bound, since is its creation time.
+	// for the error. If the claim is bound or has a source, since is its creation time.
 	CheckVolume(ctx context.Context, from Origin, unit model.DeploymentUnit) (since time.Time, err error)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, from Origin, id string) error
@@ -68,10 +69,23 @@ func (c *platformClient) prepareVolume(ctx context.Context, unit *model.Deployme
 	if _, err := c.checkVolume(ctx, unit); err != nil {
 		return err
 	}
-	if err := c.namespace.EnsureClaim(ctx, unit); err != nil {
+	// VerifyGrid reports a claim that still differs, and the change that follows reports why.
+	if _, err := c.fitClaim(ctx, unit); err != nil {
 		return err
 	}
 	return c.namespace.Prepare(ctx, unit.ID, unit.PackageName+"."+unit.ClassKey, unit.Volume)
+}
+
+// fitClaim creates or expands the claim of a unit. refusal is why the claim cannot get the requested
+// size or storage class. That must not block the unit: it can use the claim as it is.
+func (c *platformClient) fitClaim(ctx context.Context, unit *model.DeploymentUnit) (refusal, err error) {
+	if err := c.namespace.EnsureClaim(ctx, unit); err != nil {
+		return nil, err
+	}
+	if err = c.namespace.GrowClaim(ctx, unit.Volume); errors.Is(err, kube.ErrInvalid) {
+		return err, nil
+	}
+	return nil, err
 }
 
 // tendVolume moves a data grid onto its volume. An error explains why it is not there yet.
@@ -116,7 +130,9 @@ func (c *platformClient) RequireClaim(ctx context.Context, from Origin, name str
 // VerifyGrid implements Volumes.
 func (c *platformClient) VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (state UnitState, err error) {
 	err = c.once(ctx, CallObjects, from, func(ctx context.Context) (err error) {
-		state, err = stateFrom(id, c.namespace.VerifyGrid(ctx, id, volume))
+		if state, err = stateFrom(id, c.namespace.VerifyGrid(ctx, id, volume)); state.Status == conditionRunning {
+			state.Differs, err = c.namespace.ClaimDiffers(ctx, volume)
+		}
 		return c.explain(CallObjects, err)
 	})
 	return state, err

@@ -270,7 +270,13 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 		}
 		unit := c.unit
 		unit.ID = id
-		o.err = changer.Change(ctx, c.from, unit)
+		if o.err = changer.Change(ctx, c.from, unit); crm.Refused(o.err) {
+			// No status call is due while the change is open, so check here whether the unit is down.
+			c.note = crm.Note{} // it describes the refused content
+			if state, err := syncUnit(ctx, client, c, id); err == nil {
+				o.condition = state.Status
+			}
+		}
 	case callStatus:
 		var state crm.UnitState
 		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
@@ -308,9 +314,11 @@ func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (st
 	}
 	if err == nil && onVolume && state.Grid != "" && state.Grid != c.record.GridPod {
 		// Each process of the data grid is checked once.
-		if checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume); err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
+		checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume)
+		if err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
 			return checked, err
 		}
+		state.Differs = state.Differs || checked.Differs && c.unit.ID != ""
 	}
 	return state, err
 }

@@ -75,7 +75,7 @@ func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait 
 	now := time.Now()
 	t.busy = false
 	wait = r.delay(t, record, o, now)
-	if t.phase != record.Phase {
+	if t.phase != record.Phase || o.call == callChange && !t.began.of(record.LastTransitionTime) {
 		wait = 0 // the desired state changed during the call, so the old delay does not apply
 	}
 	t.due = now.Add(wait)

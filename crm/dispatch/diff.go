@@ -122,6 +122,9 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 			return enter(record, model.UnitPending, "wanted again", now)
 		}
 		return s.settle(record, *unit, now)
+	case record.Runs != "" && isRefused(record):
+		// Without its change the unit is polled again, so it is seen to serve.
+		return s.move(takeBack(record, now), wanted, selected, kept, now)
 	case atStake(s.plan.Stakes, record), atStake(s.plan.Leaving, record):
 		record.Runs = "" // the change in progress is no longer wanted
 		return record

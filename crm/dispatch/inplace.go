@@ -59,8 +59,8 @@ func (s desiredStep) settle(record model.UnitStatus, unit model.DeploymentUnit, 
 // takeBack reverts the record of a unit whose change was abandoned before the cluster accepted it.
 // The unit keeps running its previous content.
 func takeBack(record model.UnitStatus, now time.Time) model.UnitStatus {
-	before := unknownContent // the change may still arrive
-	if isRefused(record) {
+	before := unknownContent                       // the change may still arrive
+	if isRefused(record) && record.Volume == nil { // a refused claim does not stop the rest of a change
 		before = record.Runs
 	}
 	record.StandsFor, record.Runs = before, ""

@@ -247,10 +247,10 @@ func (w *world) scaleByHand(cluster, name string, replicas int) {
 func (w *world) kubectl(method, cluster, kind, name, body string) {
 	w.t.Helper()
 	url := fmt.Sprintf("%s/apis/apps/v1/namespaces/%s/%s/%s", w.sims[cluster].URL(), cluster, kind, name)
-	if kind == "pods" {
+	if kind == "pods" || kind == "persistentvolumeclaims" {
 		url = strings.Replace(url, "apis/apps", "api", 1)
 	}
-	r, err := http.NewRequestWithContext(w.t.Context(), method, url, strings.NewReader(body))
+	r, err := http.NewRequestWithContext(w.t.Context(), method, strings.TrimSuffix(url, "/"), strings.NewReader(body))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -261,7 +261,7 @@ func (w *world) kubectl(method, cluster, kind, name, body string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if err := response.Body.Close(); err != nil || response.StatusCode != http.StatusOK {
+	if err := response.Body.Close(); err != nil || response.StatusCode != http.StatusOK && response.StatusCode != http.StatusCreated {
 		w.t.Errorf("%s %s: got %s, %v", method, url, response.Status, err)
 	}
 }

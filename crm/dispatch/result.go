@@ -25,8 +25,8 @@ type callResult struct {
 	crmID string
 	// found is a unit of the deployment that runs in the cluster but has no record.
 	found *crm.Note
-	// condition and message come from a status call; retell means that the message may replace the
-	// recorded one.
+	// condition and message come from a status call, and condition also from a refused change;
+	// retell means that the message may replace the recorded one.
 	condition string
 	message   string
 	retell    bool
@@ -116,8 +116,11 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 		record = enter(record, model.UnitPending, lostText, now)
 		record.CRMID, record.Runs = "", ""
 		return record
+	case o.call == callChange && crm.Refused(o.err) && crm.PhaseOf(o.condition) != model.UnitDown:
+		record = enter(record, model.UnitDeploying, refusedText, now) // the unit goes on serving
+		record.Message = refusedText
 	case (o.call == callDeploy || o.call == callChange) && crm.Refused(o.err):
-		record = enter(record, model.UnitDown, "refused", now)
+		record = enter(record, model.UnitDown, refusedText, now)
 	}
 	if settled(record) {
 		// This call only reads, so a repeated failure is not recorded each time.
@@ -136,6 +139,9 @@ func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.Un
 // fencedText explains why a cluster refuses a leader that is still in office. If the leader had
 // been deposed, the run would have ended.
 const fencedText = "the cluster has seen a newer term than that of this leader, of another control plane or of this one before it was rebuilt"
+
+// refusedText marks a refused change in the record of a unit that is not down, see isRefused.
+const refusedText = "refused"
 
 const lostText = "cluster no longer knew the unit"
 

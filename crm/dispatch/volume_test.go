@@ -115,6 +115,7 @@ func TestObjectsOnAVolumeSurvive(t *testing.T) {
 			w.kubectl(http.MethodDelete, "a", "pods", strings.Split(u.GridPod, "/")[0], `{"gracePeriodSeconds":0}`)
 		},
 		"the container crashes":       func(w *world, u model.UnitStatus) { w.must(w.sims["a"].CrashGrid(u.ID)) },
+		"the pod is evicted":          func(w *world, u model.UnitStatus) { w.must(w.sims["a"].EvictGrid(u.ID)) },
 		"the Deployment is deleted":   func(w *world, u model.UnitStatus) { w.deleteByHand("a", "deployments", u.ID+"-odgm") },
 		"the ClassRuntime is deleted": func(w *world, u model.UnitStatus) { w.must(w.sims["a"].DeleteObject("classruntimes", u.ID)) },
 		"a restart":                   func(w *world, u model.UnitStatus) { w.must(w.restart(u)) },

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -32,10 +33,13 @@ const (
 type claim struct {
 	Metadata metadata `json:"metadata"`
 	Spec     struct {
-		AccessModes  []string `json:"accessModes"`
-		StorageClass *string  `json:"storageClassName"`
-		VolumeName   string   `json:"volumeName"`
-		Resources    struct {
+		AccessModes   []string       `json:"accessModes"`
+		StorageClass  *string        `json:"storageClassName"`
+		VolumeName    string         `json:"volumeName"`
+		DataSource    map[string]any `json:"dataSource"`
+		DataSourceRef map[string]any `json:"dataSourceRef"`
+		Selector      map[string]any `json:"selector"`
+		Resources     struct {
 			Requests struct {
 				Storage model.Quantity `json:"storage"`
 			} `json:"requests"`
@@ -45,13 +49,19 @@ type claim struct {
 
 func (c *claim) bound() bool { return c.Spec.VolumeName != "" }
 
+// hasSource reports whether a claim asks for existing data: a snapshot, another claim or certain
+// volumes. It may stay unbound until its first pod.
+func (c *claim) hasSource() bool {
+	return c.Spec.DataSource != nil || c.Spec.DataSourceRef != nil || c.Spec.Selector != nil
+}
+
 func (c *claim) class() string { return *cmp.Or(c.Spec.StorageClass, new("")) }
 
 // CheckVolume checks whether a unit can get its volume, without changing anything. If the claim is
-// already bound, since is its creation time. Errors: ErrNoVolume, ErrForbidden.
+// bound or has a source, since is its creation time. Errors: ErrNoVolume, ErrForbidden.
 func (n *Namespace) CheckVolume(ctx context.Context, unit *model.DeploymentUnit) (since time.Time, err error) {
 	c, err := get[claim](ctx, n, claims, unit.Volume.Claim)
-	if err == nil && c.bound() && !c.Metadata.deleting() {
+	if err == nil && (c.bound() || c.hasSource()) && !c.Metadata.deleting() {
 		return c.Metadata.CreationTimestamp, nil
 	}
 	if err := n.checkRelease(ctx); err != nil {
@@ -92,39 +102,67 @@ func (n *Namespace) checkRelease(ctx context.Context) error {
 
 const diskRelease = "the release of 27 March 2026"
 
-// EnsureClaim creates or expands the claim of a unit. It never deletes a bound claim.
+// EnsureClaim creates the claim of a unit. It replaces a claim only if this package created it for
+// another request and it is still empty.
 func (n *Namespace) EnsureClaim(ctx context.Context, unit *model.DeploymentUnit) error {
 	name, want := unit.Volume.Claim, cmp.Or(unit.Volume.Request, &model.VolumeSpec{})
 	c, err := get[claim](ctx, n, claims, name)
-	if errors.Is(err, ErrNotFound) {
-		_, err = n.createClaim(ctx, unit)
-		return err
-	}
-	if err != nil {
-		return err
-	}
-	otherClass := want.StorageClass != nil && *want.StorageClass != c.class()
-	size := c.Spec.Resources.Requests.Storage
-	growth := compareSizes(*cmp.Or(want.Size, &size), size)
 	switch {
+	case errors.Is(err, ErrNotFound):
+		_, err = n.createClaim(ctx, unit)
+	case err != nil:
 	case c.Metadata.deleting():
 		return notYet("claim %s is being deleted", name)
 	case len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != onePod:
 		return invalid("claim %s must have the access mode %s", name, onePod)
-	case !c.bound() && (otherClass || growth != 0 || c.madeForAnother(want)):
+	case c.oursAndEmpty() && c.Metadata.Annotations[requestAnnotation] != requestText(want):
 		// The version in the precondition protects a claim that has been bound in the meantime.
 		only := &metav1.Preconditions{ResourceVersion: &c.Metadata.ResourceVersion}
 		if err := n.of(claims).Delete(ctx, name, metav1.DeleteOptions{Preconditions: only}); err != nil {
 			return n.failed("delete", claims, err)
 		}
 		return notYet("claim %s was never bound and is being recreated", name)
-	case otherClass:
-		return invalid("claim %s has storage class %q, and Kubernetes cannot change that", name, c.class())
-	case growth > 0:
-		patch := fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, *want.Size)
-		_, err = n.of(claims).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
 	}
-	return n.failed("patch", claims, err)
+	return err
+}
+
+// GrowClaim expands a claim to the requested size, once it is bound. ErrInvalid means that the
+// claim cannot meet the request; a data grid can still use it.
+func (n *Namespace) GrowClaim(ctx context.Context, v *model.UnitVolume) error {
+	c, err := get[claim](ctx, n, claims, v.Claim)
+	switch {
+	case err != nil:
+		return err
+	case c.otherClass(v.Request):
+		return invalid("claim %s has storage class %q, and Kubernetes cannot change that; set odgm.volume.storage_class to it", v.Claim, c.class())
+	case !c.bound() || !c.smaller(v.Request):
+		return nil
+	}
+	patch := fmt.Appendf(nil, `{"spec":{"resources":{"requests":{"storage":%q}}}}`, *v.Request.Size)
+	_, err = n.of(claims).Patch(ctx, v.Claim, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager})
+	if err = n.failed("patch", claims, err); errors.Is(err, ErrInvalid) {
+		// persistentvolumeclaims "NAME" is forbidden: only dynamically provisioned pvc can be resized …
+		_, why, _ := strings.Cut(err.Error(), " is forbidden: ")
+		return invalid("claim %s cannot grow beyond %s: %s", v.Claim, c.Spec.Resources.Requests.Storage, cmp.Or(why, err.Error()))
+	}
+	return err
+}
+
+// ClaimDiffers reports whether a claim is smaller than requested, or has another storage class.
+func (n *Namespace) ClaimDiffers(ctx context.Context, v *model.UnitVolume) (bool, error) {
+	if v.Request == nil {
+		return false, nil
+	}
+	c, err := get[claim](ctx, n, claims, v.Claim)
+	return err == nil && (c.otherClass(v.Request) || c.smaller(v.Request)), err
+}
+
+func (c *claim) otherClass(want *model.VolumeSpec) bool {
+	return want != nil && want.StorageClass != nil && *want.StorageClass != c.class()
+}
+
+func (c *claim) smaller(want *model.VolumeSpec) bool {
+	return want != nil && want.Size != nil && compareSizes(c.Spec.Resources.Requests.Storage, *want.Size) < 0
 }
 
 // requestAnnotation on a claim records which of its values are defaults.
@@ -134,11 +172,18 @@ func requestText(want *model.VolumeSpec) string {
 	return fmt.Sprintf("size %s, storage class %s", *cmp.Or(want.Size, new(defaultSize)), *cmp.Or(want.StorageClass, new("(default)")))
 }
 
-// madeForAnother reports whether this package created the claim for a different request. A claim
-// that was created by hand, for example from a snapshot, has no annotation.
-func (c *claim) madeForAnother(want *model.VolumeSpec) bool {
-	made, ours := c.Metadata.Annotations[requestAnnotation]
-	return ours && made != requestText(want)
+// oursAndEmpty reports whether this package created the claim, and it has never had a volume. The
+// annotation alone proves nothing, because a copy of the claim has it too.
+func (c *claim) oursAndEmpty() bool {
+	if c.bound() || c.hasSource() || c.Metadata.Annotations[requestAnnotation] == "" {
+		return false
+	}
+	for _, fields := range c.Metadata.ManagedFields {
+		if fields.Manager == manager {
+			return true
+		}
+	}
+	return false
 }
 
 // compareSizes treats a size that cannot be parsed as equal.

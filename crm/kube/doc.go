@@ -3,10 +3,11 @@
 // the Deployments derived from it, this package changes a unit in place, observes its pods, and
 // stops it cleanly.
 //
-// Guarantees: no change stops a data grid that holds objects in memory, and no call deletes a bound
-// claim. The package owns the few fields that it sets and leaves all others to the CRM. Every call
-// is idempotent and writes nothing if the state is already correct. Every error has a kind (use
-// errors.Is with ErrNotFound and the others).
+// Guarantees: no change stops a data grid that holds objects in memory, and no call deletes a claim
+// that may hold or lead to objects. A pod that has ended counts as gone. The package owns the few
+// fields that it sets and leaves all others to the CRM. Every call is idempotent and writes nothing
+// if the state is already correct. Every error has a kind (use errors.Is with ErrNotFound and the
+// others).
 //
 // The package also tells a control plane node whether its StatefulSet is scaling it away.
 //

@@ -54,8 +54,13 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 		"paused": true, "selector": map[string]any{"matchLabels": labels},
 		"template": map[string]any{"metadata": map[string]any{"labels": labels}, "spec": pod},
 	}
+	var security map[string]any
 	if volume != nil {
-		mount(spec, pod, container, volume.Claim)
+		var err error
+		if security, err = n.volumeSecurity(ctx); err != nil {
+			return err
+		}
+		mount(spec, pod, container, security, volume.Claim)
 	}
 	if err := n.make(ctx, manager, gridName(base), map[string]any{
 		"metadata": map[string]any{"name": gridName(base), "annotations": map[string]any{waitsAnnotation: "true"}},
@@ -70,7 +75,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 	if volume != nil {
 		owner, container = volumeManager, map[string]any{"name": gridContainer}
 		pod["containers"] = []any{container}
-		mount(spec, pod, container, volume.Claim)
+		mount(spec, pod, container, security, volume.Claim)
 	}
 	return n.make(ctx, owner, gridName(base), map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }

@@ -69,7 +69,8 @@ contexts:
 	return file
 }
 
-var resourceOfKind = map[string]string{"ClassRuntime": "classruntimes", "Deployment": "deployments", "Pod": "pods", "Service": "services", "StatefulSet": "statefulsets"}
+var resourceOfKind = map[string]string{"ClassRuntime": "classruntimes", "Deployment": "deployments", "Pod": "pods", "Service": "services", "StatefulSet": "statefulsets",
+	"PersistentVolumeClaim": "persistentvolumeclaims"}
 
 // put adds objects, or replaces them.
 func (s *apiServer) put(text string) {

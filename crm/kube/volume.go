@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -23,10 +25,22 @@ const (
 	patienceForVolume = 2 * time.Minute
 )
 
+// volumeSecurity returns the security context with which a data grid may write to its volume.
+// OpenShift refuses a group outside the project's range, and sets one itself if the pod names none.
+// Every account may read which API groups exist.
+func (n *Namespace) volumeSecurity(ctx context.Context) (map[string]any, error) {
+	security := map[string]any{"fsGroupChangePolicy": "OnRootMismatch"}
+	err := n.raw.Get().AbsPath("/apis/security.openshift.io").Timeout(callTimeout).Do(ctx).Error()
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+		security["fsGroup"], err = int64(gridGroup), nil
+	}
+	return security, n.failed("get", deployments, err)
+}
+
 // mount adds a claim to the spec of a data grid's Deployment.
-func mount(spec, pod, container map[string]any, claim string) {
+func mount(spec, pod, container, security map[string]any, claim string) {
 	spec["strategy"] = map[string]any{"type": "Recreate"}
-	pod["securityContext"] = map[string]any{"fsGroup": int64(gridGroup), "fsGroupChangePolicy": "OnRootMismatch"}
+	pod["securityContext"] = security
 	pod["volumes"] = []any{map[string]any{"name": "data", "persistentVolumeClaim": map[string]any{"claimName": claim}}}
 	container["volumeMounts"] = []any{map[string]any{"name": "data", "mountPath": model.VolumeMount}}
 	container["env"] = []any{map[string]any{"name": releaseVariable, "value": "true"}}
@@ -100,6 +114,9 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 		return notYet("its data grid starts when the previous one has released the volume")
 	case c.bound(), scheduled.Reason == "Unschedulable" && !strings.Contains(strings.ToLower(scheduled.Message), "volume"):
 		return nil
+	case c.hasSource():
+		// A restore may take hours, and the class must not start empty in memory instead.
+		return notYet("claim %[1]s waits for the volume that it names as its source, see kubectl -n %[2]s describe pvc %[1]s", v.Claim, n.name)
 	case min(time.Since(own[at].Metadata.CreationTimestamp), time.Since(c.Metadata.CreationTimestamp)) < patienceForVolume:
 		return notYet("claim %s waits for a volume of storage class %q", v.Claim, c.class())
 	}

@@ -36,7 +36,7 @@ func refusal(cluster string, err error) error {
 }
 
 // CheckVolume asks a unit's cluster about its volume. obstacle is why there will be none, and since
-// is when a bound claim was created. Both are zero if the cluster does not answer.
+// is when a bound or restored claim was created. Both are zero if the cluster does not answer.
 func (r *Reader) CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time) {
 	err := askAs(ctx, r, unit.TargetCluster, func(ctx context.Context, c crm.VolumeAdmin) (err error) {
 		since, err = c.CheckVolume(ctx, crm.Origin{}, unit)
