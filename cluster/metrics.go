@@ -89,7 +89,7 @@ func (m *nodeMetrics) gauges(n *Node) {
 	})
 	gauge("oprc_cluster_failure_tolerance", func() float64 { return float64(n.tolerance.Load()) })
 	gauge("oprc_cluster_dead_voters", func() float64 { return float64(n.deadVoters.Load()) })
-	gauge("oprc_cluster_peers_alive", func() float64 { return float64(len(n.gossip.alive())) })
+	gauge("oprc_cluster_peers_alive", func() float64 { return float64(1 + len(n.gossip.alive())) })
 	gauge("oprc_cluster_connections", func() float64 { return float64(n.mux.open()) })
 	gauge("oprc_cluster_oldest_log_age_seconds", func() float64 { return n.log.oldestAge(time.Now()).Seconds() })
 	gauge("oprc_cluster_last_restore_seconds", n.lastRestore.get)
