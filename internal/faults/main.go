@@ -205,9 +205,9 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 			total.Add(result)
 		}
 		if err != nil && !errors.Is(err, campaign.ErrInvalid) {
-			_, _ = fmt.Fprintf(out, "\n%s\n\nFOUND in round %d, after %v:\n  %s\n\nLogs and data: %s\nAgain: make faults FAULTSFLAGS='--seed %d --minutes %.0f%s'\n",
+			verdict := fmt.Sprintf("%s\n\nFOUND in round %d, after %v:\n  %s\n\nLogs and data: %s\nAgain: make faults FAULTSFLAGS='--seed %d --minutes %.0f%s'\n",
 				total, rounds+1, time.Since(begun).Round(time.Second), campaign.Explain(err), dir, seed, max(1, o.round.Minutes()), repeated(o))
-			return foundCode, nil
+			return foundCode, report(out, dir, verdict)
 		}
 		if err := os.RemoveAll(dir); err != nil {
 			return 1, err
@@ -219,6 +219,12 @@ func fire(ctx context.Context, o options, out io.Writer) (code int, err error) {
 		return 1, errors.Join(fmt.Errorf("%d rounds had too little load: this machine is too busy for them", idle), os.RemoveAll(keep))
 	}
 	return 0, os.RemoveAll(keep)
+}
+
+// report prints the verdict of a failed round, and saves it beside the round's logs.
+func report(out io.Writer, dir, verdict string) error {
+	_, _ = fmt.Fprint(out, "\n", verdict)
+	return os.WriteFile(filepath.Join(dir, "verdict.txt"), []byte(verdict), 0o600)
 }
 
 // listOf parses a comma-separated list.

@@ -104,7 +104,7 @@ func (l *load) judgeWriters(ctx context.Context, s *server, marker string) error
 // errDiverged means that servers have different states at the same index, so waiting cannot help.
 var errDiverged = errors.New("digests differ at the same index")
 
-// converged checks that all servers have applied the same entries, with the same result.
+// converged checks that all servers vote, and have applied the same entries with the same result.
 func (c *cluster) converged(ctx context.Context) error {
 	members, err := c.members(ctx, c.servers[0])
 	if err != nil {
@@ -120,6 +120,9 @@ func (c *cluster) converged(ctx context.Context) error {
 			return fmt.Errorf("%s does not answer: %s", m.Name, m.Error)
 		case m.DigestIndex == first.DigestIndex && m.Digest != first.Digest:
 			return fmt.Errorf("%w: %+v", errDiverged, members)
+		case !m.Voter && len(c.etcd) == 0:
+			// Until then, the control plane would not survive the loss of another disk.
+			return fmt.Errorf("%s has no vote", m.Name)
 		case m.Digest == "" || m.Digest != first.Digest || m.AppliedIndex != first.AppliedIndex:
 			return fmt.Errorf("%s is at index %d, %s at %d", m.Name, m.AppliedIndex, first.Name, first.AppliedIndex)
 		}

@@ -79,8 +79,10 @@ type round struct {
 	// sacrificed is set when a server has lost its data. That may happen to only one server between
 	// two calm periods.
 	sacrificed bool
-	// copied is the server whose disk was copied.
-	copied *server
+	// victim is the server that may lose its data or its vote until the next calm period.
+	victim *server
+	// copied is set once the victim's disk was copied. It then stays the victim.
+	copied bool
 	// twinned is set while the spare machine runs under the identity of a server.
 	twinned bool
 }
@@ -194,6 +196,9 @@ func (r *round) calm(ctx context.Context) error {
 	}
 	r.result.Calms++
 	r.sacrificed = false
+	if !r.copied {
+		r.victim = nil
+	}
 	for _, s := range r.servers {
 		s.mendable(false)
 	}

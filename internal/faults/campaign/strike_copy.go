@@ -3,6 +3,7 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,13 +25,13 @@ var copyKinds = []kind{
 		return s.disk.Wipe()
 	})},
 	{"disk-yesterday", "a server comes back with an old copy of its disk", func(ctx context.Context, r *round) (func() error, error) {
-		if r.copied == nil {
+		if !r.copied {
 			// The first time, just make the copy.
-			s := anyone(ctx, r)
+			s := theVictim(ctx, r)
 			release := s.hold()
 			defer release()
 			s.kill()
-			r.copied = s
+			r.copied = true
 			return nothing, disk.Copy(r.copyDir(), s.disk.Data())
 		}
 		return sacrificing(func(_ context.Context, r *round, s *server) error {
@@ -45,6 +46,12 @@ var copyKinds = []kind{
 
 func (r *round) copyDir() string { return filepath.Join(r.Dir, "copy") }
 
+// theVictim chooses a server, and keeps to it: three nodes don't survive the loss of two votes.
+func theVictim(ctx context.Context, r *round) *server {
+	r.victim = cmp.Or(r.victim, anyone(ctx, r))
+	return r.victim
+}
+
 // sacrificing applies a change to the disk of a stopped server.
 func sacrificing(do func(context.Context, *round, *server) error) func(context.Context, *round) (func() error, error) {
 	return func(ctx context.Context, r *round) (func() error, error) {
@@ -52,10 +59,7 @@ func sacrificing(do func(context.Context, *round, *server) error) func(context.C
 			return nil, nil
 		}
 		r.sacrificed = true
-		s := anyone(ctx, r)
-		if r.copied != nil {
-			s = r.copied // Whatever happens to this server, its copy is useless afterwards.
-		}
+		s := theVictim(ctx, r)
 		release := s.hold()
 		s.kill()
 		return func() error { release(); return nil }, do(ctx, r, s)
@@ -142,10 +146,7 @@ var twinKinds = []kind{
 		// The copy may be the one that stays a member, and the entries that it receives are lost
 		// with it.
 		r.sacrificed = true
-		s := anyone(ctx, r)
-		if r.copied != nil {
-			s = r.copied
-		}
+		s := theVictim(ctx, r)
 		release := s.hold()
 		s.kill()
 		err := r.twin.disk.Load(s.disk.Data())
@@ -159,7 +160,8 @@ var twinKinds = []kind{
 		if r.twinned {
 			return nil, nil
 		}
-		return r.runTwin(anyone(ctx, r))
+		// It takes the server's vote if that is down for long enough, and is wiped afterwards.
+		return r.runTwin(theVictim(ctx, r))
 	}},
 }
 
@@ -188,7 +190,7 @@ func (r *round) runTwin(s *server) (end func() error, err error) {
 
 // dismissTwin follows the instructions of the alarm about a lost voter, if that voter is the spare
 // machine. The spare machine becomes a voter if the server whose name it used is down long enough,
-// and both are members afterwards. If it is not a voter, it must be removed automatically.
+// and both may be members afterwards. If it is not a voter, it must be removed automatically.
 func (c *cluster) dismissTwin(ctx context.Context, members []storage.Member) error {
 	for _, m := range members {
 		if !m.Voter || m.Alive || !strings.HasPrefix(m.ClusterAddr, c.twin.host.Addr.String()+":") {
