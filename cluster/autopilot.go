@@ -28,8 +28,8 @@ func DefaultAutopilotConfig() AutopilotConfig {
 	return AutopilotConfig{Autopilot: config.DefaultConfig().Cluster.Autopilot, Interval: 2 * time.Second}
 }
 
-// pilot is the autopilot of one leader run. The library computes the servers' health, and promotes
-// and removes servers. The pilot feeds it what this node knows, and vetoes unsafe changes.
+// pilot is the autopilot of one leader run. The library computes the servers' health, and removes
+// dead servers. The pilot feeds it what this node knows, vetoes unsafe removals, and moves the votes.
 type pilot struct {
 	n     *Node
 	cfg   AutopilotConfig
@@ -58,7 +58,10 @@ func (n *Node) runAutopilot(ctx context.Context, _ uint64) {
 		autopilot.WithUpdateInterval(p.cfg.Interval), autopilot.WithReconcileInterval(p.cfg.Interval))
 	n.pilot.Store(p)
 	lib.Start(ctx)
+	var votes sync.WaitGroup
+	votes.Go(func() { p.runVotes(ctx) })
 	p.runAlarms(ctx)
+	votes.Wait()
 	<-lib.Stop()
 	n.pilot.CompareAndSwap(p, nil)
 }
@@ -94,9 +97,23 @@ func (p *pilot) servers() []raft.Server {
 // lock of the library's held.
 func (p *pilot) NotifyState(state *autopilot.State) {
 	p.mu.Lock()
+	if p.state != nil {
+		restartStability(p.state, state)
+	}
 	p.state, p.last = state, p.n.raft.LastIndex()
 	p.mu.Unlock()
 	p.updated.broadcast()
+}
+
+// restartStability sets StableSince for the servers whose health has changed. The library means to,
+// but compares the new health with itself (buildServerState in v0.3.0). It copies the time from
+// this state to the next.
+func restartStability(before, state *autopilot.State) {
+	for id, s := range state.Servers {
+		if old := before.Servers[id]; old != nil && old.Health.Healthy != s.Health.Healthy {
+			s.Health.StableSince = time.Now()
+		}
+	}
 }
 
 // FetchServerStats implements autopilot.ApplicationIntegration by polling every server. A server
@@ -277,11 +294,6 @@ func (p *pilot) RemoveFailedServer(s *autopilot.Server) {
 type pilotRaft struct {
 	*raft.Raft
 	n *Node
-}
-
-// AddVoter implements autopilot.Raft.
-func (r pilotRaft) AddVoter(id raft.ServerID, addr raft.ServerAddress, _ uint64, _ time.Duration) raft.IndexFuture {
-	return r.n.change(configChange{what: "promote to voter", id: string(id), addr: string(addr), voter: true})
 }
 
 // RemoveServer implements autopilot.Raft.

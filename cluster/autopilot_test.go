@@ -224,7 +224,7 @@ func TestCleanupKeepsMinQuorum(t *testing.T) {
 // long before the threshold; at the same address or at another.
 //
 // Fault: A voter loses its disk.
-// Expected: Its new self votes, then the old one goes.
+// Expected: Its new self gets its vote, and the old one goes.
 func TestReplacedNodeTakesItsPlace(t *testing.T) {
 	t.Parallel()
 	for _, moved := range []bool{false, true} {

@@ -88,6 +88,7 @@ func (n *Node) changeAt(c configChange, prev uint64) raft.IndexFuture {
 		// gofail: var memberBeforeRemove struct{}
 		result = n.raft.RemoveServer(id, prev, n.cfg.IOTimeout)
 	case c.demote:
+		// gofail: var memberBeforeDemote struct{}
 		result = n.raft.DemoteVoter(id, prev, n.cfg.IOTimeout)
 	case c.voter:
 		// gofail: var memberBeforeVoter struct{}

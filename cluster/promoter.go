@@ -13,20 +13,10 @@ type promoter struct {
 	pilot *pilot
 }
 
-// CalculatePromotionsAndDemotions promotes servers that were stable for the whole stabilization
-// time, which also applies right after an election. It never promotes a server that is leaving, or
-// that has the name of another responding voter.
-func (m *promoter) CalculatePromotionsAndDemotions(c *autopilot.Config, s *autopilot.State) autopilot.RaftChanges {
-	var changes autopilot.RaftChanges
-	now := time.Now()
-	servers := m.pilot.servers()
-	for id, server := range s.Servers {
-		if server.State == autopilot.RaftNonVoter && server.Health.IsStable(now, c.ServerStabilizationTime) &&
-			!m.pilot.n.isLeaving(string(id)) && m.pilot.successor(servers, raft.Server{ID: id, Suffrage: raft.Nonvoter}) == "" {
-			changes.Promotions = append(changes.Promotions, id)
-		}
-	}
-	return changes
+// CalculatePromotionsAndDemotions leaves the library nothing to do, because it would act on a
+// configuration as old as its last poll. runVotes moves the votes.
+func (m *promoter) CalculatePromotionsAndDemotions(*autopilot.Config, *autopilot.State) autopilot.RaftChanges {
+	return autopilot.RaftChanges{}
 }
 
 // FilterFailedServerRemovals allows at most one removal at a time, and only if all servers that are

@@ -215,17 +215,19 @@ cluster:
   autopilot:
     # If true, servers that have been silent for longer than dead_server_threshold are removed, one
     # at a time and only while all other servers are healthy. A server that comes back later is
-    # added again.
+    # added again. A server whose vote went to a new server is removed regardless.
     cleanup_dead_servers: true
     dead_server_threshold: 5m
     # A server is healthy only if it has heard from the leader within this time.
     last_contact_threshold: 1s
     # A server is healthy only if it is at most this many log entries behind.
     max_trailing_logs: 250
-    # A new server becomes a voter after it has been healthy for this long.
+    # A new server becomes a voter after it has been healthy for this long. A voter that has been
+    # unhealthy for this long may have to give up its vote first.
     server_stabilization_time: 10s
     # Autopilot never removes a server if fewer than this many voters would remain. 0 means a
-    # majority of bootstrap_expect or of the current voters, whichever is larger.
+    # majority of bootstrap_expect or of the current voters, whichever is larger. It does not keep
+    # a lost voter from giving up its vote to a new server.
     min_quorum: 0
 
 # This section configures the replicated log.

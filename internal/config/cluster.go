@@ -102,17 +102,19 @@ func (n *Node) Missing() []string {
 type Autopilot struct {
 	// If true, servers that have been silent for longer than dead_server_threshold are removed, one
 	// at a time and only while all other servers are healthy. A server that comes back later is
-	// added again.
+	// added again. A server whose vote went to a new server is removed regardless.
 	CleanupDeadServers  bool          `yaml:"cleanup_dead_servers" default:"true"`
 	DeadServerThreshold time.Duration `yaml:"dead_server_threshold" default:"5m"`
 	// A server is healthy only if it has heard from the leader within this time.
 	LastContactThreshold time.Duration `yaml:"last_contact_threshold" default:"1s" must:">0"`
 	// A server is healthy only if it is at most this many log entries behind.
 	MaxTrailingLogs uint64 `yaml:"max_trailing_logs" default:"250" must:">=1"`
-	// A new server becomes a voter after it has been healthy for this long.
+	// A new server becomes a voter after it has been healthy for this long. A voter that has been
+	// unhealthy for this long may have to give up its vote first.
 	ServerStabilizationTime time.Duration `yaml:"server_stabilization_time" default:"10s" must:">=0"`
 	// Autopilot never removes a server if fewer than this many voters would remain. 0 means a
-	// majority of bootstrap_expect or of the current voters, whichever is larger.
+	// majority of bootstrap_expect or of the current voters, whichever is larger. It does not keep
+	// a lost voter from giving up its vote to a new server.
 	MinQuorum int `yaml:"min_quorum" default:"0" must:">=0 <=9"`
 }
 
