@@ -43,7 +43,7 @@ a drain: use resume or uncordon.
 --image replaces the image in the files, for example with one that a pipeline just built.
 --image IMAGE applies to every function that runs in a container. --image FUNCTION=IMAGE
 applies to one function and takes precedence. Deployments that list functions get the
-new image too.
+new image too. An image in env_overrides stays, and a warning names it.
 
 If a change would delete data grids and the objects in them, it waits until you allow it
 with --lose-objects, here or on rollout resume.

@@ -69,7 +69,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 		a.stored[d.ID] = d
 	}
 	if result.Status == "updated" && a.set.switches != nil {
-		return a.p.tellRolledBack(ctx, a.c, pkg.Name, a.set.hasDeployment)
+		return a.p.tellRolledBack(ctx, a.c, pkg.Name, a.set.images, a.set.hasDeployment)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 	// A deployment that was rolled back differs from its file.
 	described := func(key string) bool { return d.changed[export.Label(storage.KindDeployment, key)] }
 	for _, pkg := range d.updated {
-		if err := p.tellRolledBack(ctx, c, pkg, described); err != nil {
+		if err := p.tellRolledBack(ctx, c, pkg, set.images, described); err != nil {
 			return err
 		}
 	}

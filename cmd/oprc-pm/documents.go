@@ -36,6 +36,8 @@ type loadedDocuments struct {
 	doubts []manifest.Doubt
 	// functions finds mistakes in the documents' use of functions.
 	functions manifest.Functions
+	// images are the values of --image.
+	images *images
 }
 
 // loadDocuments reads and checks what -f names, one document at a time. Unknown fields are
@@ -83,6 +85,8 @@ func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from 
 	if err := model.Invalid(problems); err != nil {
 		return err
 	}
+	set.images = images
+	p.warnOfLostImages(images, images.overridden...)
 	return images.check()
 }
 

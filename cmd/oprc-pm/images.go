@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,10 +17,16 @@ type images struct {
 	of    map[string]string
 	// functions lists the container functions in the files read so far.
 	functions []string
+	// bound holds, by PACKAGE/CLASS, the functions that the classes in the files bind.
+	bound map[string][]model.FunctionDeploymentSpec
+	// described holds the keys of the deployments in the files, and overridden those deployments
+	// that have env_overrides.
+	described  map[string]bool
+	overridden []model.Deployment
 }
 
 func newImages(given []string) (*images, error) {
-	i := &images{of: map[string]string{}}
+	i := &images{of: map[string]string{}, bound: map[string][]model.FunctionDeploymentSpec{}, described: map[string]bool{}}
 	for _, text := range given {
 		function, image, named := strings.Cut(text, "=")
 		if !named {
@@ -55,12 +62,16 @@ func (i *images) put(m *model.Manifest) {
 				i.set(f.Key, &f.ProvisionConfig)
 			}
 		}
+		i.bind(m.Package)
 		left = m.Package.Validate()
 	}
 	for n := range m.Deployments {
 		d := &m.Deployments[n]
 		for k := range d.Functions {
 			i.set(d.Functions[k].FunctionKey, &d.Functions[k].ProvisionConfig)
+		}
+		if i.described[d.Key] = true; len(d.EnvOverrides) > 0 {
+			i.overridden = append(i.overridden, *d)
 		}
 		left = append(left, d.Validate()...)
 	}
@@ -83,11 +94,7 @@ func (i *images) set(function string, config **model.ProvisionConfig) {
 	if !slices.Contains(i.functions, function) {
 		i.functions = append(i.functions, function)
 	}
-	image := i.every
-	if own, named := i.of[function]; named {
-		image = own
-	}
-	if image != "" {
+	if image := cmp.Or(i.of[function], i.every); image != "" {
 		changed.ContainerImage = &image
 		*config = &changed
 	}

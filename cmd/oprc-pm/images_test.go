@@ -63,3 +63,48 @@ func TestImages(t *testing.T) {
 	r := local(t, "name: p\nclasses: []\n", "apply", "--dry-run=client", "-f", "-", "--image", "all:1").want(t, exitUsage)
 	contains(t, r.err, "the files have no function that runs in a container")
 }
+
+// Fault: an image in env_overrides, or in a deployment outside the files, won over --image without
+// a word.
+// Expected: a warning that names it, which --strict does not turn into an error.
+func TestImageThatLoses(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, "memory")
+	const pkg = `name: p
+classes: [{key: C, function_bindings: [{name: f, function_key: f}, {name: g, function_key: g}]}]
+functions: [{key: f, provision_config: {container_image: old}}, {key: g, provision_config: {container_image: old}}, {key: unbound, provision_config: {container_image: old}}]
+`
+	const deployment = `key: d
+package_name: p
+class_key: C
+env_overrides:
+  all: {provision_config: {container_image: "all:1"}}
+  one: {functions: [{function_key: g, provision_config: {container_image: "one:1"}}]}
+  port: {provision_config: {port: 81}}
+  same: {provision_config: {container_image: "new:1"}}
+`
+	warnings := func(r result) (lines string) {
+		for line := range strings.Lines(r.err) {
+			if strings.Contains(line, "--image") {
+				lines += line
+			}
+		}
+		return lines
+	}
+	const all, one = "warning: deployment/d: env_overrides.all wins over --image: ", "warning: deployment/d: env_overrides.one wins over --image: g runs one:1\n"
+	const both = all + "f runs all:1, g runs all:1\n" + one
+	for image, want := range map[string]string{"new:1": both, "f=new:1": all + "f runs all:1\n", "unbound=new:1": ""} {
+		for _, verb := range []string{"diff", "plan", "apply --dry-run=client"} {
+			r := cli(t, server, deployment+"---\n"+pkg, append(strings.Fields(verb), "-f", "-", "--strict", "--image", image)...)
+			equal(t, verb+" "+image+"\n"+warnings(r), verb+" "+image+"\n"+want)
+		}
+	}
+	const own = "---\n{key: own, package_name: p, class_key: C, functions: [{function_key: f, provision_config: {container_image: old}}]}\n"
+	equal(t, warnings(cli(t, server, deployment+"---\n"+pkg+own, "apply", "-f", "-", "--strict", "--image", "new:1").want(t, exitOK)), both)
+
+	// The files now hold only the package.
+	for _, verb := range []string{"diff", "plan", "apply"} {
+		contains(t, warnings(cli(t, server, pkg, verb, "-f", "-", "--image", "new:2")), one,
+			"warning: deployment/own: is not in the files, and its own functions win over --image: f runs new:1\n")
+	}
+}

@@ -15,6 +15,8 @@ type manifests struct {
 	manifest.Set
 	// functions finds mistakes in the documents' use of functions.
 	functions manifest.Functions
+	// images are the values of --image; nil if the set was not read from files.
+	images *images
 	// force stores packages that drop deployed classes, and values that no cluster can run.
 	force bool
 	// takeOver stores deployments even if they belong to packages outside the set.
@@ -48,7 +50,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 	if err != nil {
 		return manifests{}, err
 	}
-	var set manifests
+	set := manifests{images: images}
 	var problems []model.Problem
 	for _, path := range paths {
 		files, err := manifestFiles(path)
@@ -89,6 +91,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 	if err := images.check(); err != nil {
 		return manifests{}, err
 	}
+	p.warnOfLostImages(images, images.overridden...)
 	return set, set.Order()
 }
 

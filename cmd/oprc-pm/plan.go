@@ -92,7 +92,7 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 	}
 	for _, pkg := range found.Packages {
 		if pkg.Would == "update" {
-			if err := p.tellRolledBack(ctx, c, pkg.ID, set.hasDeployment); err != nil {
+			if err := p.tellRolledBack(ctx, c, pkg.ID, set.images, set.hasDeployment); err != nil {
 				return err
 			}
 		}

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// bind records the functions that the classes of a package bind.
+func (i *images) bind(pkg *model.Package) {
+	for _, class := range pkg.Classes {
+		var bound []model.FunctionDeploymentSpec
+		for n := range pkg.Functions {
+			f := &pkg.Functions[n]
+			if slices.ContainsFunc(class.FunctionBindings, func(b model.FunctionBinding) bool { return b.FunctionKey == f.Key }) {
+				bound = append(bound, f.Spec())
+			}
+		}
+		i.bound[pkg.Name+"/"+class.Key] = bound
+	}
+}
+
+// warnOfLostImages warns wherever a deployment runs something else than --image says. The flag does
+// not replace such an image, because a cluster may need its own, for example from a mirror.
+func (p *program) warnOfLostImages(i *images, deployments ...model.Deployment) {
+	for n := range deployments {
+		d := &deployments[n]
+		functions := d.Functions
+		if len(functions) == 0 {
+			functions = i.bound[d.PackageName+"/"+d.ClassKey]
+		}
+		own := i.others(functions)
+		if len(own) > 0 {
+			p.warn("deployment/"+d.Key, "is not in the files, and its own functions win over --image: "+model.NameList(own))
+		}
+		for _, env := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
+			override := d.EnvOverrides[env]
+			others := slices.DeleteFunc(i.others(override.Apply(functions)), func(text string) bool { return slices.Contains(own, text) })
+			if len(others) > 0 {
+				p.warn("deployment/"+d.Key, "env_overrides."+env+" wins over --image: "+model.NameList(others))
+			}
+		}
+	}
+}
+
+// others says what the functions run that should have got an image from --image, and have another.
+func (i *images) others(functions []model.FunctionDeploymentSpec) (texts []string) {
+	for _, f := range functions {
+		wanted := cmp.Or(i.of[f.FunctionKey], i.every)
+		if wanted == "" || f.ProvisionConfig == nil || !slices.Contains(i.functions, f.FunctionKey) {
+			continue
+		}
+		// A module is no rival: --image is only for containers.
+		if runs := optional(f.ProvisionConfig.ContainerImage); runs != "" && runs != wanted {
+			texts = append(texts, f.FunctionKey+" runs "+runs)
+		}
+	}
+	return texts
+}
