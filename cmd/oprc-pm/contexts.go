@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,17 +75,25 @@ func readContexts(path string) (c contexts, err error) {
 	return c, nil
 }
 
-// keepContexts applies change to the contexts and saves them.
+// keepContexts applies change to the contexts and saves them. It reads the file again, under a
+// lock, because other commands may have written it since this one started.
 func (p *program) keepContexts(change func(c *contexts)) error {
 	if p.keptErr != nil {
 		return p.keptErr
 	}
-	c := p.kept
 	path := p.contextsFile()
 	if path == "" {
 		return usagef("there is no folder to save the login in: set HOME or XDG_CONFIG_HOME")
 	}
-	c.Contexts = maps.Clone(c.Contexts)
+	lock, err := lockContexts(path)
+	if err != nil {
+		return fmt.Errorf("save the contexts: %w", err)
+	}
+	defer func() { _ = lock.Close() }() // it has no content to lose
+	c, err := readContexts(path)
+	if err != nil {
+		return err
+	}
 	if c.Contexts == nil {
 		c.Contexts = map[string]loginContext{}
 	}
@@ -93,14 +102,27 @@ func (p *program) keepContexts(change func(c *contexts)) error {
 	if err != nil {
 		return fmt.Errorf("encode the contexts: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("save the contexts: %w", err)
-	}
 	if err := namedfile.Write(path, 0o600, func(w io.Writer) error { _, err := w.Write(append(text, '\n')); return err }); err != nil {
 		return fmt.Errorf("save the contexts: %w", err)
 	}
 	p.kept = c
 	return nil
+}
+
+// lockContexts waits until no other command changes the contexts at path. Closing the result
+// releases the lock. The lock is on a file of its own, because each write replaces the contexts.
+func lockContexts(path string) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, err
+	}
+	lock, err := os.OpenFile(filepath.Clean(path+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", lock.Name(), err), lock.Close())
+	}
+	return lock, nil
 }
 
 // contextOf finds the context that contains all of these servers. Its token must not go to any

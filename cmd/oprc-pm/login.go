@@ -170,10 +170,13 @@ func (p *program) keepLogin(name string, t issuedToken) (string, error) {
 			return "", fmt.Errorf("save the context: %w", err)
 		}
 	}
-	if name == "" {
-		name = contextName(p.kept, c.Servers)
-	}
-	return name, p.keepContexts(func(all *contexts) { all.Current, all.Contexts[name] = name, c })
+	err := p.keepContexts(func(all *contexts) {
+		if name == "" {
+			name = contextName(*all, c.Servers)
+		}
+		all.Current, all.Contexts[name] = name, c
+	})
+	return name, err
 }
 
 // contextName returns the name of the context with these servers, or else the host of the first
