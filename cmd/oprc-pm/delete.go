@@ -36,8 +36,8 @@ deployments are deleted first, and the packages and clusters once the deployment
 gone. A deployment that now belongs to a different package than its file says is kept.
 
 Deleting a deployment is accepted at once, and its units are then removed from every
-cluster. With --wait the command returns when the last unit is gone. With --cluster the
-deployment is removed from that cluster only.
+cluster. With --wait the command first says what is lost, and says "deleted" when the last
+unit is gone. With --cluster the deployment is removed from that cluster only.
 
 You can't delete a package that other packages depend on, or that has deployments.
 --cascade deletes its deployments with it.
@@ -104,7 +104,11 @@ func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOpti
 		if len(args) > 0 {
 			return nil, nil, usagef("give names or -f, not both")
 		}
-		return p.targetsOfFiles(ctx, o.files)
+		targets, owners, err = p.targetsOfFiles(ctx, o.files)
+		if o.cluster != "" && len(targets) > len(owners) {
+			return nil, nil, usagef("--cluster applies to deployments only, and the files also describe packages or clusters")
+		}
+		return targets, owners, err
 	}
 	if len(args) == 0 {
 		return nil, nil, usagef("say what to delete: KIND NAME, or -f FILE")
@@ -168,9 +172,16 @@ type deletion struct {
 	// is deleted whatever its package.
 	owners map[string]string
 	// leaving are the deployments whose units are being removed.
-	leaving []string
+	leaving []departure
 	// since is the index of the newest delete.
 	since uint64
+}
+
+// departure is a deployment whose units are being removed.
+type departure struct {
+	key string
+	// target, if not "", is the KIND/NAME to report as deleted once this deployment is gone.
+	target string
 }
 
 func (d *deletion) delete(ctx context.Context, t target) error {
@@ -194,14 +205,23 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 		return fmt.Errorf("delete %s: %w", name, err)
 	}
 	d.since = max(d.since, result.Index)
-	from := ""
-	if d.o.cluster != "" {
-		from = " from cluster " + d.o.cluster
+	waits := d.o.wait > 0 && len(ending) > 0
+	switch {
+	case waits:
+		d.p.errorf("deleting %s\n", name)
+	case d.o.cluster == "":
+		d.p.printf("%s deleted\n", name)
+	case strings.Contains(result.Message, "is being deleted"): // the server's wait is over
+		return timeoutf("after %v %s still has a unit in %s; its deletion continues", d.o.wait, name, d.o.cluster)
+	default:
+		d.p.printf("%s deleted from cluster %s\n", name, d.o.cluster)
 	}
-	d.p.printf("%s deleted%s\n", name, from)
 	for _, deployment := range ending {
-		d.leaving = append(d.leaving, deployment.Key)
+		d.leaving = append(d.leaving, departure{key: deployment.Key})
 		d.p.errorf("%s", endText(deployment, t.kind.collection == client.Packages))
+	}
+	if waits {
+		d.leaving[len(d.leaving)-1].target = name
 	}
 	if t.kind.collection == client.Clusters && result.Message != "" {
 		// Without a warning there is no message.
@@ -274,14 +294,20 @@ func (d *deletion) waitGone(ctx context.Context) error {
 	waiting, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
 	for len(d.leaving) > 0 {
-		err := d.waitOne(waiting, d.leaving[0])
+		next := d.leaving[0]
+		back, err := d.waitOne(waiting, next.key)
 		switch {
 		case err == nil:
 			d.leaving = d.leaving[1:]
+			if back {
+				d.p.errorf("deployment/%s stays: it was applied again\n", next.key)
+			} else if next.target != "" {
+				d.p.printf("%s deleted\n", next.target)
+			}
 		case errors.Is(context.Cause(waiting), errWaitOver):
-			return timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, d.leaving[0], d.left(ctx, d.leaving[0]))
+			return timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, next.key, d.left(ctx, next.key))
 		case model.CodeOf(err) != model.CodeGone:
-			return fmt.Errorf("wait for the deletion of deployment/%s: %w", d.leaving[0], err)
+			return fmt.Errorf("wait for the deletion of deployment/%s: %w", next.key, err)
 		}
 	}
 	return nil
@@ -313,23 +339,24 @@ func (d *deletion) left(ctx context.Context, key string) string {
 	return text
 }
 
-func (d *deletion) waitOne(ctx context.Context, key string) error {
+// waitOne waits until a deployment is gone, or is back because it was applied again.
+func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
 	raw, meta, err := d.c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {uintText(d.since)}})
 	if client.NotFound(err) || err == nil && d.backAgain(raw) {
-		return nil
+		return err == nil, nil
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
 	stream := d.c.Watch(ctx, meta.Index, storage.KindDeployment)
 	defer stream.Close()
 	for {
 		change, err := stream.Next()
 		if err != nil {
-			return err
+			return false, err
 		}
 		if change.Key == key && (change.Type == storage.EventDelete || d.backAgain(change.Document)) {
-			return nil
+			return change.Type != storage.EventDelete, nil
 		}
 	}
 }

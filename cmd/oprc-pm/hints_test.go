@@ -42,7 +42,7 @@ func TestEndOfUnitsIsTold(t *testing.T) {
 	contains(t, cli(t, server, fewer, "plan", "-f", "-").want(t, exitFailure).out, "no longer selected; its data grid is deleted")
 	contains(t, cli(t, server, "", "delete", "package", "example").want(t, exitConflict).err, "--cascade")
 	equal(t, cli(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, exitOK).err,
-		"  deployment/Record goes with it\n  this deletes 2 units in oaas-1, oaas-2, with the objects held there\n")
+		"deleting package/example\n  deployment/Record goes with it\n  this deletes 2 units in oaas-1, oaas-2, with the objects held there\n")
 	cli(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
 	if got := cli(t, server, "", "describe", "deployment", "Record").want(t, exitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
 		t.Errorf("got other events than those since its creation:\n%s", got)

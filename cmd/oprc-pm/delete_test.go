@@ -1,0 +1,58 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+)
+
+// Fault: delete --wait printed "deleted" at once, before what is lost, and also if the units stayed.
+// Expected: first what is lost; "deleted" only when the units are gone.
+func TestDeletedIsSaidLast(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	edge := addSim(t, server, "edge")
+	apply := func() {
+		cli(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	}
+	const lost = "  this deletes 2 units in edge, oaas-1, with the objects held there\n"
+	for line, want := range map[string]string{
+		"delete deployment D --wait":           "deleting deployment/D\n" + lost + "deployment/D deleted\n",
+		"delete package shop --cascade --wait": "deleting package/shop\n  deployment/D goes with it\n" + lost + "package/shop deleted\n",
+	} {
+		apply()
+		var screen buffer
+		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &screen, &screen, []string{"OPRC_SERVER=" + server}); code != exitOK {
+			t.Errorf("%s: exit code %d", line, code)
+		}
+		equal(t, screen.String(), want)
+	}
+
+	apply()
+	edge.SetFaults(sim.Faults{Refuse: true})
+	for _, line := range []string{"delete deployment D --cluster edge --wait=100ms", "delete deployment D --wait=100ms"} {
+		if r := cli(t, server, "", strings.Fields(line)...); r.code != exitUnavailable || r.out != "" {
+			t.Errorf("%s, while the unit stays: got %+v", line, r)
+		}
+	}
+	waiting := inBackground(t, []string{"OPRC_SERVER=" + server}, "delete", "deployment", "D", "--wait")
+	waitForText(t, &waiting.err, "deleting deployment/D")
+	cli(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-").want(t, exitOK)
+	<-waiting.code
+	equal(t, waiting.out.String(), "")
+	contains(t, waiting.err.String(), "deployment/D stays: it was applied again")
+}
+
+// Fault: delete -f FILE --cluster NAME ignored the flag for the file's packages and clusters, and
+// deleted them everywhere.
+// Expected: it is refused, as it is with names.
+func TestDeleteFilesFromOneCluster(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	file := shopWith("target_envs: [oaas-1, oaas-2]")
+	cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
+	r := cli(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitUsage)
+	contains(t, r.err, "--cluster applies to deployments only")
+	cli(t, server, "", "get", "package", "shop").want(t, exitOK)
+}
