@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strconv"
@@ -202,9 +203,29 @@ func (s *Server) handleRestoreSnapshot(rq request) error {
 		return err
 	}
 	rq.setIndex(result.Index)
+	rq.recordRestore(h)
 	return rq.answerValue(restoreAnswer{
 		Status: "restored", Index: result.Index, FromCluster: h.ClusterID, FromIndex: h.Index, Content: h.ContentDigest, Documents: h.Documents,
 	})
+}
+
+// recordRestore stores the event about a restore. The event is a command of its own, which every
+// release knows. If the restore itself wrote it, replicas of an earlier release would differ.
+func (rq request) recordRestore(h backup.Header) {
+	event := model.Event{
+		At: time.Now().UTC(), Type: model.EventWarning, Kind: model.EventAboutNode, Name: rq.s.deps.NodeName,
+		Reason: model.EventBackupRestored, RequestID: rq.id(),
+		Message: fmt.Sprintf("the state was replaced with the backup of %s: cluster %s at index %d", h.CreatedAt.Format(time.RFC3339), h.ClusterID, h.Index),
+	}
+	if caller := callerOf(rq.ctx); caller != nil {
+		event.ChangedBy = model.ChangedBy{By: caller.Principal, ByName: caller.Name}
+	}
+	ctx, cancel := context.WithTimeout(rq.s.base, rq.s.live.Load().RequestTimeout)
+	defer cancel()
+	if _, err := rq.s.deps.Store.Apply(ctx, storage.Request{Command: storage.RecordEvents{Events: []model.Event{event}}}); err != nil {
+		rq.s.deps.Logger.Warn("event was not recorded", "reason", event.Reason, "err", err)
+		rq.warn("the backup is restored, but the event about it may be missing")
+	}
 }
 
 // isAdmin reports whether the caller is a real admin, and not merely allowed because access control

@@ -72,3 +72,6 @@ const (
 	EventBackupFailed    = "BackupFailed"
 	EventBackupRecovered = "BackupRecovered"
 )
+
+// EventBackupRestored is the reason of the event about the node that restored a backup on request.
+const EventBackupRestored = "BackupRestored"

@@ -229,3 +229,32 @@ func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 		return nil
 	})
 }
+
+// Fault: a restore replaced all events, and left none about itself.
+// Expected: one event that names the backup and the user. A refused restore leaves none.
+func TestRestoreLeavesAnEvent(t *testing.T) {
+	t.Parallel()
+	server := startOwned(t)
+	cli(t, server, "name: p\n", "apply", "-f", "-").want(t, exitOK)
+	file := filepath.Join(t.TempDir(), "a.backup")
+	cli(t, server, "", "cluster", "snapshot", "save", file).want(t, exitOK)
+	restores := func() (events []model.Event) {
+		t.Helper()
+		text := cli(t, server, "", "get", "events", "--reason", "BackupRestored", "-o", "json").want(t, exitOK).out
+		if err := json.Unmarshal([]byte(text), &events); err != nil {
+			t.Fatal(err)
+		}
+		return events
+	}
+	cli(t, server, "", "cluster", "snapshot", "restore", file).want(t, exitConflict)
+	if got := restores(); len(got) != 0 {
+		t.Errorf("after a refused restore: got %+v", got)
+	}
+	cli(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, exitOK)
+	h, _, err := inspectFile(file)
+	got := restores()
+	if err != nil || len(got) != 1 || got[0].By == "" || got[0].Name != h.Node {
+		t.Fatalf("got %+v, %v", got, err)
+	}
+	contains(t, got[0].Message, fmt.Sprintf("%s at index %d", h.ClusterID, h.Index))
+}
