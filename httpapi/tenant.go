@@ -249,21 +249,25 @@ func (rq request) foreign(cmd storage.Command) error {
 		}
 		name := nameOf(command)
 		var readable, theirs bool
+		var project string
 		_, err := rq.s.deps.Store.View(rq.s.base, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 			document, err := r.Get([]byte(prefix + name))
 			if err != nil || document == nil {
 				return err
 			}
-			project := storage.ProjectOf(document)
+			project = storage.ProjectOf(document)
 			limit, err := rq.projects(command)
 			readable, theirs = !rq.s.isTenant(callerOf(rq.ctx)) || seesProject(callerOf(rq.ctx).Projects, project), !storage.InProjects(limit, project)
 			return err
 		})
-		switch {
+		switch wanted := rq.ctx.Request.Header.Peek(headerProject); {
 		case err != nil:
 			return err
 		case !theirs:
 			continue
+		case readable && len(wanted) > 0:
+			return model.Errorf(model.CodeForbidden, "%s %q is in a project that this request may not change: it is in %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
+				kind, name, orElse(project, model.DefaultProject), wanted, headerProject)
 		case readable:
 			return model.Errorf(model.CodeForbidden, "%s %q is in a project that this request may not change: that needs the role %s there", kind, name, model.RoleDeveloper)
 		case makes:

@@ -48,7 +48,11 @@ func (p *program) describe(ctx context.Context, args []string) error {
 		if t.name == "" {
 			return usagef("say which of the %s to describe", t.kind.name)
 		}
-		found, err := fetch(ctx, c, targetGroup{kind: t.kind, names: []string{t.name}}, url.Values{}, 0)
+		g := targetGroup{kind: t.kind, names: []string{t.name}}
+		found, err := fetch(ctx, c, g, url.Values{}, 0)
+		if err == nil && len(found.Items) > 1 {
+			err = p.warnOfNamesakes(ctx, c, g, len(found.Items), false)
+		}
 		if err != nil {
 			return err
 		}
@@ -56,8 +60,13 @@ func (p *program) describe(ctx context.Context, args []string) error {
 			p.printf("\n")
 		}
 		d := &description{p: p, c: c, now: p.now()}
-		if err := d.describe(ctx, t.kind, found.Items[0]); err != nil {
-			return err
+		for n, raw := range found.Items {
+			if n > 0 {
+				p.printf("---\n")
+			}
+			if err := d.describe(ctx, t.kind, raw); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

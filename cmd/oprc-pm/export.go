@@ -52,6 +52,10 @@ func (p *program) export(ctx context.Context, file, from string, projects bool) 
 	if err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
+	if p.project != "" {
+		// A smaller export would make a later import --prune delete the rest.
+		p.errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.project)
+	}
 	err = p.writeExport(file, h, documents)
 	return errors.Join(err, documents.Close())
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // fetch reads the documents of a group: by name, or the whole list.
@@ -30,7 +32,7 @@ func fetch(ctx context.Context, c *client.Client, g targetGroup, query url.Value
 	return list, nil
 }
 
-// eachFound reads the documents of a group and calls fn for each batch, at least once. It reports
+// eachFound reads the documents of a group and calls fn for each batch. It reports
 // whether there are more than limit.
 func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.Values, limit int, fn func(client.List) error) (more bool, err error) {
 	switch {
@@ -46,10 +48,10 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 			return false, err
 		}
 		return list.More, fn(list)
-	case g.kind.below == "" && g.kind.addressable && !g.kind.unpaged:
+	case g.kind.below == "" && g.kind.addressable && !g.kind.unpaged && g.project == nil:
 		return c.EachPage(ctx, client.Resource(g.kind.collection), query, limit, fn)
 	}
-	// Lists without paging are truncated here.
+	// Lists without paging, and filtered ones, are truncated here.
 	read, told := 0, false
 	err = eachUnpaged(ctx, c, g, query, func(part client.List) error {
 		if limit > 0 && read+len(part.Items) > limit {
@@ -76,11 +78,22 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 // errEnough stops reading a list when the rest is not needed.
 var errEnough = errors.New("enough is read")
 
-// eachUnpaged reads a collection that has no paging.
-func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
+// eachUnpaged reads a whole collection, and passes on what is in the group's project.
+func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url.Values, next func(client.List) error) error {
+	fn := func(part client.List) (err error) {
+		if part.Items, err = g.project.keep(ctx, c, g.kind, part.Items); err != nil {
+			return err
+		}
+		return next(part)
+	}
 	switch {
+	case g.project != nil && g.kind.inPackages():
+		return g.project.eachPart(ctx, c, g.kind, query, fn)
 	case g.kind.below != "":
 		return eachBelow(ctx, c, g, query, fn)
+	case g.kind.addressable && !g.kind.unpaged:
+		_, err := c.EachPage(ctx, client.Resource(g.kind.collection), query, 0, fn)
+		return err
 	case g.kind.addressable: // few
 		list, err := c.ListRaw(ctx, client.Resource(g.kind.collection), query, 0)
 		if err != nil {
@@ -99,6 +112,9 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 			raw, meta, err := c.GetRaw(ctx, client.Resource(g.kind.collection, name), pick(query, "consistency", "min_index", "cluster"))
 			if err != nil {
 				return client.List{}, err
+			}
+			if in, err := g.project.passes(ctx, c, g.kind, raw); err != nil || !in {
+				return client.List{}, cmp.Or(err, g.missing(name))
 			}
 			list.Items, list.Meta = append(list.Items, raw), meta
 		}
@@ -119,11 +135,20 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 	}
 	for _, name := range g.names {
 		if len(found[name]) == 0 {
-			return client.List{}, model.Errorf(model.CodeNotFound, "%s %q does not exist", g.kind.singular, name)
+			return client.List{}, g.missing(name)
 		}
 		list.Items = append(list.Items, found[name]...)
 	}
 	return list, nil
+}
+
+// missing returns the error for a name that the group lacks.
+func (g targetGroup) missing(name string) error {
+	where := ""
+	if g.project != nil {
+		where = " in project " + g.project.name
+	}
+	return model.Errorf(model.CodeNotFound, "%s %q does not exist%s", g.kind.singular, name, where)
 }
 
 // fetchNewest reads the newest documents of a list that is sorted oldest first. The server
@@ -134,7 +159,13 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 	}
 	// One extra item shows whether there are more.
 	query.Set("limit", strconv.Itoa(limit+1))
+	if g.project != nil {
+		query.Set("limit", strconv.Itoa(storage.MaxEvents)) // the newest may all be of other projects
+	}
 	list, err := c.ListRaw(ctx, client.Resource(g.kind.collection), query, 0)
+	if err == nil {
+		list.Items, err = g.project.keep(ctx, c, g.kind, list.Items)
+	}
 	if over := len(list.Items) - limit; over > 0 {
 		list.Items, list.More = list.Items[over:], true
 	}

@@ -54,6 +54,15 @@ func addFilterFlags(cmd *cobra.Command) {
 // a usage error, so that it does not silently match everything.
 func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 	query := url.Values{}
+	setBy := map[string]string{}
+	set := func(flag, parameter, value string) error {
+		if other, taken := setBy[parameter]; taken && query.Get(parameter) != value {
+			return usagef("--%s and --%s contradict each other", other, flag)
+		}
+		setBy[parameter] = flag
+		query.Set(parameter, value)
+		return nil
+	}
 	for _, f := range filterFlags {
 		if !cmd.Flags().Changed(f.name) {
 			continue
@@ -75,7 +84,15 @@ func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 				return nil, usagef("--disabled must be true or false, is %q", value)
 			}
 		}
-		query.Set(parameter, value)
+		if about, name, qualified := strings.Cut(value, "/"); qualified && f.name == "name" { // as the list prints it
+			if err := set(f.name, "kind", about); err != nil {
+				return nil, err
+			}
+			value = name
+		}
+		if err := set(f.name, parameter, value); err != nil {
+			return nil, err
+		}
 	}
 	return query, nil
 }

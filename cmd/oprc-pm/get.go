@@ -35,6 +35,9 @@ Records (older name: runtimes) are what the clusters themselves report as runnin
 every cluster is queried. A cluster that does not respond is named on stderr, and the
 others are still listed.
 
+--project shows only what is in that project. Clusters and members are in none, and are
+always shown. OPRC_PROJECT does not filter.
+
 With --watch the command prints the list and then every change to it, even across
 restarts of the server. You can watch a name that does not exist yet. With -o json each
 change is one line, in the format of the API.`,
@@ -96,6 +99,9 @@ func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 		if o.consistency != "" {
 			query.Set("consistency", o.consistency)
 		}
+		if group.project, err = p.projectFilter(cmd, c, group.kind, query); err != nil {
+			return err
+		}
 		if i > 0 && o.output != outputJSON && o.output != outputYAML {
 			p.printf("\n")
 		}
@@ -113,20 +119,23 @@ func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 // getGroup prints the documents of a group as they arrive. alone means that it is the only group.
 func (p *program) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
 	list := &listing{p: p, kind: g.kind, output: o.output, single: alone && len(g.names) == 1}
-	first := true
+	first, count := true, 0
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
 			p.warnFailed(part.Failed)
 			p.warnOld(part.Meta)
 		}
-		first = false
+		first, count = false, count+len(part.Items)
 		return list.add(part.Items)
 	})
 	if err != nil {
 		return more, err
 	}
 	list.end()
-	return more, nil
+	if list.single && count > 1 {
+		err = p.warnOfNamesakes(ctx, c, g, count, o.output == outputJSON || o.output == outputYAML)
+	}
+	return more, err
 }
 
 // warnMore warns that a list is incomplete.
@@ -195,6 +204,8 @@ func (p *program) warnOld(m client.Meta) {
 type targetGroup struct {
 	kind  *kind
 	names []string
+	// project, if not nil, narrows the group to one project.
+	project *projectFilter
 }
 
 // groupTargets joins targets of the same kind, in order.

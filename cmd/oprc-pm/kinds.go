@@ -54,6 +54,11 @@ type kind struct {
 	tabulate func(raws []json.RawMessage, wide bool, now time.Time) (table, error)
 }
 
+// inPackages reports whether the documents of a kind are parts of packages.
+func (k *kind) inPackages() bool {
+	return k.collection == client.Classes || k.collection == client.Functions
+}
+
 // kinds lists the kinds that get and describe support, in the order of their help.
 var kinds = []*kind{
 	{
@@ -161,7 +166,11 @@ func parseTargets(args []string) ([]target, error) {
 			return []target{{kind: k}}, nil
 		}
 		var targets []target
-		for _, name := range args[1:] {
+		for _, arg := range args[1:] {
+			name, err := bareName(k.singular, arg)
+			if err != nil {
+				return nil, err
+			}
 			if name == "" || strings.Contains(name, "/") {
 				return nil, usagef("%q is not a name", name)
 			}

@@ -49,7 +49,7 @@ type program struct {
 // run is main without the process. args exclude the program's name, and environ has the format of
 // os.Environ. ctx is canceled when the program must stop. run returns the exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer, environ []string) int {
-	p := &program{in: in, err: errOut, environ: environ, args: args, now: time.Now}
+	p := &program{in: in, err: escaping{errOut}, environ: environ, args: args, now: time.Now}
 	p.kept, p.keptErr = readContexts(p.contextsFile())
 	root, args := p.rootCommand(), p.withVerb(args)
 	root.SetArgs(args)
@@ -64,7 +64,7 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	p.out = output
 	root.SetIn(in)
 	root.SetOut(output)
-	root.SetErr(errOut)
+	root.SetErr(p.err)
 	err := root.ExecuteContext(running)
 	p.endWarnings()
 	if lost := output.finish(); lost != nil {
@@ -132,6 +132,7 @@ func (p *program) rootCommand() *cobra.Command {
 		p.cordonCommand(), p.uncordonCommand(), p.drainCommand(), p.clusterCommand(), p.accessCommand(), p.tokenCommand(),
 		p.loginCommand(), p.logoutCommand(), p.contextCommand(), p.projectCommand(), p.webhookCommand())
 	add("other", p.tlsCommand(), p.takeoverCommand(), p.auditCommand(), p.debugCommand(), p.benchCommand(), p.versionCommand(), p.completionCommand())
+	takePrintedNames(root)
 	return root
 }
 
@@ -289,7 +290,7 @@ func (p *program) terminal(w io.Writer) bool {
 	if output, ok := w.(*standardOutput); ok {
 		w = output.w
 	}
-	file, ok := w.(*os.File)
+	file, ok := unescaping(w).(*os.File)
 	if !ok || p.getenv("TERM") == "" || p.getenv("TERM") == "dumb" {
 		return false
 	}
@@ -297,7 +298,9 @@ func (p *program) terminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
+// printf prints text to standard output. Unlike p.err, p.out itself does not escape, because it
+// also carries backups and archives.
 func (p *program) printf(format string, args ...any) {
 	// standardOutput records write errors.
-	_, _ = fmt.Fprintf(p.out, format, args...)
+	_, _ = fmt.Fprintf(escaping{p.out}, format, args...)
 }

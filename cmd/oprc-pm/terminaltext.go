@@ -1,8 +1,11 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/clipperhouse/displaywidth"
 
@@ -14,6 +17,43 @@ import (
 // characters that change the writing direction.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || r == 0x061c || r == 0x200e || r == 0x200f || r >= 0x2028 && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0xfeff
+}
+
+// escaped writes control characters, except line breaks and tabs, as \uXXXX. Inside a JSON string
+// that means the same text. It is the last defense, for text that cell or message did not clean.
+func escaped(text string) string {
+	unsafe := func(r rune) bool { return r != '\n' && r != '\t' && isControl(r) }
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, unsafe) {
+		return text
+	}
+	var safe strings.Builder
+	for _, r := range text {
+		if unsafe(r) {
+			fmt.Fprintf(&safe, `\u%04x`, r)
+			continue
+		}
+		safe.WriteRune(r)
+	}
+	return safe.String()
+}
+
+// escaping is a writer that passes its text through escaped. Each write must hold whole characters.
+type escaping struct{ w io.Writer }
+
+// Write implements io.Writer.
+func (e escaping) Write(b []byte) (int, error) {
+	if _, err := io.WriteString(e.w, escaped(string(b))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// unescaping returns the writer below w, for the program's own commands to the terminal.
+func unescaping(w io.Writer) io.Writer {
+	if e, ok := w.(escaping); ok {
+		return e.w
+	}
+	return w
 }
 
 // cell makes text safe for one cell: one line without control characters, and not empty.

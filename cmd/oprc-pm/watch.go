@@ -37,6 +37,9 @@ func (p *program) getWatch(cmd *cobra.Command, c *client.Client, targets []targe
 	if err != nil {
 		return err
 	}
+	if g.project, err = p.projectFilter(cmd, c, g.kind, query); err != nil {
+		return err
+	}
 	w := &watcher{p: p, c: c, group: g, query: query, output: o.output, last: map[string]json.RawMessage{}}
 	return w.run(cmd.Context())
 }
@@ -141,6 +144,13 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 		if err != nil {
 			return err
 		}
+		wanted := change.Type != storage.EventDelete && w.wanted(change.Document)
+		if project := w.group.project; wanted && project != nil {
+			clear(project.owners) // a deployment may have moved to another project
+			if wanted, err = project.passes(ctx, w.c, w.group.kind, change.Document); err != nil {
+				return err
+			}
+		}
 		switch {
 		case len(w.group.kind.alsoOn) > 0:
 			_, err = w.list(ctx, change.Index)
@@ -148,9 +158,9 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 			delete(w.last, change.Key)
 		case change.Type == storage.EventDelete:
 			err = w.removed(change)
-		case w.last[change.Key] != nil && w.wanted(change.Document) && w.looksSame(w.last[change.Key], oneLine(change.Document)):
+		case w.last[change.Key] != nil && wanted && w.looksSame(w.last[change.Key], oneLine(change.Document)):
 			// It was shown already.
-		case w.wanted(change.Document):
+		case wanted:
 			w.last[change.Key] = oneLine(change.Document)
 			err = w.print(change)
 		case w.last[change.Key] != nil:
