@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"go.yaml.in/yaml/v4"
@@ -31,7 +33,29 @@ func MarshalYAML(v any) ([]byte, error) {
 	if err := encoder.Close(); err != nil {
 		return nil, fmt.Errorf("finish YAML: %w", err)
 	}
-	return out.Bytes(), nil
+	return escapeDirections(out.Bytes()), nil
+}
+
+// changesDirection reports whether a character changes the direction in which text is shown.
+func changesDirection(r rune) bool {
+	return r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
+}
+
+// escapeDirections escapes the characters that would reorder the text on a terminal, which the
+// encoder takes for printable. yamlText has put each of them between double quotes.
+func escapeDirections(text []byte) []byte {
+	if !bytes.ContainsFunc(text, changesDirection) {
+		return text
+	}
+	var escaped []byte
+	for _, r := range string(text) {
+		if changesDirection(r) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+			continue
+		}
+		escaped = utf8.AppendRune(escaped, r)
+	}
+	return escaped
 }
 
 func yamlNode(n *node) *yaml.Node {
@@ -91,7 +115,7 @@ func yamlText(text string) *yaml.Node {
 // isPrintable reports whether text can be written without escapes.
 func isPrintable(text string) bool {
 	for _, r := range text {
-		if (r < ' ' && r != '\n') || (r >= 0x7f && r <= 0x9f) || r == 0x2028 || r == 0x2029 || r == 0xfeff || r >= 0xfffe && r <= 0xffff {
+		if (r < ' ' && r != '\n') || (r >= 0x7f && r <= 0x9f) || r == 0x2028 || r == 0x2029 || r == 0xfeff || r >= 0xfffe && r <= 0xffff || changesDirection(r) {
 			return false
 		}
 	}

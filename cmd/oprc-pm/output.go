@@ -57,18 +57,7 @@ func (p *program) printStructured(format string, v any) error {
 // characters that a terminal could interpret, although JSON requires that for only some.
 func indentedJSON(v any, prefix string) ([]byte, error) {
 	text, err := json.MarshalIndent(v, prefix, "  ")
-	if err != nil || !bytes.ContainsFunc(text, isControl) {
-		return text, err
-	}
-	var escaped bytes.Buffer
-	for _, r := range string(text) {
-		if r != '\n' && isControl(r) {
-			fmt.Fprintf(&escaped, `\u%04x`, r)
-			continue
-		}
-		escaped.WriteRune(r)
-	}
-	return escaped.Bytes(), nil
+	return []byte(escaped(string(text))), err
 }
 
 // table is text in columns.
@@ -90,7 +79,7 @@ func (t table) widths(atLeast []int) []int {
 	copy(widths, atLeast)
 	for _, row := range append([][]string{t.header}, t.rows...) {
 		for i, cell := range row {
-			widths[i] = max(widths[i], columnsOf(cell))
+			widths[i] = max(widths[i], columnsOf(escaped(cell)))
 		}
 	}
 	return widths
@@ -105,6 +94,7 @@ func (t table) writeWidths(w io.Writer, widths []int, header bool) {
 	for _, row := range rows {
 		var line strings.Builder
 		for i, cell := range row {
+			cell = escaped(cell)
 			line.WriteString(cell)
 			if i < len(row)-1 {
 				line.WriteString(strings.Repeat(" ", widths[i]-columnsOf(cell)+columnGap))

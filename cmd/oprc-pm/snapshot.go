@@ -79,7 +79,7 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 		return fmt.Errorf("save: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }() // a close error loses nothing
-	source := &progress{Reader: response.Body, out: p.err, now: p.now}
+	source := &progress{Reader: response.Body, out: unescaping(p.err), now: p.now}
 	if file != "" && p.isOutput(file) {
 		_, err := copyBackup(p.out, source)
 		source.end()

@@ -334,6 +334,6 @@ func redraw(w io.Writer, t table, drawn int) int {
 	text.WriteString("\x1b[?7l")
 	t.write(&text)
 	text.WriteString("\x1b[?7h")
-	_, _ = io.WriteString(w, text.String())
+	_, _ = io.WriteString(unescaping(w), text.String())
 	return len(t.rows) + 1
 }
