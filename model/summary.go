@@ -34,6 +34,8 @@ type DeploymentSummary struct {
 	Clusters []string `json:"clusters"`
 	// Revision is the revision that is running or being rolled out; 0 means none yet.
 	Revision uint64 `json:"revision,omitempty"`
+	// PinnedTo is the revision whose functions it keeps after a rollback; 0 means none.
+	PinnedTo uint64 `json:"pinned_to,omitempty"`
 	// Stranded means that it should leave a cluster, but no other cluster is eligible.
 	Stranded bool `json:"stranded,omitempty"`
 	// Since is when it entered the state, if that is recorded.
@@ -49,9 +51,19 @@ func (d *Deployment) Summary() DeploymentSummary {
 	if d.RolloutStatus != nil {
 		s.Revision = d.RolloutStatus.Revision
 	}
+	s.PinnedTo = d.PinnedTo()
 	s.State, s.Why, s.Since = d.judge()
 	s.Stranded = d.condition(ConditionPlanned).Reason == ReasonStranded
 	return s
+}
+
+// PinnedTo returns the revision that the deployment was rolled back to, or 0. It keeps the functions
+// of that revision, whatever its package says, until its own document is applied again.
+func (d *Deployment) PinnedTo() uint64 {
+	if d.Rollout == nil || d.DeletionRequestedAt != nil {
+		return 0
+	}
+	return d.Rollout.ReturnTo
 }
 
 // whereabouts returns the clusters that a deployment is placed in or, if there are none, its

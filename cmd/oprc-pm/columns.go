@@ -45,6 +45,12 @@ var deploymentColumns = []column[model.Deployment]{
 	}},
 	{"WHY", true, func(d model.Deployment, _ time.Time) string { return d.Summary().Why }},
 	{"CHANGED BY", true, func(d model.Deployment, _ time.Time) string { return senderName(d.ChangedBy) }},
+	{"PINNED TO", true, func(d model.Deployment, _ time.Time) string {
+		if d.PinnedTo() == 0 {
+			return ""
+		}
+		return "revision " + uintText(d.PinnedTo())
+	}},
 }
 
 // objectPlaces reports that objects are on a volume, or how many data grids hold them in memory.

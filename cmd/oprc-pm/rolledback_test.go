@@ -35,3 +35,28 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	equal(t, cli(t, server, pkg("img:5")+deployment, "apply", "-f", "-").want(t, exitOK).err, "")
 	equal(t, cli(t, server, pkg("img:6"), "apply", "-f", "-").want(t, exitOK).err, "")
 }
+
+// Fault: no list showed that a deployment keeps the functions of an earlier revision.
+// Expected: get -o wide names that revision, until the deployment's file is applied again.
+func TestPinnedRevisionIsListed(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	pinned := func() string {
+		t.Helper()
+		header, row, _ := strings.Cut(cli(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, exitOK).out, "\n")
+		at := strings.Index(header, "PINNED TO")
+		if at < 0 {
+			t.Fatalf("the column is missing: %s", header)
+		}
+		return row[at:]
+	}
+	file := shopWith("target_envs: [oaas-1]")
+	for _, image := range []string{"img:1", "img:2"} {
+		cli(t, server, file, "apply", "-f", "-", "--image", image, "--wait=1m").want(t, exitOK)
+	}
+	equal(t, pinned(), "-\n")
+	cli(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
+	equal(t, pinned(), "revision 1\n")
+	cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
+	equal(t, pinned(), "-\n")
+}

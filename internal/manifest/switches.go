@@ -72,8 +72,8 @@ func paused(d model.Deployment) bool { return d.Rollout != nil && d.Rollout.Paus
 // StaysAt returns a notice that a deployment was rolled back and so has its own functions, or "" if
 // it was not.
 func StaysAt(d model.Deployment) string {
-	if d.Rollout == nil || d.Rollout.ReturnTo == 0 || d.DeletionRequestedAt != nil {
+	if d.PinnedTo() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's functions until its own file is applied again", d.Rollout.ReturnTo)
+	return fmt.Sprintf("was rolled back to revision %d, and keeps that revision's functions until its own file is applied again", d.PinnedTo())
 }

@@ -111,13 +111,18 @@ export function DeploymentTable({ rows }: { rows: Summary[] }) {
 
 const columns = [
   { title: "State", kind: "state", cell: (d: Summary) => <Mark look={stateLooks[d.state]} /> },
-  { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || `${d.package_name}.${d.class_key} in ${placesText(d.clusters)}`} /> },
+  { title: "Name", kind: "name", cell: (d: Summary) => <Named name={d.key} href={deploymentHref(d.key)} why={d.why || pinnedText(d) || `${d.package_name}.${d.class_key} in ${placesText(d.clusters)}`} /> },
   { title: "Class", kind: "class wide", cell: (d: Summary) => <span title={`${d.package_name}.${d.class_key}`}>{`${d.package_name}.${d.class_key}`}</span> },
   { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d.clusters)}</span> },
   { title: "Revision", kind: "number wide", cell: (d: Summary) => d.revision },
-  { title: "Why", kind: "why", cell: (d: Summary) => d.why && <Why text={d.why} /> },
+  { title: "Why", kind: "why", cell: (d: Summary) => (d.why ? <Why text={d.why} /> : pinnedText(d)) },
   { title: "Since", kind: "time", cell: (d: Summary) => <Ago at={d.since} /> },
 ];
+
+/** A deployment that runs well may still ignore its package. */
+function pinnedText(d: Summary): string {
+  return d.pinned_to ? `Pinned to revision ${d.pinned_to} by a rollback` : "";
+}
 
 /** Two names, and how many more. */
 function placesText(clusters: string[]): string {

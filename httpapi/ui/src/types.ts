@@ -11,6 +11,8 @@ export interface Summary {
   class_key: string;
   clusters: string[];
   revision?: number;
+  /** The revision whose functions it keeps after a rollback. */
+  pinned_to?: number;
   /** It should leave a cluster, and no other one fits. */
   stranded?: boolean;
   since?: string;
