@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -44,5 +45,26 @@ func TestOnlyOurEmptyClaimIsDeleted(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Fault: A claim has just been bound, and its pod still shows the scheduler's earlier complaint.
+// Expected: The unit waits and is not down. Other complaints are left to Look.
+func TestBoundClaimOutdatesTheScheduler(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]error{
+		`persistentvolumeclaim "c" is being deleted.`:       ErrNotYet,
+		"pod has unbound immediate PersistentVolumeClaims.": ErrNotYet,
+		"1 node(s) had volume node affinity conflict.":      nil,
+	} {
+		_, n := newAPIServer(t, edit(sampleUnit, "addons: null", "package_class_key: p.C")+"---"+edit(sampleClaim, "spec: {", "spec: {volumeName: v, ")+`---
+apiVersion: v1
+kind: Pod
+metadata: {name: u-odgm-1, labels: {oaas.io/class: p.C, app: u-odgm}}
+spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: c}}]}
+status: {conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: '`+message+`'}]}`)
+		if err := n.TakeVolume(t.Context(), "u", &model.UnitVolume{Claim: "c"}); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", message, err, want)
+		}
 	}
 }
