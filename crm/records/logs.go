@@ -3,8 +3,6 @@ package records
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -13,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/model"
@@ -23,9 +20,43 @@ import (
 type podLog struct {
 	crm.LogRequest
 	cluster string
-	lines   []model.LogLine
-	cut     bool
-	err     error
+	// position is the end of what the client has; read moves it past lines.
+	position logPosition
+	lines    []model.LogLine
+	// gap is true if lines before these are missing.
+	gap bool
+	err error
+}
+
+// read reads the lines after the pod's position. following is true if the client has read before.
+func (p *podLog) read(ctx context.Context, c crm.LogReader, following bool) error {
+	known := !p.position.time.IsZero()
+	if known {
+		p.After = p.position.time.Add(-logOverlap)
+	}
+	all, cut, err := c.Log(ctx, p.LogRequest)
+	if err != nil {
+		return err
+	}
+	var found bool
+	p.lines, found = p.position.rest(all)
+	cut = !found && (cut || following && len(all) == p.Tail)
+	if following && !found && !cut && !p.Previous && (known || p.Troubled) {
+		// The container may have been restarted since, and its last lines matter most.
+		request := p.LogRequest
+		request.Previous = true
+		// Until the next container starts, Kubernetes gives the same log for both.
+		if earlier, _, err := c.Log(ctx, request); err == nil && len(earlier) > 0 && (len(all) == 0 || earlier[0] != all[0]) {
+			var last []model.LogLine
+			last, found = p.position.rest(earlier)
+			p.lines, all = slices.Concat(last, all), slices.Concat(earlier, all)
+		}
+	}
+	p.gap = cut || known && !found
+	if len(all) > 0 {
+		p.position = endOf(all)
+	}
+	return nil
 }
 
 // Logs reads the logs of the pods of units. A log that cannot be read becomes a note; it is an
@@ -37,21 +68,27 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 		return logs, err
 	}
 	pods, failures := r.logPods(ctx, units, q.DataGrid)
+	if before := len(cursor); len(failures) == 0 {
+		listed := make(map[uint64]bool, len(pods))
+		for _, p := range pods {
+			listed[p.key()] = true
+		}
+		if maps.DeleteFunc(cursor, func(key uint64, _ logPosition) bool { return !listed[key] }); len(cursor) < before {
+			logs.Notes = append(logs.Notes, "a pod has been deleted with its log: its last lines may be missing")
+		}
+	}
 	if len(pods) > model.MaxLogPods {
 		logs.Notes = append(logs.Notes, fmt.Sprintf("%d of %d pods are shown, first those that are not ready or have restarted", model.MaxLogPods, len(pods)))
 		pods = pods[:model.MaxLogPods]
 	}
 	var reading sync.WaitGroup
 	for _, p := range pods {
-		p.Previous, p.Tail, p.After = q.Previous, cmp.Or(q.Tail, model.DefaultLogLines), cursor[p.key()]
+		p.Previous, p.Tail, p.position = q.Previous, cmp.Or(q.Tail, model.DefaultLogLines), cursor[p.key()]
 		if q.After != "" {
 			p.Tail = model.MaxLogLines
 		}
 		reading.Go(func() {
-			p.err = askAs(ctx, r, p.cluster, func(ctx context.Context, c crm.LogReader) (err error) {
-				p.lines, p.cut, err = c.Log(ctx, p.LogRequest)
-				return err
-			})
+			p.err = askAs(ctx, r, p.cluster, func(ctx context.Context, c crm.LogReader) error { return p.read(ctx, c, q.After != "") })
 		})
 	}
 	reading.Wait()
@@ -65,15 +102,15 @@ func (r *Reader) Logs(ctx context.Context, units []model.UnitStatus, q model.Log
 			continue
 		}
 		answered = true
-		if p.cut || q.After != "" && len(p.lines) == p.Tail {
-			logs.Notes = append(logs.Notes, "pod "+p.Pod+" logged more than fits into one response: older lines are omitted")
+		if p.gap {
+			logs.Notes = append(logs.Notes, "lines of pod "+p.Pod+" may be missing: it logged more than fits into one response, or Kubernetes has dropped them")
 		}
 		for _, line := range p.lines {
 			line.Cluster = p.cluster
 			logs.Lines = append(logs.Lines, line)
-			if line.Time.After(cursor[p.key()]) {
-				cursor[p.key()] = line.Time
-			}
+		}
+		if len(p.lines) > 0 {
+			cursor[p.key()] = p.position
 		}
 	}
 	if len(failures) > 0 && !answered {
@@ -120,39 +157,9 @@ func (r *Reader) logPods(ctx context.Context, units []model.UnitStatus, dataGrid
 	return append(pods, healthy...), failures
 }
 
-// logCursor holds the time of the last line that a client got, by podLog.key. Each pod has its own
-// time, because the clocks of machines differ. The client keeps the cursor, so any node can serve
-// the next request.
-type logCursor map[uint64]time.Time
-
+// key identifies the pod in a cursor.
 func (p *podLog) key() uint64 {
 	hash := fnv.New64a()
 	hash.Write([]byte(p.cluster + "/" + p.Pod))
 	return hash.Sum64()
-}
-
-const cursorEntryBytes = 16
-
-// encode keeps the entries of the given pods. It also keeps the newest other entries, because their
-// cluster may answer again.
-func (c logCursor) encode(pods []*podLog) string {
-	var raw []byte
-	for i, key := range slices.SortedFunc(maps.Keys(c), func(a, b uint64) int { return c[b].Compare(c[a]) }) {
-		if i < 2*model.MaxLogPods || slices.ContainsFunc(pods, func(p *podLog) bool { return p.key() == key }) {
-			raw = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(raw, key), uint64(c[key].UnixNano()))
-		}
-	}
-	return "c" + base64.RawURLEncoding.EncodeToString(raw) // never empty
-}
-
-func parseLogCursor(text string) (logCursor, error) {
-	raw, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(text, "c"))
-	if err != nil || len(raw)%cursorEntryBytes != 0 {
-		return nil, model.Invalid([]model.Problem{{Path: "after", Message: "must be the \"next\" value of an earlier response"}})
-	}
-	c := logCursor{}
-	for entry := range slices.Chunk(raw, cursorEntryBytes) {
-		c[binary.BigEndian.Uint64(entry)] = time.Unix(0, int64(binary.BigEndian.Uint64(entry[8:])))
-	}
-	return c, nil
 }
