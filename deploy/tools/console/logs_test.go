@@ -10,12 +10,16 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// talkingPods write one more line for each request.
+// talkingPods write one more line for each request. The second answer reports a gap.
 type talkingPods struct{ httpapi.Kubernetes }
 
 func (talkingPods) Logs(_ context.Context, _ []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
 	text := fmt.Sprintf("<b>line %d</b>, data grid: %t", len(q.After), q.DataGrid)
-	return model.Logs{Lines: []model.LogLine{{Time: time.Now(), Cluster: "edge", Pod: "cart-1", Text: text}}, Next: q.After + "x"}, nil
+	logs := model.Logs{Lines: []model.LogLine{{Time: time.Now(), Cluster: "edge", Pod: "cart-1", Text: text}}, Notes: []string{}, Next: q.After + "x"}
+	if len(q.After) == 1 {
+		logs.Notes = []string{"lines of pod cart-1 may be missing"}
+	}
+	return logs, nil
 }
 
 func TestLogsFollow(t *testing.T) {
@@ -29,6 +33,8 @@ func TestLogsFollow(t *testing.T) {
 	b.goTo("#/deployments/cart")
 	b.click("Logs")
 	b.see("edge/cart-1 <b>line 0</b>, data grid: false", "<b>line 1</b>")
+	b.see("<b>line 2</b>", "note: lines of pod cart-1 may be missing")
+	b.bothSchemes("logs")
 	eval[bool](b, `(document.querySelector(".tools input").click(), true)`)
 	b.see("<b>line 0</b>, data grid: true")
 	b.wait("the former lines are gone", `!document.body.innerText.includes("data grid: false")`)

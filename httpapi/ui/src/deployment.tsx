@@ -86,7 +86,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
       <Reasons summary={summary} units={units} />
       {document.conditions?.some((c) => c.reason === "ObjectsAtStake") && <WaysOn name={name} version={version} />}
-      {summary.pinned_to && (
+      {!!summary.pinned_to && (
         <p class="note">Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to the functions in its package until its own file is applied again.</p>
       )}
       {document.rollout?.paused && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}

@@ -4,14 +4,29 @@ import { type ApiError, deploymentPath, read, words } from "./api";
 import { Empty, Failure, Loading, clock } from "./parts";
 import { route } from "./route";
 
+/** A line of a pod, or a note without a pod. */
+interface Line {
+  time?: string;
+  cluster?: string;
+  pod?: string;
+  text: string;
+}
+
 interface Answer {
-  lines: { time: string; cluster: string; pod: string; text: string }[];
+  lines: Line[];
   notes: string[];
   next: string;
 }
 
 const keptLines = 2000;
 const pollMillis = 2000;
+
+/** Adds an answer to the earlier ones. A new note also stays among the lines, because a gap is reported only once. */
+function joined(old: Answer | null, body: Answer): Answer {
+  if (!old) return body;
+  const notes = body.notes.filter((note) => !old.notes.includes(note)).map((text) => ({ text }));
+  return { ...body, lines: [...old.lines, ...notes, ...body.lines].slice(-keptLines - notes.length) };
+}
 
 /** Reads logs, and adds new lines for as long as they are shown. A refusal ends that. */
 function useLogs(path: string): { logs: Answer | null; error: ApiError | null; retry: () => void } {
@@ -28,7 +43,7 @@ function useLogs(path: string): { logs: Answer | null; error: ApiError | null; r
           const { body } = await read<Answer>(path + (after && "&after=" + after), stop.signal);
           if (stop.signal.aborted) return;
           after = body.next;
-          setLogs((old) => ({ ...body, lines: [...(old?.lines ?? []), ...body.lines].slice(-keptLines) }));
+          setLogs((old) => joined(old, body));
           setError(null);
         }
       } catch (failure) {
@@ -94,7 +109,7 @@ function Lines({ name, clusters }: { name: string; clusters: string[] }) {
         <pre class="logs" ref={box} tabIndex={0} role="region" aria-label="Log lines" onScroll={({ currentTarget: b }) => (atEnd.current = b.scrollHeight - b.scrollTop - b.clientHeight < 8)}>
           {logs.lines.map((l, i) => (
             <div key={i}>
-              <span class="soft">{`${clock(l.time)} ${l.cluster}/${l.pod} `}</span>
+              <span class="soft">{l.time ? `${clock(l.time)} ${l.cluster}/${l.pod} ` : "note: "}</span>
               {l.text}
             </div>
           ))}
