@@ -10,7 +10,7 @@ spec:
   # One after the other would never start again after all were lost.
   podManagementPolicy: Parallel
   # A node with a new volume is ready at once, but has no vote before it was healthy for 10 s.
-  minReadySeconds: 15
+  minReadySeconds: 20
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:
