@@ -112,10 +112,11 @@ the change is in effect on all nodes. To revoke the token itself, use token revo
 // groupPrefix marks a group name in places that also accept principals.
 const groupPrefix = "group/"
 
-// where names the project of a grant, if it has one.
+// where names the scope of a grant. It names all projects too, because an empty OPRC_PROJECT leads
+// there.
 func where(g model.Grant) string {
 	if g.Project == model.AllProjects {
-		return ""
+		return " in all projects"
 	}
 	return " in project " + g.Project
 }
@@ -158,7 +159,11 @@ func (p *program) accessListCommand() *cobra.Command {
 			if g.Group != "" {
 				who = groupPrefix + g.Group
 			}
-			t.rows = append(t.rows, []string{who, string(g.Role) + where(g.Grant), age(p.now(), &g.CreatedAt), by})
+			role := string(g.Role)
+			if g.Project != model.AllProjects {
+				role += where(g.Grant)
+			}
+			t.rows = append(t.rows, []string{who, role, age(p.now(), &g.CreatedAt), by})
 		}
 		t.write(p.out)
 		return nil

@@ -53,7 +53,11 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	p.kept, p.keptErr = readContexts(p.contextsFile())
 	root, args := p.rootCommand(), p.withVerb(args)
 	root.SetArgs(args)
-	if cmd, _, err := root.Find(args); err != nil || cmd.Name() != serverVerb {
+	cmd, words, err := root.Find(args)
+	if err := checkEmptyValues(cmd, words); err != nil {
+		return p.finish(ctx, err)
+	}
+	if err != nil || cmd.Name() != serverVerb {
 		var done context.CancelFunc
 		ctx, done = endsWithHangup(ctx)
 		defer done()
@@ -65,7 +69,7 @@ func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	root.SetIn(in)
 	root.SetOut(output)
 	root.SetErr(p.err)
-	err := root.ExecuteContext(running)
+	err = root.ExecuteContext(running)
 	p.endWarnings()
 	if lost := output.finish(); lost != nil {
 		err = outputLost(ctx, err, lost)

@@ -52,6 +52,9 @@ auth.grants_file, so that an installation has an admin from its first start.`,
 		Args: usageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if file != "" && cmd.Flags().Changed("project") && p.project != model.AllProjects {
+			return usagef("--project does not apply to --grants-file, whose roles apply in all projects: create a project's token at a server")
+		}
 		if file != "" {
 			return p.writeGrants(file, args[0], strings.ToLower(role), lifetime)
 		}
@@ -145,7 +148,7 @@ for reads with ?consistency=stale.`,
 		if err := p.access(cmd.Context(), http.MethodDelete, []string{"tokens", tokenID(args[0])}, nil, &t); err != nil {
 			return fmt.Errorf("token revoke: %w", err)
 		}
-		p.printf("%s is revoked\n", t.Principal)
+		p.printf("%s is revoked, with its roles in all projects\n", t.Principal)
 		return nil
 	}
 	return p.ownerFlags(cmd)
@@ -162,11 +165,13 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 		return err
 	}
 	file := config.GrantsFile{Tokens: []config.FileToken{{ID: t.ID, Name: name, SHA256: t.Secrets[0].SHA256, ExpiresAt: t.ExpiresAt}}}
+	issued := issuedToken{Principal: t.Principal(), ExpiresAt: t.ExpiresAt, Token: token}
 	if role != "" {
 		if !model.Role(role).Valid() {
 			return usagef("--role must be one of %s", model.RoleNames())
 		}
 		file.Grants = []config.FileGrant{{Principal: t.Principal(), Role: role}}
+		issued.Roles = []model.Role{model.Role(role)}
 	}
 	text, err := file.YAML()
 	if err != nil {
@@ -178,6 +183,6 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 	} else if err != nil {
 		return fmt.Errorf("write the grants: %w", err)
 	}
-	p.printToken(issuedToken{Principal: t.Principal(), ExpiresAt: t.ExpiresAt, Token: token})
+	p.printToken(issued)
 	return nil
 }
