@@ -80,13 +80,6 @@ func TestTakingBack(t *testing.T) {
 	b.click("Roll back to revision 1")
 	b.wait("cart runs again", `document.querySelector(".title").innerText.includes("Running") && !document.querySelector("dialog")`)
 	b.asked("take it back", 3)
-	// Fault: nothing showed that the deployment no longer follows its package.
-	// Expected: its page and the list say so.
-	b.see("Pinned to revision 1: it was rolled back")
-	b.picture("pinned", "few", "light")
-	b.goTo("#/deployments")
-	b.see("Pinned to revision 1 by a rollback")
-	b.picture("pinned-list", "few", "light")
 
 	b.goTo("#/")
 	b.click("cart")
@@ -103,7 +96,15 @@ func TestTakingBack(t *testing.T) {
 	b.see("Paused", "Resume")
 	b.asked("stop this rollout", 2)
 	b.click("Resume")
-	b.wait("it goes on", `!document.querySelector(".note")`)
+	b.wait("it goes on", `[...document.querySelectorAll(".note")].every(n => n.innerText.startsWith("Pinned"))`)
+
+	// Fault: nothing showed that the deployment no longer follows its package.
+	// Expected: its page and the list say so.
+	b.see("Pinned to revision 1: it was rolled back")
+	b.picture("pinned", "few", "light")
+	b.goTo("#/deployments")
+	b.see("Pinned to revision 1 by a rollback")
+	b.picture("pinned-list", "few", "light")
 }
 
 // TestWhoChangedWhat is told with names, for the deployment and for its package.
