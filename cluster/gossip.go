@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -425,5 +426,5 @@ func withPort(seed string) string {
 	if _, _, err := net.SplitHostPort(seed); err == nil {
 		return seed
 	}
-	return net.JoinHostPort(seed, defaultGossipPort)
+	return net.JoinHostPort(strings.Trim(seed, "[]"), defaultGossipPort)
 }

@@ -32,6 +32,7 @@ func LoadFiles(files []File, environ []string, flags ...*Flag) (Config, error) {
 	for _, f := range flags {
 		f.apply(&c)
 	}
+	c.respell()
 	return c, nil
 }
 

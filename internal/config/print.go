@@ -38,6 +38,9 @@ func (c Config) Ineffective() []string {
 		if o := c.Observability; s.key == "observability.jaeger_endpoint" && o.JaegerEndpoint != "" && o.TracingEnabled && c.Collector() == "" {
 			keys = append(keys, s.key) // not a URL
 		}
+		if e := c.Storage.Etcd; s.key == "storage.etcd.endpoints" && c.Storage.Type == StorageEtcd && e.InClear() && e.TLS != (TLS{}) {
+			keys = append(keys, "storage.etcd.tls")
+		}
 		if s.key != "crm.clusters" {
 			continue
 		}

@@ -84,7 +84,7 @@ func openEtcd(s config.Storage) string {
 		return ""
 	case e.Username == "" && e.TLS.ClientCertPath == "":
 		return "the settings have neither a user nor a certificate for it"
-	case !encrypted(e):
+	case !encrypted(e) || e.InClear():
 		return "the connection to it is not encrypted"
 	}
 	return ""
