@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -101,6 +104,7 @@ func (s *Server) handleCreateGrant(rq request) error {
 	if problems := g.Validate(); len(problems) > 0 {
 		return model.Invalid(problems)
 	}
+	var nobody string
 	err = rq.changeAccessAs(func(r storage.Reader, seen uint64, by *identity.Caller) (storage.Command, error) {
 		if err := mayGive(by, g.Role, g.Project); err != nil {
 			return nil, err
@@ -109,6 +113,10 @@ func (s *Server) handleCreateGrant(rq request) error {
 			return nil, err
 		}
 		if err := staysInProject(r, g); err != nil {
+			return nil, err
+		}
+		var err error
+		if nobody, err = s.matchesNobody(r, by, g); err != nil {
 			return nil, err
 		}
 		if present, err := r.Get([]byte(storage.AccessPrefix + storage.GrantRecord(g.ID()))); err != nil || present != nil {
@@ -125,7 +133,34 @@ func (s *Server) handleCreateGrant(rq request) error {
 	if err != nil {
 		return err
 	}
+	if nobody != "" {
+		rq.warn("the grant applies to nobody yet: " + nobody)
+	}
 	return rq.answerValue(grantAnswer{g.ID(), g})
+}
+
+// matchesNobody returns why no caller can have the name in a grant, or "". Such a grant is still
+// stored, because the issuer or the token may be added later. The reason does not quote the name,
+// which may be a secret that was pasted in place of an ID.
+func (s *Server) matchesNobody(r storage.Reader, by *identity.Caller, g model.Grant) (string, error) {
+	// A project's admin must not learn which other tokens exist.
+	if id, isToken := strings.CutPrefix(g.Principal, model.TokenPrincipal("")); isToken && governs(by, model.AllProjects) {
+		if _, there, err := storage.ReadToken(r, id); err != nil || there {
+			return "", err
+		}
+		return "no token has this ID (see oprc-pm token list)", nil
+	}
+	prefix, _, _ := strings.Cut(orElse(g.Principal, g.Group), ":")
+	switch names := s.deps.Issuers.Names(); {
+	case slices.Contains(names, prefix), g.Group == "" && config.OwnPrincipal(prefix):
+		return "", nil
+	case prefix == "group":
+		return "on the command line, a group is written group/ISSUER:GROUP", nil
+	case len(names) == 0:
+		return "this node has no auth.issuers", nil
+	default:
+		return "the part before the first colon must be a name in auth.issuers; known: " + model.KnownNames(prefix, names), nil
+	}
 }
 
 func (s *Server) handleDeleteGrant(rq request) error {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -54,6 +55,16 @@ func newSet(settings map[string]config.Issuer, logger *slog.Logger, now func() t
 		s.byURL[cfg.URL] = i
 	}
 	return s
+}
+
+// Names returns the names of the issuers, sorted.
+func (s *Set) Names() []string {
+	var names []string
+	for _, i := range s.byURL {
+		names = append(names, i.name)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Run refreshes the keys until ctx is done, so that they outlast an outage of their issuer.
