@@ -31,6 +31,19 @@ func understood(next handler) handler {
 	}
 }
 
+// withoutDryRun refuses a request for a dry run, in any spelling, before the handler makes a real
+// change.
+func withoutDryRun(next handler) handler {
+	return func(s *Server, rq request) error {
+		for key, value := range rq.ctx.QueryArgs().All() {
+			if plainName(string(key)) == "dryrun" && string(value) != "false" && string(value) != "0" {
+				return invalidField("dry_run", "this operation has no dry run; nothing was changed")
+			}
+		}
+		return next(s, rq)
+	}
+}
+
 func (rq request) unknownParameters() []string {
 	if rq.asked == nil {
 		return nil

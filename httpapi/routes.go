@@ -48,6 +48,9 @@ const (
 	// relayed marks a route whose work a CRM, the gateway, the compiler or another process does. It
 	// does not count towards the latency of the last hour.
 	relayed
+	// takesDryRun marks a write that changes nothing with ?dry_run=true, or passes its query on.
+	// All other writes refuse that parameter.
+	takesDryRun
 )
 
 func (r *route) has(t trait) bool { return r.traits&t != 0 }
@@ -63,24 +66,24 @@ const (
 // OPTIONS everywhere.
 var routes = []route{
 	{get, "/api/v1/packages", "listPackages", (*Server).handleListPackages, access.Packages, access.Read, access.Many, forTenants},
-	{post, "/api/v1/packages", "createPackage", (*Server).handleCreatePackage, access.Packages, access.Write, access.Many, forTenants},
+	{post, "/api/v1/packages", "createPackage", (*Server).handleCreatePackage, access.Packages, access.Write, access.Many, forTenants | takesDryRun},
 	{get, "/api/v1/packages/{name}", "getPackage", (*Server).handleGetPackage, access.Packages, access.Read, access.One, forTenants | oneView},
-	{post, "/api/v1/packages/{name}", "updatePackage", (*Server).handleUpdatePackage, access.Packages, access.Write, access.One, forTenants},
-	{put, "/api/v1/packages/{name}", "putPackage", (*Server).handlePutPackage, access.Packages, access.Write, access.One, forTenants},
-	{del, "/api/v1/packages/{name}", "deletePackage", (*Server).handleDeletePackage, access.Packages, access.Write, access.One, forTenants},
+	{post, "/api/v1/packages/{name}", "updatePackage", (*Server).handleUpdatePackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
+	{put, "/api/v1/packages/{name}", "putPackage", (*Server).handlePutPackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
+	{del, "/api/v1/packages/{name}", "deletePackage", (*Server).handleDeletePackage, access.Packages, access.Write, access.One, forTenants | takesDryRun},
 	{get, "/api/v1/packages/{name}/tree", "getPackageTree", (*Server).handlePackageTree, access.Packages, access.Read, access.One, forTenants},
 
 	{get, "/api/v1/deployments", "listDeployments", (*Server).handleListDeployments, access.Deployments, access.Read, access.Many, forTenants},
-	{post, "/api/v1/deployments", "postDeployment", (*Server).handlePostDeployment, access.Deployments, access.Write, access.Many, forTenants},
+	{post, "/api/v1/deployments", "postDeployment", (*Server).handlePostDeployment, access.Deployments, access.Write, access.Many, forTenants | takesDryRun},
 	{get, "/api/v1/deployments/{key}", "getDeployment", (*Server).handleGetDeployment, access.Deployments, access.Read, access.One, forTenants | oneView},
-	{put, "/api/v1/deployments/{key}", "putDeployment", (*Server).handlePutDeployment, access.Deployments, access.Write, access.One, forTenants},
-	{del, "/api/v1/deployments/{key}", "deleteDeployment", (*Server).handleDeleteDeployment, access.Deployments, access.Write, access.One, forTenants},
+	{put, "/api/v1/deployments/{key}", "putDeployment", (*Server).handlePutDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
+	{del, "/api/v1/deployments/{key}", "deleteDeployment", (*Server).handleDeleteDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
 	{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", (*Server).handleDeploymentPlan, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", (*Server).handleDeploymentTree, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions", "listRevisions", (*Server).handleListRevisions, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", (*Server).handleGetRevision, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", (*Server).handleDiffRevisions, access.Deployments, access.Read, access.One, forTenants},
-	{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", (*Server).handleRollbackDeployment, access.Deployments, access.Write, access.One, forTenants},
+	{post, "/api/v1/deployments/{key}/rollback", "rollbackDeployment", (*Server).handleRollbackDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
 	{post, "/api/v1/deployments/{key}/pause", "pauseDeployment", (*Server).handlePauseDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", (*Server).handleResumeDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One, forTenants},
@@ -107,10 +110,10 @@ var routes = []route{
 	{post, "/api/v1/clusters", "createCluster", (*Server).handleCreateCluster, access.Clusters, access.Write, access.Many, 0},
 	{get, "/api/v1/clusters/{name}", "getCluster", (*Server).handleGetCluster, access.Clusters, access.Read, access.One, forTenants},
 	{put, "/api/v1/clusters/{name}", "putCluster", (*Server).handlePutCluster, access.Clusters, access.Write, access.One, 0},
-	{del, "/api/v1/clusters/{name}", "deleteCluster", (*Server).handleDeleteCluster, access.Clusters, access.Write, access.One, 0},
+	{del, "/api/v1/clusters/{name}", "deleteCluster", (*Server).handleDeleteCluster, access.Clusters, access.Write, access.One, takesDryRun},
 	{post, "/api/v1/clusters/{name}/cordon", "cordonCluster", (*Server).handleCordonCluster, access.Clusters, access.Write, access.One, 0},
 	{post, "/api/v1/clusters/{name}/uncordon", "uncordonCluster", (*Server).handleUncordonCluster, access.Clusters, access.Write, access.One, 0},
-	{post, "/api/v1/clusters/{name}/drain", "drainCluster", (*Server).handleDrainCluster, access.Clusters, access.Write, access.One, 0},
+	{post, "/api/v1/clusters/{name}/drain", "drainCluster", (*Server).handleDrainCluster, access.Clusters, access.Write, access.One, takesDryRun},
 	{get, "/api/v1/clusters/{name}/units", "listClusterUnits", (*Server).handleListClusterUnits, access.Clusters, access.Read, access.One, forTenants},
 	{get, "/api/v1/clusters/{name}/events", "listClusterEvents", (*Server).handleClusterEvents, access.Clusters, access.Read, access.One, 0},
 	{get, "/api/v1/clusters/{name}/health", "getClusterHealth", (*Server).handleClusterHealth, access.Clusters, access.Read, access.One, forTenants},
@@ -122,8 +125,8 @@ var routes = []route{
 	{get, "/api/v1/runtime-states/{key}", "getRuntimeState", (*Server).handleGetRuntimeState, access.RuntimeStates, access.Read, access.One, forTenants | oneView},
 	{put, "/api/v1/runtime-states/{key}", "putRuntimeState", (*Server).handlePutRuntimeState, access.RuntimeStates, access.Write, access.One, forTenants},
 
-	{post, "/api/v1/apply", "apply", (*Server).handleApply, access.Packages, access.Write, access.Many, forTenants},
-	{post, "/api/v1/rehearse", "rehearse", (*Server).handleRehearse, access.Packages, access.Write, access.Many, relayed},
+	{post, "/api/v1/apply", "apply", (*Server).handleApply, access.Packages, access.Write, access.Many, forTenants | takesDryRun},
+	{post, "/api/v1/rehearse", "rehearse", (*Server).handleRehearse, access.Packages, access.Write, access.Many, relayed | takesDryRun},
 	{get, "/api/v1/watch", "watch", (*Server).handleWatch, access.Deployments, access.Read, access.Many, forTenants},
 	{get, "/api/v1/summary", "getSummary", (*Server).handleSummary, access.Nodes, access.Read, access.Everywhere, 0},
 	{get, "/api/v1/trends", "getTrends", (*Server).handleTrends, access.Nodes, access.Read, access.Everywhere, 0},
@@ -150,7 +153,7 @@ var routes = []route{
 	{post, "/api/v1/projects", "createProject", (*Server).handleCreateProject, access.Access, access.Write, access.Everywhere, 0},
 	{put, "/api/v1/projects/{name}", "putProject", (*Server).handlePutProject, access.Access, access.Write, access.Everywhere, 0},
 	{del, "/api/v1/projects/{name}", "deleteProject", (*Server).handleDeleteProject, access.Access, access.Write, access.Everywhere, 0},
-	{post, "/api/v1/projects/{name}/packages", "movePackages", (*Server).handleMovePackages, access.Access, access.Write, access.Everywhere, 0},
+	{post, "/api/v1/projects/{name}/packages", "movePackages", (*Server).handleMovePackages, access.Access, access.Write, access.Everywhere, takesDryRun},
 	{get, "/api/v1/access/grants", "listGrants", (*Server).handleListGrants, access.Access, access.Read, access.Many, forTenants},
 	{post, "/api/v1/access/grants", "createGrant", (*Server).handleCreateGrant, access.Access, access.Write, access.Many, forTenants},
 	{del, "/api/v1/access/grants/{id}", "deleteGrant", (*Server).handleDeleteGrant, access.Access, access.Write, access.One, forTenants},
@@ -162,15 +165,15 @@ var routes = []route{
 	{get, "/api/v1/artifacts", "listArtifacts", (*Server).handleListArtifacts, access.Packages, access.Read, access.Many, forTenants},
 	{get, artifactPath + "{id}", "getArtifact", (*Server).handleGetArtifact, access.Public, access.Read, access.Everywhere, 0},
 	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Everywhere, relayed},
-	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
 	{post, "/api/v1/scripts/build", "buildScript", (*Server).handleBuildScript, access.Packages, access.Write, access.Many, forTenants | relayed},
-	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
 	{post, "/api/v1/scripts/deploy", "deployScript", (*Server).handleDeployScript, access.Packages, access.Write, access.Many, forTenants | relayed},
 	{get, "/api/v1/scripts/{name}/{function}", "getScript", (*Server).handleGetScript, access.Packages, access.Read, access.One, forTenants},
 	{get, gatewayRoute, "getFromGateway", (*Server).handleGateway, access.Deployments, access.Read, access.Everywhere, relayed},
-	{post, gatewayRoute, "postToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
-	{put, gatewayRoute, "putToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
-	{del, gatewayRoute, "deleteAtGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed},
+	{post, gatewayRoute, "postToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
+	{put, gatewayRoute, "putToGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
+	{del, gatewayRoute, "deleteAtGateway", (*Server).handleGateway, access.Deployments, access.Write, access.Everywhere, relayed | takesDryRun},
 
 	{get, loginPath, "listDoors", (*Server).handleListDoors, access.Public, access.Read, access.Everywhere, 0},
 	{post, loginPath, "login", (*Server).handleLogin, access.Public, access.Write, access.Everywhere, auditLogin},
@@ -212,6 +215,9 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 	s.unrouted = newRouteMetrics(s.deps.Metrics, "none")
 	hot := hotRoutes{s: s}
 	for _, rt := range routes {
+		if rt.verb != access.Read && !rt.has(takesDryRun) {
+			rt.handle = withoutDryRun(rt.handle)
+		}
 		switch {
 		case rt.verb != access.Read:
 			rt.handle = fromOwnPages(understood(rt.handle))
