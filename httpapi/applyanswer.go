@@ -97,18 +97,32 @@ func (rq request) foretell(a *application, f prediction) (applyAnswer, error) {
 	}
 	answer.Problems = append(answer.Problems, f.doubts...)
 	answer.Problems = append(answer.Problems, a.unknownTargets(rq.s)...)
+	for i := range a.Clusters {
+		id := "cluster/" + a.Clusters[i].Name
+		for _, text := range a.Clusters[i].Ineffective() {
+			answer.Problems = append(answer.Problems, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
+		}
+	}
 	return answer, nil
 }
 
-// unknownTargets reports targets that match no cluster, either stored or in the manifest.
+// unknownTargets reports targets and other names that match no cluster, either stored or in the
+// manifest.
 func (a *application) unknownTargets(s *Server) []model.Problem {
+	isCluster := func(name string) bool {
+		_, described := a.at["cluster/"+name]
+		return described || s.isCluster(name)
+	}
 	var problems []model.Problem
 	for i := range a.Deployments {
 		d := &a.Deployments[i]
+		id := "deployment/" + d.Key
 		unknown := slices.DeleteFunc(s.unknownTargets(d.TargetEnvs), func(name string) bool { return a.Supplies([]string{name}) })
 		if len(unknown) > 0 {
-			id := "deployment/" + d.Key
 			problems = append(problems, model.Problem{Path: id, Message: s.targetNames().Warning(unknown), Line: a.line(id, "target_envs")})
+		}
+		for _, text := range manifest.UnusedNames(d, isCluster) {
+			problems = append(problems, model.Problem{Path: id, Message: text, Line: a.line(id, "")})
 		}
 	}
 	return problems

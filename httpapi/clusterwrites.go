@@ -47,6 +47,7 @@ func (rq request) storeCluster(inPath string, mode storage.PutMode) error {
 	if mode, err = pre.mode(mode); err != nil {
 		return err
 	}
+	rq.warnIneffective(c.Ineffective())
 	c.ManagedBy = model.ManagedByAPI
 	id := requestID(key, "")
 	if mode != storage.Create {

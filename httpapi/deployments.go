@@ -122,6 +122,7 @@ func (rq request) storeDeployment(inPath string, code func(storage.Outcome) int)
 	}
 	rq.warnFunctions(model.Manifest{Deployments: []model.Deployment{d}})
 	rq.warnIneffective(d.Ineffective())
+	rq.warnUnusedNames(d)
 	if pre, err = pre.on(rq, storage.DeploymentPrefix, d.Key); err != nil {
 		return err
 	}

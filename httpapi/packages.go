@@ -103,6 +103,7 @@ func (rq request) storePackage(inPath string, mode storage.PutMode) error {
 		if commands, err = embeddedDeployments(pkg.Name, deployments, takeOver); err != nil {
 			return err
 		}
+		rq.warnUnusedNames(deployments...)
 	case len(deployments) > 0 && !given:
 		rq.warn(fmt.Sprintf("deployments: %d embedded in the package, but not created; use ?apply_deployments=true to create them", len(deployments)))
 	}

@@ -29,6 +29,33 @@ func (rq request) warnTargets(index uint64, stored ...storage.PutDeployment) {
 	}
 }
 
+// warnUnusedNames warns about settings of deployments that name a place in vain.
+func (rq request) warnUnusedNames(deployments ...model.Deployment) {
+	unused := func() (texts []string) {
+		for i := range deployments {
+			texts = append(texts, manifest.UnusedNames(&deployments[i], rq.s.isCluster)...)
+		}
+		slices.Sort(texts)
+		return slices.Compact(texts)
+	}
+	if len(unused()) == 0 {
+		return
+	}
+	// The cluster may have been added a moment ago, through another node. On an error, only the
+	// warning is lost.
+	info, err := rq.look(storage.ReadOptions{}, func(storage.Reader) error { return nil })
+	if err == nil && rq.awaitInventory(info.Index) == nil {
+		texts := unused()
+		rq.warnIneffective(texts[:min(len(texts), maxWarnings)])
+	}
+}
+
+// isCluster reports whether a cluster has this name, or is about to be registered under it.
+func (s *Server) isCluster(name string) bool {
+	_, known := s.deps.Clusters.Cluster(name)
+	return known || s.deps.Configured != nil && s.deps.Configured(name)
+}
+
 // targetNames returns the names of all clusters and their environments.
 func (s *Server) targetNames() *manifest.Targets {
 	var names manifest.Targets
@@ -44,10 +71,7 @@ func (s *Server) unknownTargets(targets []string) []string {
 	var unknown []string
 	var clusters []model.ClusterInfo
 	for _, name := range targets {
-		if _, known := s.deps.Clusters.Cluster(name); known || slices.Contains(unknown, name) {
-			continue
-		}
-		if s.deps.Configured != nil && s.deps.Configured(name) {
+		if s.isCluster(name) || slices.Contains(unknown, name) {
 			continue
 		}
 		if clusters == nil {

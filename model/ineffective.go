@@ -1,7 +1,9 @@
 package model
 
 import (
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -50,6 +52,21 @@ func (p *Package) Ineffective() []string {
 func (d *Deployment) Ineffective() []string {
 	var found ineffective
 	found.addDeployment(d)
+	return found
+}
+
+// Ineffective returns warnings about fields of a cluster that cannot do what they say. They are
+// not errors, because earlier releases stored them.
+func (c *Cluster) Ineffective() []string {
+	base, err := url.Parse(c.BaseURL)
+	if err != nil {
+		return nil // Validate reports it
+	}
+	var found ineffective
+	found.add(base.Scheme == "http" && c.TLS != nil && *c.TLS != ClusterTLS{},
+		"tls"+noEffect+": calls to the CRM are not encrypted unless base_url begins with https://")
+	port, err := strconv.ParseUint(base.Port(), 10, 16)
+	found.add(base.Port() != "" && (err != nil || port == 0), "base_url cannot be reached: its port must be 1 to 65535")
 	return found
 }
 

@@ -34,15 +34,17 @@ func (p *program) loadSource(ctx context.Context, s source, stored bool) (manife
 }
 
 // tellMistakes warns about content that is valid but probably unintended. With strict it refuses
-// that content.
+// the problems that are marked as mistakes.
 func (p *program) tellMistakes(problems []model.Problem, strict bool) error {
-	if strict {
-		return model.Invalid(problems)
-	}
+	var refused []model.Problem
 	for _, problem := range problems {
-		p.warnOfMistake(problem.Path, problem.Message)
+		if strict && problem.Mistake {
+			refused = append(refused, problem)
+		} else {
+			p.warnOfMistake(problem.Path, problem.Message)
+		}
 	}
-	return nil
+	return model.Invalid(refused)
 }
 
 // tellNamed is tellMistakes for functions that a deployment names but its package lacks, when the

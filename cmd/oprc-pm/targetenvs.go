@@ -45,6 +45,9 @@ func (p *program) warnOfTargets(set manifests, known *manifest.Targets) {
 		if text := known.Warning(set.Deployments[i].TargetEnvs); text != "" {
 			p.warn("deployment/"+set.Deployments[i].Key, text)
 		}
+		for _, text := range manifest.UnusedNames(&set.Deployments[i], known.IsCluster) {
+			p.warn("deployment/"+set.Deployments[i].Key, text)
+		}
 	}
 	p.endWarnings()
 }

@@ -29,6 +29,9 @@ type namedFunction struct {
 	// path is the location of the name in the deployment.
 	path string
 	line int
+	// overridden is true for a name in env_overrides. Only that override is lost, and --strict has
+	// always accepted it, so it is not reported as a mistake.
+	overridden bool
 }
 
 func (n *namedFunctions) add(m model.Manifest) {
@@ -40,12 +43,20 @@ func (n *namedFunctions) add(m model.Manifest) {
 	}
 	for i := range m.Deployments {
 		d := &m.Deployments[i]
-		for at, f := range d.Functions {
-			if n.defined[d.PackageName][f.FunctionKey] {
-				continue
+		note := func(function, within string, at int) {
+			if n.defined[d.PackageName][function] {
+				return
 			}
-			path := fmt.Sprintf("functions[%d].function_key", at)
-			n.named = append(n.named, namedFunction{d.Key, d.PackageName, f.FunctionKey, path, m.LineOf(fmt.Sprintf("deployments[%d].%s", i, path))})
+			path := fmt.Sprintf("%sfunctions[%d].function_key", within, at)
+			n.named = append(n.named, namedFunction{d.Key, d.PackageName, function, path, m.LineOf(fmt.Sprintf("deployments[%d].%s", i, path)), within != ""})
+		}
+		for at, f := range d.Functions {
+			note(f.FunctionKey, "", at)
+		}
+		for _, env := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
+			for at, f := range d.EnvOverrides[env].Functions {
+				note(f.FunctionKey, "env_overrides."+env+".", at)
+			}
 		}
 	}
 }
@@ -72,7 +83,7 @@ func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Probl
 		if len(known) > 0 && len(problems) < enough {
 			message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
 		}
-		problems = append(problems, model.Problem{Path: "deployment/" + one.deployment + ": " + one.path, Message: message, Line: one.line, Mistake: true})
+		problems = append(problems, model.Problem{Path: "deployment/" + one.deployment + ": " + one.path, Message: message, Line: one.line, Mistake: !one.overridden})
 	}
 	return problems
 }

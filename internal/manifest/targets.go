@@ -1,19 +1,21 @@
 package manifest
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/oprc/oprc-pm/model"
 )
 
 // Targets are the valid names in target_envs: clusters and their environments.
-type Targets []string
+type Targets struct{ names, clusters []string }
 
 // Add adds a cluster's names.
 func (t *Targets) Add(cluster string, environments []string) {
+	t.clusters = append(t.clusters, cluster)
 	for _, name := range append([]string{cluster}, environments...) {
-		if !slices.Contains(*t, name) {
-			*t = append(*t, name)
+		if !slices.Contains(t.names, name) {
+			t.names = append(t.names, name)
 		}
 	}
 }
@@ -23,7 +25,7 @@ func (t *Targets) Add(cluster string, environments []string) {
 func (t *Targets) Warning(wanted []string) string {
 	var unknown []string
 	for _, name := range wanted {
-		if !slices.Contains(*t, name) {
+		if !slices.Contains(t.names, name) {
 			unknown = append(unknown, name)
 		}
 	}
@@ -31,8 +33,34 @@ func (t *Targets) Warning(wanted []string) string {
 		return ""
 	}
 	text := "target_envs: no cluster or environment is called " + model.NameList(unknown)
-	if len(*t) > 0 {
-		text += "; known: " + model.KnownNames(unknown[0], *t)
+	if len(t.names) > 0 {
+		text += "; known: " + model.KnownNames(unknown[0], t.names)
 	}
 	return text
+}
+
+// IsCluster reports whether a cluster has this name.
+func (t *Targets) IsCluster(name string) bool { return slices.Contains(t.clusters, name) }
+
+// UnusedNames returns a warning for each setting of a deployment that is made for a place that the
+// planner never looks up. The deployment can still be stored, because the cluster may be added later.
+func UnusedNames(d *model.Deployment, isCluster func(name string) bool) []string {
+	var warnings []string
+	check := func(field string, names []string, why string) {
+		if names = slices.DeleteFunc(names, isCluster); len(names) > 0 {
+			slices.Sort(names)
+			warnings = append(warnings, field+": no effect for "+model.NameList(names)+": "+why)
+		}
+	}
+	const cluster, place = "a name here must be a cluster", "a name here must be a cluster, or an environment in target_envs"
+	targeted := func(name string) bool { return slices.Contains(d.TargetEnvs, name) }
+	check("env_overrides", slices.DeleteFunc(slices.Collect(maps.Keys(d.EnvOverrides)), targeted), place)
+	check("env_templates", slices.DeleteFunc(slices.Collect(maps.Keys(d.EnvTemplates)), targeted), place)
+	if d.Placement != nil {
+		check("placement.weights", slices.Collect(maps.Keys(d.Placement.Weights)), cluster)
+	}
+	if d.Failover != nil {
+		check("failover.backups", slices.Clone(d.Failover.Backups), cluster)
+	}
+	return warnings
 }

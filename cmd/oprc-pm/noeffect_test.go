@@ -1,0 +1,47 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+)
+
+// Fault: settings for a misspelled cluster or function, or for an environment that is not a target,
+// were stored without a word and never reached a unit.
+// Expected: each gets a warning, and --strict still accepts the file.
+func TestNamesInVainAreTold(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	addSim(t, server, "edge-1", "--environment", "edge,production")
+	const override = "{config: {A: b}}"
+	wrong := "target_envs: [edge], env_templates: {oaas1: small}, placement: {weights: {edge: 5}}, failover: {backups: [oaas-7]}, " +
+		"env_overrides: {production: " + override + ", Edge-1: " + override + ", edge: {functions: [{function_key: none, config: {A: b}}]}}"
+	right := "target_envs: [edge], env_templates: {edge: small}, placement: {weights: {edge-1: 5}}, failover: {backups: [oaas-1]}, " +
+		"env_overrides: {edge: " + override + ", edge-1: " + override + "}"
+	const function = `env_overrides.edge.functions[0].function_key: function "none" is not defined in package shop`
+	for _, line := range []string{"plan", "apply --dry-run=server", "diff", "apply --strict"} {
+		args := append(strings.Fields(line), "-f", "-")
+		contains(t, cli(t, server, shopWith(wrong), args...).err, "env_overrides: no effect for Edge-1, production:", "env_templates: no effect for oaas1:",
+			"placement.weights: no effect for edge:", "failover.backups: no effect for oaas-7:", function)
+		if r := cli(t, server, shopWith(right), args...); strings.Contains(r.err, "no effect") {
+			t.Errorf("%s: %s", line, r.err)
+		}
+	}
+	// The package is stored, and not in the file.
+	alone := "{key: D, package_name: shop, class_key: C, " + wrong + "}"
+	contains(t, cli(t, server, alone, "apply", "--strict", "-f", "-").want(t, exitOK).err, function)
+}
+
+// Fault: a cluster was created without a word although its TLS settings were unused, or its port
+// could not exist.
+// Expected: a warning.
+func TestClusterAddressesInVainAreTold(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	crm := sim.StartFor(t, sim.Config{Name: "plain"})
+	r := cli(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, exitOK)
+	contains(t, r.err, "warning: cluster/plain: tls is stored and has no effect")
+	r = cli(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	contains(t, r.err, "warning: cluster/far: base_url cannot be reached: its port must be 1 to 65535")
+}
