@@ -197,6 +197,9 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 		_, _ = fmt.Fprintf(d.p.err, "%s stays: it belongs to package %s\n", name, foreign.owner)
 		return nil
 	case client.NotFound(err) && d.o.ignoreNotFound:
+		if strings.Contains(err.Error(), fmt.Sprintf("cluster %q", d.o.cluster)) {
+			name = "cluster/" + d.o.cluster // the deployment exists
+		}
 		d.p.printf("%s not found\n", name)
 		return nil
 	case err != nil && strings.HasSuffix(err.Error(), "or cascade"):

@@ -45,3 +45,20 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 	r = cli(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
 	contains(t, r.err, "warning: cluster/far: base_url cannot be reached: its port must be 1 to 65535")
 }
+
+// Fault: with a path in --server, or a misspelled --cluster, delete --ignore-not-found said that the
+// deployment was not found and exited with 0, while the deployment kept running.
+// Expected: the wrong URL is an error that says what to remove, and a missing cluster is named.
+func TestDeleteDoesNotCallARunningDeploymentMissing(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	cli(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, exitOK)
+	for _, path := range []string{"/api/v1", "/api", "/console"} {
+		r := cli(t, server+path+"/", "", "delete", "deployment", "D", "--ignore-not-found").want(t, exitUsage)
+		contains(t, r.err, "give the URL of the server without "+path+"\n")
+	}
+	r := cli(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1", "--ignore-not-found").want(t, exitOK)
+	equal(t, r.out, "cluster/oas-1 not found\n")
+	r = cli(t, server, "", "delete", "deployment", "none", "--cluster", "oaas-1", "--ignore-not-found").want(t, exitOK)
+	equal(t, r.out, "deployment/none not found\n")
+}

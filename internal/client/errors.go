@@ -89,10 +89,25 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	if e.Code == "" {
 		e.Code = codeOfStatus(e.Status)
 	}
+	if path := surplusPath(server, e.Message); path != "" {
+		// Callers must not conclude that the resource does not exist.
+		e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
+	}
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds >= 0 {
 		e.RetryAfter = time.Duration(seconds) * time.Second
 	}
 	return e
+}
+
+// surplusPath returns the end of a server's URL, such as /api/v1, if the server's message shows that
+// it found this in front of the path of the API. Otherwise it returns "".
+func surplusPath(server, message string) string {
+	path, unknown := strings.CutPrefix(message, "no such path: ")
+	at := strings.LastIndex(path, "/api/v1/")
+	if !unknown || at < 0 || !strings.HasSuffix(server, path[:at]) {
+		return ""
+	}
+	return path[:at]
 }
 
 // codeOfStatus derives a code for responses that have none.
