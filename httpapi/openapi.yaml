@@ -3777,6 +3777,7 @@ components:
           description: where it is, or else where it should be
           items: {type: string}
         revision: {type: integer, description: that it runs or comes to run}
+        pinned_to: {type: integer, description: 'the revision whose functions it keeps after a rollback, whatever its package says'}
         stranded: {type: boolean, description: 'it should leave a cluster, and no other one fits'}
         since: {type: string, format: date-time}
         resource_version: {type: integer}
