@@ -258,10 +258,13 @@ func (b *binding) bindFields(fields []field, byName map[string]int, n *node, v r
 			}
 			unknown[name] = true
 			b.noteUnknown()
+			n.items[i].forget()
 		default:
 			seen |= 1 << at
 			if f := fields[at]; !f.ignored {
 				f.bind(b, &n.items[i], v.Field(f.index))
+			} else {
+				n.items[i].forget()
 			}
 		}
 		b.leave()

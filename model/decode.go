@@ -127,9 +127,19 @@ func (b *binding) bindDocument(root *node, target any, check func() problems) {
 	}
 }
 
-// reader yields the documents of an input and the line each begins on.
+// reader yields the documents of an input, and then io.EOF.
 type reader interface {
-	next() (*node, int, error)
+	next() (part, error)
+}
+
+// part is a document, or some elements of a top-level list whose elements are documents. Such a
+// list comes in several parts if it is long, so that it is never in memory as a whole.
+type part struct {
+	root *node
+	// line is where root begins.
+	line int
+	// resumed means that the part, or the error in its place, belongs to the previous part's list.
+	resumed bool
 }
 
 // newReader reads data in any supported encoding. If each is set, every element of a top-level list
@@ -148,7 +158,12 @@ func newReader(data []byte, f Format, each bool) (reader, error) {
 		r.plain = true
 		return r, nil
 	}
-	r, err := newYAMLReader(text, each, fault)
+	source := newYAMLSource(text)
+	cut := uncut(source.text)
+	if len(text) > SmallInput || bytes.Contains(text, []byte("%TAG")) {
+		cut = cutYAML(source.text, each, pieceTokens, maxValues)
+	}
+	r, err := newYAMLReader(source, cut, each, fault)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +195,8 @@ func readOne(data []byte, f Format) (*node, error) {
 	}
 	var root *node
 	for count := 0; ; count++ {
-		n, _, err := documents.next()
+		found, err := documents.next()
+		n := found.root
 		switch {
 		case errors.Is(err, io.EOF) && root == nil:
 			return nil, Errorf(CodeInvalid, "the body is empty")

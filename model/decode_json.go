@@ -20,6 +20,8 @@ type jsonReader struct {
 	limits, budget budget
 	// each applies the limits separately to every element of a top-level list.
 	each bool
+	// inList is set between two parts of such a list.
+	inList bool
 	// plain means that the input was given as YAML, where any scalar is acceptable as a string.
 	plain bool
 	// seen is the last offset located; it is on line, which starts at lineStart. Positions are
@@ -51,22 +53,40 @@ func checkJSON(text []byte) error {
 	}
 }
 
-// next returns the next document and the line it begins on, or io.EOF.
-func (r *jsonReader) next() (*node, int, error) {
+// next implements reader.
+func (r *jsonReader) next() (part, error) {
+	if r.inList {
+		return r.element(true)
+	}
 	r.budget = r.limits
 	if r.decoder.PeekKind() == jsontext.KindInvalid {
 		if _, err := r.decoder.ReadToken(); errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, 0, io.EOF
+			return part{}, io.EOF
 		} else if err != nil {
-			return nil, 0, r.explain(err)
+			return part{}, r.explain(err)
 		}
 	}
-	line, _ := r.here()
-	n, err := r.value(0)
-	if err != nil {
-		return nil, line, r.explain(err)
+	if r.each && r.decoder.PeekKind() == jsontext.KindBeginArray {
+		if _, err := r.decoder.ReadToken(); err != nil {
+			return part{}, r.explain(err)
+		}
+		return r.element(false)
 	}
-	return &n, line, nil
+	n, err := r.value(0)
+	return part{root: &n, line: int(n.line)}, r.explain(err)
+}
+
+// element returns the next element of a top-level list as a part. The last part is empty.
+func (r *jsonReader) element(resumed bool) (part, error) {
+	found := part{root: &node{kind: nodeList}, resumed: resumed}
+	if r.inList = r.decoder.PeekKind() != jsontext.KindEndArray; !r.inList {
+		_, err := r.decoder.ReadToken()
+		return found, r.explain(err)
+	}
+	r.budget = r.limits
+	n, err := r.value(1)
+	found.root.items = []node{n}
+	return found, r.explain(err)
 }
 
 // here returns the position of the next value.
@@ -124,14 +144,11 @@ func (r *jsonReader) list(depth int) (node, error) {
 	}
 	base := len(r.items)
 	for r.decoder.PeekKind() != jsontext.KindEndArray {
-		if r.each && depth == 1 {
-			r.budget = r.limits
-		}
 		item, err := r.value(depth)
 		if err != nil {
 			return node{}, err
 		}
-		r.items = append(r.items, item)
+		r.push(item)
 	}
 	n := node{kind: nodeList, items: slices.Clone(r.items[base:])}
 	r.items = r.items[:base]
@@ -154,12 +171,21 @@ func (r *jsonReader) object(depth int) (node, error) {
 			return node{}, err
 		}
 		r.names = append(r.names, name)
-		r.items = append(r.items, item)
+		r.push(item)
 	}
 	n := node{kind: nodeObject, items: slices.Clone(r.items[base:]), names: slices.Clone(r.names[nameBase:])}
 	r.items, r.names = r.items[:base], r.names[:nameBase]
 	_, err := r.decoder.ReadToken()
 	return n, err
+}
+
+// push adds to items. It doubles their room: append alone would leave four times their size as
+// garbage on the way to the limit.
+func (r *jsonReader) push(item node) {
+	if len(r.items) == cap(r.items) {
+		r.items = slices.Grow(r.items, min(len(r.items), r.budget.values))
+	}
+	r.items = append(r.items, item)
 }
 
 // name reads the name of a member. It does not allocate for names that the model knows.

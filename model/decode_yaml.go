@@ -1,7 +1,6 @@
 package model
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"strings"
@@ -13,7 +12,7 @@ import (
 // yamlReader reads the YAML documents of an input one after another.
 type yamlReader struct {
 	yamlSource
-	decoder *yaml.Decoder
+	parser *yamlParser
 	// budget is what remains of a document's limits. If each is set, every element of a top-level
 	// list is a separate document.
 	budget budget
@@ -24,36 +23,29 @@ type yamlReader struct {
 	asJSON error
 	// anySpace allows unquoted strings to begin and end with any kind of space.
 	anySpace bool
+	// aliasedNames holds the names of members that aliases have repeated. No budget covers names,
+	// so each is read only once.
+	aliasedNames map[*yaml.Node]string
 }
 
-func newYAMLReader(text []byte, each bool, asJSON error) (*yamlReader, error) {
-	r := &yamlReader{yamlSource: newYAMLSource(text), each: each, expanded: newBudget(), asJSON: asJSON}
-	if err := checkIndentation(r.text); err != nil {
+func newYAMLReader(source yamlSource, cut yamlCut, each bool, asJSON error) (*yamlReader, error) {
+	if err := checkIndentation(source.text, cut); err != nil {
 		return nil, err
 	}
-	r.decoder = yaml.NewDecoder(bytes.NewReader(r.text))
-	return r, nil
+	return &yamlReader{yamlSource: source, parser: newYAMLParser(cut), each: each, expanded: newBudget(), asJSON: asJSON}, nil
 }
 
-// next returns the next document and the line it begins on, or io.EOF. An empty
-// document is a null.
-func (r *yamlReader) next() (*node, int, error) {
+// next implements reader. An empty document is a null.
+func (r *yamlReader) next() (part, error) {
 	r.budget = newBudget()
-	var document yaml.Node
-	if err := r.decoder.Decode(&document); errors.Is(err, io.EOF) {
-		return nil, 0, io.EOF
+	root, resumed, err := r.parser.next()
+	if errors.Is(err, io.EOF) {
+		return part{}, io.EOF
 	} else if err != nil {
-		return nil, 0, r.explain(err)
+		return part{resumed: resumed}, r.explain(err)
 	}
-	if document.Kind != yaml.DocumentNode || len(document.Content) == 0 {
-		return &node{kind: nodeNull, plain: true}, document.Line, nil
-	}
-	root := document.Content[0]
 	n, err := r.convert(root, 0, false)
-	if err != nil {
-		return nil, root.Line, err
-	}
-	return &n, root.Line, nil
+	return part{root: &n, line: root.Line, resumed: resumed}, err
 }
 
 // convert turns a parsed value into a node and follows aliases. depth counts the enclosing lists,
@@ -141,7 +133,7 @@ func (r *yamlReader) list(y *yaml.Node, depth int, again bool) (node, error) {
 }
 
 func (r *yamlReader) object(y *yaml.Node, depth int, again bool) (node, error) {
-	n := node{kind: nodeObject}
+	n := node{kind: nodeObject, items: make([]node, 0, len(y.Content)/2), names: make([]string, 0, len(y.Content)/2)}
 	var merged []node
 	for i := 0; i+1 < len(y.Content); i += 2 {
 		item, err := r.convert(y.Content[i+1], depth, again)
@@ -181,14 +173,26 @@ func swallowed(name *yaml.Node) string {
 
 // memberName returns the text of a key of a mapping.
 func (r *yamlReader) memberName(y *yaml.Node) (string, error) {
-	for hops := 0; y.Kind == yaml.AliasNode && hops < maxDepth; hops++ {
-		y = y.Alias
+	if y.Kind == yaml.AliasNode {
+		return r.aliasedName(y.Alias)
 	}
 	if y.Kind != yaml.ScalarNode {
 		return "", malformed(y, "the name of a field must be text")
 	}
 	n, err := r.scalar(y, true)
 	return n.text, err
+}
+
+func (r *yamlReader) aliasedName(y *yaml.Node) (string, error) {
+	if name, known := r.aliasedNames[y]; known {
+		return name, nil
+	}
+	name, err := r.memberName(y)
+	if r.aliasedNames == nil {
+		r.aliasedNames = map[*yaml.Node]string{}
+	}
+	r.aliasedNames[y] = name
+	return name, err
 }
 
 // mergeSources returns the objects that a "<<" member brings in.

@@ -39,6 +39,10 @@ const (
 	// MaxDuration bounds every duration in a document.
 	MaxDuration = 366 * 24 * time.Hour
 
+	// SmallInput is the size, in bytes, up to which an input takes little memory whatever its shape.
+	// The values of a larger one are counted before it is parsed as YAML.
+	SmallInput = 64 << 10
+
 	// maxItems is the length of the longest list that is decoded at all. It equals the largest
 	// limit above, so a longer list is rejected before memory is allocated for it.
 	maxItems = 10_000

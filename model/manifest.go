@@ -87,7 +87,7 @@ type projectSet struct {
 }
 
 // DecodeManifests decodes a file of one or many documents. The error is a CodeInvalid *Error with
-// all problems of all documents; their paths begin with the document's number (document 2:
+// the problems of all documents; their paths begin with the document's number (document 2:
 // classes[0].key). Each element of a list counts as a document.
 func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 	documents, err := newReader(data, f, true)
@@ -96,21 +96,27 @@ func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 	}
 	var manifests []Manifest
 	var all problems
-	for index := 1; ; index++ {
-		root, line, err := documents.next()
+	// index is the number of the document, and passed the number of elements in its earlier parts.
+	index, passed := 0, 0
+	for all.count() <= maxProblems {
+		next, err := documents.next()
 		if errors.Is(err, io.EOF) {
 			break
+		}
+		if !next.resumed {
+			index, passed = index+1, 0
 		}
 		if err != nil {
 			all.add(inDocument(index, problemOf(err)))
 			break
 		}
-		if root.kind == nodeNull {
+		if next.root.kind == nodeNull {
 			continue
 		}
-		for _, one := range root.documents() {
+		for _, one := range next.root.documents(passed) {
+			passed++
 			m, found := decodeManifest(one.root)
-			m.Line, m.Index, m.root, m.prefix = line, index, one.root, one.prefix
+			m.Line, m.Index, m.root, m.prefix = next.line, index, one.root, one.prefix
 			if one.prefix != "" {
 				m.Line = int(one.root.line)
 			}
@@ -126,10 +132,16 @@ func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 					all.add(p)
 				}
 			}
-			manifests = append(manifests, m)
+			if all.count() == 0 {
+				manifests = append(manifests, m)
+			}
 		}
 	}
-	if err := Invalid(all.result()); err != nil {
+	if all.omitted > 0 {
+		// The rest of the input was not read, so their number is not known.
+		all.list = append(all.list, Problem{Message: "more problems are not listed"})
+	}
+	if err := Invalid(all.list); err != nil {
 		return nil, err
 	}
 	return manifests, nil
@@ -142,8 +154,8 @@ type element struct {
 }
 
 // documents returns the document itself or, if it is a list, its elements. Reading several
-// resources produces such a list.
-func (n *node) documents() []element {
+// resources produces such a list. first is the index of the first element.
+func (n *node) documents(first int) []element {
 	list, prefix := n, ""
 	if items := n.member("items"); items != nil && items.kind == nodeList && !n.has("name") && !n.has("key") {
 		list, prefix = items, "items"
@@ -153,7 +165,7 @@ func (n *node) documents() []element {
 	}
 	elements := make([]element, len(list.items))
 	for i := range list.items {
-		elements[i] = element{root: &list.items[i], prefix: fmt.Sprintf("%s[%d]", prefix, i)}
+		elements[i] = element{root: &list.items[i], prefix: fmt.Sprintf("%s[%d]", prefix, first+i)}
 	}
 	return elements
 }

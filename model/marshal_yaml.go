@@ -20,14 +20,14 @@ func MarshalYAML(v any) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode as JSON: %w", err)
 	}
-	root, _, err := newJSONReader(data, budget{values: math.MaxInt, bytes: math.MaxInt}, false).next()
+	whole, err := newJSONReader(data, budget{values: math.MaxInt, bytes: math.MaxInt}, false).next()
 	if err != nil {
 		return nil, fmt.Errorf("read back JSON: %w", err)
 	}
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
-	if err := encoder.Encode(yamlNode(root)); err != nil {
+	if err := encoder.Encode(yamlNode(whole.root)); err != nil {
 		return nil, fmt.Errorf("write YAML: %w", err)
 	}
 	if err := encoder.Close(); err != nil {

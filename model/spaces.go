@@ -66,81 +66,63 @@ func misplacedSpace(text string, isName bool) string {
 // indentation is a line whose indentation has an odd space.
 type indentation struct {
 	line, column int
-	space        string
+	space        rune
 }
 
-// oddIndentations finds the lines that have an odd space in their indentation.
-func oddIndentations(text []byte) []indentation {
-	var found []indentation
-	number := 0
-	for line := range bytes.Lines(text) {
-		number++
+// oddIndentations finds the lines that have an odd space in their indentation, one after another.
+type oddIndentations struct {
+	rest []byte
+	line int
+}
+
+// next returns the next such line. Its number is 0 if there is none.
+func (o *oddIndentations) next() indentation {
+	for line := range bytes.Lines(o.rest) {
+		o.rest, o.line = o.rest[len(line):], o.line+1
 		rest := bytes.TrimLeft(line, " \t")
-		if len(rest) == 0 || rest[0] < utf8.RuneSelf {
-			continue
-		}
-		c, _ := utf8.DecodeRune(rest)
-		if name := oddSpace(c); name != "" {
-			found = append(found, indentation{line: number, column: len(line) - len(rest) + 1, space: name})
+		if c, _ := utf8.DecodeRune(rest); oddSpace(c) != "" {
+			return indentation{line: o.line, column: len(line) - len(rest) + 1, space: c}
 		}
 	}
-	return found
+	return indentation{}
 }
 
 // checkIndentation rejects odd spaces that are used as indentation. Inside quotes and block scalars
 // they are ordinary text.
-func checkIndentation(text []byte) error {
-	odd := oddIndentations(text)
-	if len(odd) == 0 {
+func checkIndentation(text []byte, cut yamlCut) error {
+	odd := oddIndentations{rest: text}
+	at := odd.next()
+	if at.line == 0 {
 		return nil
 	}
-	scalars, end := scalarsOf(text)
 	const quoted = yaml.DoubleQuotedStyle | yaml.SingleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
-	next, inText := 0, false
-	for _, at := range odd {
-		if end > 0 && at.line > end {
-			break // the parser did not get this far
+	// inText tells whether the last scalar before at is quoted. If it is not, at stays where it is.
+	inText := false
+	visit := func(y *yaml.Node) {
+		if y.Kind != yaml.ScalarNode {
+			return
 		}
-		for ; next < len(scalars) && isBefore(scalars[next], at); next++ {
-			inText = scalars[next].Style&quoted != 0
+		for inText && at.line > 0 && !isBefore(y, at) {
+			at = odd.next()
 		}
-		if !inText {
-			return Errorf(CodeInvalid, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, at.space)
+		if isBefore(y, at) {
+			inText = y.Style&quoted != 0
 		}
 	}
-	return nil
+	parser := newYAMLParser(cut)
+	root, _, err := parser.next()
+	for ; err == nil && at.line > 0; root, _, err = parser.next() {
+		walkYAML(root, visit)
+	}
+	if end, _ := faultPosition(err); at.line == 0 || inText || !errors.Is(err, io.EOF) && at.line > max(end, 1) {
+		return nil // the last case: the parser did not get this far
+	}
+	return Errorf(CodeInvalid, "malformed YAML: line %d begins with %s, which is no indentation: put spaces in its place", at.line, oddSpace(at.space))
 }
 
 // isBefore reports whether a scalar begins at or before an indentation.
 func isBefore(y *yaml.Node, at indentation) bool {
 	return y.Line < at.line || y.Line == at.line && y.Column <= at.column
-}
-
-// scalarsOf returns the scalars of all documents in order. end is the line at which the
-// parser gave up, or 0.
-func scalarsOf(text []byte) (scalars []*yaml.Node, end int) {
-	var collect func(y *yaml.Node)
-	collect = func(y *yaml.Node) {
-		if y.Kind == yaml.ScalarNode {
-			scalars = append(scalars, y)
-		}
-		for _, child := range y.Content {
-			collect(child)
-		}
-	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	for {
-		var document yaml.Node
-		err := decoder.Decode(&document)
-		if errors.Is(err, io.EOF) {
-			return scalars, 0
-		}
-		if err != nil {
-			line, _ := faultPosition(err)
-			return scalars, max(line, 1)
-		}
-		collect(&document)
-	}
 }
 
 // oddSpaceHint returns a hint about an odd space in the line where the parser failed, or in the

@@ -58,6 +58,10 @@ func (n *node) at(line, column int) {
 	}
 }
 
+// forget drops what a skipped value holds. A manifest keeps its tree to locate problems, and none
+// lies in there.
+func (n *node) forget() { n.items, n.names = nil, nil }
+
 // has reports whether an object has a member.
 func (n *node) has(name string) bool {
 	for _, have := range n.names {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -22,6 +23,9 @@ func faultPosition(err error) (line, column int) {
 func (r *yamlReader) explain(err error) error {
 	if r.asJSON != nil {
 		return r.asJSON
+	}
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal
 	}
 	return Errorf(CodeInvalid, "malformed YAML: %s", YAMLFault(r.text, err))
 }
@@ -77,8 +81,11 @@ func textFrom(text []byte, line int) []byte {
 // them.
 func restOfLine(text []byte, line, column int) string {
 	one, _, _ := bytes.Cut(textFrom(text, line), []byte{'\n'})
-	rest := []rune(strings.TrimRight(string(one), "\r"))
-	return string(rest[min(max(column-1, 0), len(rest)):])
+	for ; column > 1 && len(one) > 0; column-- {
+		_, size := utf8.DecodeRune(one)
+		one = one[size:]
+	}
+	return string(bytes.TrimRight(one, "\r"))
 }
 
 // faultHint suggests a fix for a syntax error, or returns "" if the parser's message is clear

@@ -139,20 +139,21 @@ func acceptVersion(text []byte) []byte {
 	if !bytes.Contains(text, []byte("%YAML")) {
 		return text
 	}
-	lines := bytes.SplitAfter(text, []byte("\n"))
+	accepted := make([]byte, 0, len(text))
 	// A directive can only appear before a document, among other directives and comments.
 	before := true
-	for i, line := range lines {
+	for line := range bytes.Lines(text) {
 		trimmed := bytes.TrimSpace(line)
 		switch {
 		case before && yamlVersion.Match(line):
-			lines[i] = yamlVersion.ReplaceAll(line, []byte("${1}1.1"))
+			line = yamlVersion.ReplaceAll(line, []byte("${1}1.1"))
 		case len(trimmed) == 0 || trimmed[0] == '#' || before && line[0] == '%':
 		default:
 			before = bytes.HasPrefix(line, []byte("..."))
 		}
+		accepted = append(accepted, line...)
 	}
-	return bytes.Join(lines, nil)
+	return accepted
 }
 
 var yamlVersion = regexp.MustCompile(`^(%YAML[ \t]+)1\.[0-9]+`)

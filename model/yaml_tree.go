@@ -42,22 +42,21 @@ func ReadTree(data []byte) (*Tree, error) {
 		return nil, err
 	}
 	_, fault := judgeJSON(text)
-	r, err := newYAMLReader(text, false, fault)
+	// Settings come from the operator and have no limit on their values, so they are not counted.
+	source := newYAMLSource(text)
+	r, err := newYAMLReader(source, uncut(source.text), false, fault)
 	if err != nil {
 		return nil, err
 	}
 	var root *Tree
 	for {
-		var document yaml.Node
-		if err := r.decoder.Decode(&document); errors.Is(err, io.EOF) {
+		y, _, err := r.parser.next()
+		if errors.Is(err, io.EOF) {
 			return root, nil
 		} else if err != nil {
 			return nil, r.explain(err)
 		}
-		if document.Kind != yaml.DocumentNode || len(document.Content) == 0 {
-			continue
-		}
-		next, err := r.tree(document.Content[0], map[*yaml.Node]*Tree{}, 0)
+		next, err := r.tree(y, map[*yaml.Node]*Tree{}, 0)
 		switch {
 		case err != nil:
 			return nil, err

@@ -1,0 +1,95 @@
+package model_test
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// The tests of this file run alone, because they measure the heap.
+
+func memoryStats() (stats runtime.MemStats) {
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return stats
+}
+
+// TestRefusalsTakeLittleMemory holds invariant I10. It counts all that is allocated, which is more
+// than is ever held.
+//
+// Fault: A text of 2 MB has a million values, comments or lines.
+// Expected: It is refused before they are built, which would take hundreds of megabytes.
+func TestRefusalsTakeLittleMemory(t *testing.T) {
+	const size, allowed, tooMany = 2 << 20, 24 << 20, "document 1: more than 300000 values"
+	fill := func(head, unit, tail string) string { return head + strings.Repeat(unit, size/len(unit)) + tail }
+	for name, c := range map[string]struct{ text, want string }{
+		"flow list":           {fill("name: w\nx: [", "a,", "a]"), tooMany + " (line 2)"},
+		"block list":          {fill("x:\n", "- a\n", ""), tooMany},
+		"flow map":            {fill("{", "a,", "}"), tooMany},
+		"block map":           {fill("", "a:\n", ""), tooMany},
+		"nesting":             {fill("x: [", "[[[[[[[[]]]]]]]],", "]"), tooMany},
+		"aliases":             {fill("y: &a a\nx: [", "*a,", "]"), tooMany},
+		"a list as a name":    {fill("? [", "a,", "]"), tooMany},
+		"an element":          {fill("- name: w\n- x: [", "a,", "]"), tooMany},
+		"a later document":    {fill("name: w\n---\nx: [", "a,", "]"), "document 2: more than 300000 values (line 3)"},
+		"odd spaces":          {fill("y: |\n \u00a0\nx: [", "a,", "]"), tooMany},
+		"many documents":      {fill("", "---\na: b\n", ""), "document 100: is neither"},
+		"top-level list":      {fill("", "- a\n", ""), "[99]: must be an object"},
+		"top-level flow list": {fill("[", "a,", "]"), "[99]: must be an object"},
+		"top-level JSON list": {fill("[", "{},", "{}]"), "[99]: is neither"},
+		"comments":            {fill("a:\n  b:\n    c: d\n", "#\n #\n", ""), "is neither"},
+		"lines":               {fill("%YAML 1.2\n---\na: b", "\n", ""), "is neither"},
+		"tokens":              {fill("- [a,\n  ", `"" `, ""), "malformed YAML: line 2"},
+		"long tags":           {"%TAG !e! " + strings.Repeat("x", 30_000) + "\n---\nx: [" + strings.Repeat("!e!a [],", 4_000) + "]", "%TAG directives add more"},
+	} {
+		data := []byte(c.text)
+		before := memoryStats().TotalAlloc
+		_, err := model.DecodeManifests(data, model.YAML)
+		if got := memoryStats().TotalAlloc - before; got > allowed {
+			t.Errorf("%s: %d MiB were allocated, want at most %d", name, got>>20, allowed>>20)
+		}
+		var messages []string
+		if refusal, ok := errors.AsType[*model.Error](err); ok {
+			for _, p := range refusal.Problems {
+				messages = append(messages, p.Path+": "+p.Message)
+			}
+		}
+		if got := strings.Join(messages, "\n"); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %.200q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestElementsHaveTheirOwnLimits: a top-level list may have more values than a document, and an
+// element may have exactly as many.
+//
+// Fault: The elements have large unknown fields.
+// Expected: They are accepted, and the manifests do not hold on to these fields.
+func TestElementsHaveTheirOwnLimits(t *testing.T) {
+	const limit, allowed = 300_000, 4 << 20
+	// The element, its name, its classes and x are four values.
+	values := strings.Repeat("1,", limit-5) + "1"
+	for name, c := range map[string]struct {
+		text string
+		line int
+	}{
+		"YAML": {"- name: a\n  version: &v '1'\n- name: b\n  classes: []\n  x: [%s]\n- name: c\n  version: *v\n", 6},
+		"JSON": {`[{"name":"a"},{"name":"b","classes":[],"x":[%s]},` + "\n" + `{"name":"c","version":"1"}]`, 2},
+	} {
+		data := fmt.Appendf(nil, c.text, values)
+		before := memoryStats().HeapAlloc
+		got, err := model.DecodeManifests(data, model.YAML)
+		if after := memoryStats().HeapAlloc; after > before+allowed {
+			t.Errorf("%s: the manifests hold %d MiB, want at most %d", name, (after-before)>>20, allowed>>20)
+		}
+		if err != nil || len(got) != 3 {
+			t.Fatalf("%s: got %d manifests and %v, want 3", name, len(got), err)
+		}
+		wantEqual(t, got[1].Unknown, []string{"[1].x"})
+		wantEqual(t, []any{got[2].Index, got[2].Line, *got[2].Package.Version}, []any{1, c.line, "1"})
+	}
+}
