@@ -56,7 +56,9 @@ func (s *Server) handleApply(rq request) error {
 	if err != nil {
 		return err
 	}
-	a, err := rq.readApplication()
+	var turn turn
+	defer turn.end()
+	a, err := rq.readApplication(&turn)
 	if err != nil {
 		return err
 	}
@@ -94,7 +96,9 @@ func (s *Server) handleApply(rq request) error {
 }
 
 // readApplication reads the body, and refuses kinds of objects that the caller may not change.
-func (rq request) readApplication() (*application, error) {
+// The caller must end the turn. Only a small body gives it up earlier, because a prediction takes
+// as much memory as decoding.
+func (rq request) readApplication(turn *turn) (*application, error) {
 	a := &application{at: map[string]place{}, problems: []model.Problem{}}
 	strict, _, err := rq.queryBool("strict")
 	if err == nil {
@@ -113,6 +117,12 @@ func (rq request) readApplication() (*application, error) {
 	body := rq.ctx.PostBody()
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil, invalidField("body", "a body is required")
+	}
+	if *turn, err = rq.awaitTurn(format); err != nil {
+		return nil, err
+	}
+	if turn.small() {
+		defer turn.end()
 	}
 	documents, err := model.DecodeManifests(body, format)
 	if err != nil {

@@ -37,6 +37,11 @@ func decodeBody[T any](rq request, decode func([]byte, model.Format) (T, []strin
 	if len(bytes.TrimSpace(body)) == 0 {
 		return none, invalidField("body", "a body is required")
 	}
+	turn, err := rq.awaitTurn(format)
+	if err != nil {
+		return none, err
+	}
+	defer turn.end()
 	doc, unknown, err := decode(body, format)
 	if err != nil && model.Unrunnable(err) == nil {
 		return none, err

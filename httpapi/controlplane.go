@@ -179,6 +179,11 @@ func (rq request) administer(do func(ctx context.Context, admin ClusterAdmin) (s
 
 // smallBody reads an optional JSON object into v, and rejects unknown members.
 func (rq request) smallBody(v any) error {
+	turn, err := rq.awaitTurn(model.JSON)
+	if err != nil {
+		return err
+	}
+	defer turn.end()
 	body, err := model.Text(rq.ctx.PostBody())
 	if err != nil {
 		return err

@@ -172,7 +172,7 @@ func (s *Server) handleMalformed(ctx *fasthttp.RequestCtx, err error) {
 		conns.Drain(ctx.Conn())
 		answer = model.Errorf(codeHeaderTooLarge, "request line and headers exceed %d bytes", s.cfg.MaxHeaderBytes)
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		limit := s.limitsOf(&ctx.Request.Header).MaxRequestBodySize
+		limit := s.exceededLimit(&ctx.Request.Header)
 		conns.Drain(ctx.Conn())
 		answer = model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes", limit)
 	case errors.As(err, &network) && network.Timeout():

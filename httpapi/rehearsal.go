@@ -43,7 +43,9 @@ func (s *Server) handleRehearse(rq request) error {
 	}
 	r := Rehearsal{}
 	if len(bytes.TrimSpace(rq.ctx.PostBody())) > 0 || lose == "" {
-		a, err := rq.readApplication()
+		var turn turn
+		defer turn.end()
+		a, err := rq.readApplication(&turn)
 		if err != nil {
 			return err
 		}

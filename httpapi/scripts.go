@@ -62,6 +62,11 @@ func (rq request) script(named bool) (*scripting, scriptRequest, error) {
 	if format, err := rq.bodyFormat(); err != nil || format != model.JSON {
 		return nil, in, errors.Join(err, model.Errorf(codeUnsupportedMediaType, "send application/json"))
 	}
+	turn, err := rq.awaitTurn(model.JSON)
+	if err != nil {
+		return nil, in, err
+	}
+	defer turn.end()
 	if err := json.Unmarshal(rq.ctx.PostBody(), &in); err != nil {
 		return nil, in, invalidField("body", "the body is not the expected JSON object: %v", err)
 	}

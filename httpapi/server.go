@@ -49,6 +49,8 @@ type Server struct {
 	observed observedRefusals
 	public   publicAddress
 	shares   *shares
+	decoding *decodeQueues
+	chunked  *chunkedLimits
 	// proxies are the networks of server.trusted_proxies.
 	proxies atomic.Pointer[[]netip.Prefix]
 
@@ -103,6 +105,7 @@ func New(cfg Config, deps Deps) *Server {
 	s := &Server{cfg: cfg, deps: deps, origins: newOriginPolicy(cfg.CORSAllowOrigin), public: newPublicAddress(cfg.PublicURL), shares: newShares()}
 	s.base, s.stop = context.WithCancelCause(context.Background())
 	s.watches = newWatchHub()
+	s.decoding, s.chunked = newDecodeQueues(), &chunkedLimits{}
 	s.gateway, s.scripts = newGateway(cfg.Gateway), newScripting(cfg)
 	if hasPages(cfg.StaticDir) {
 		s.pages = cfg.StaticDir
@@ -118,7 +121,7 @@ func New(cfg Config, deps Deps) *Server {
 		ErrorHandler:                 s.handleMalformed,
 		Logger:                       &libraryLogger{deps.Logger},
 		MaxRequestBodySize:           cfg.MaxBodyBytes,
-		HeaderReceived:               s.limitsOf,
+		HeaderReceived:               s.headerReceived,
 		ReadBufferSize:               cfg.MaxHeaderBytes,
 		ReadTimeout:                  cfg.ReadTimeout,
 		WriteTimeout:                 cfg.WriteTimeout,

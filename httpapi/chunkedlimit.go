@@ -1,0 +1,38 @@
+package httpapi
+
+import (
+	"runtime"
+	"sync"
+	"weak"
+
+	"github.com/valyala/fasthttp"
+)
+
+// chunkedLimits remembers the limit of each body that arrives in chunks. When such a body exceeds
+// it, fasthttp erases the request before it reports the error, so the route is no longer known.
+// The address of the header is all that the two calls share.
+type chunkedLimits struct {
+	// byHeader maps a weak.Pointer to a header to the limit. fasthttp reuses headers, and does not
+	// say when it is done with one, so an entry lasts as long as its header.
+	byHeader sync.Map
+}
+
+// headerReceived returns the limits of a request whose body is about to be read.
+func (s *Server) headerReceived(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
+	limits := s.limitsOf(header)
+	if header.ContentLength() == -1 {
+		key, byHeader := weak.Make(header), &s.chunked.byHeader
+		if _, known := byHeader.Swap(key, limits.MaxRequestBodySize); !known {
+			runtime.AddCleanup(header, byHeader.Delete, any(key))
+		}
+	}
+	return limits
+}
+
+// exceededLimit returns the limit of a body that was refused as too large.
+func (s *Server) exceededLimit(header *fasthttp.RequestHeader) int {
+	if limit, known := s.chunked.byHeader.Load(weak.Make(header)); known && header.ContentLength() <= 0 {
+		return limit.(int)
+	}
+	return s.limitsOf(header).MaxRequestBodySize
+}

@@ -1,0 +1,135 @@
+package httpapi_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// TestLargeBodiesTakeTurns holds invariants I8 and I10.
+//
+// Fault: Many large manifests arrive at once, after a client that sends only half of one.
+// Expected: One is worked on at a time, 32 are held, and a further one is refused. Small requests
+// do not wait for them, and nobody waits for the slow client.
+func TestLargeBodiesTakeTurns(t *testing.T) {
+	t.Parallel()
+	const bodyBytes, held = 600 << 10, 32
+	var working atomic.Int64
+	entered, goOn := make(chan struct{}, 2*held), make(chan struct{})
+	release := sync.OnceFunc(func() { close(goOn) })
+	a := start(t, options{
+		config: func(c *httpapi.Config) { c.MaxBodyBytes = bodyBytes },
+		deps: func(d *httpapi.Deps) {
+			newMachine := d.NewMachine
+			d.NewMachine = func() storage.Machine {
+				if n := working.Add(1); n > 1 {
+					t.Errorf("%d large manifests are in memory at once", n)
+					release()
+				}
+				defer working.Add(-1)
+				entered <- struct{}{}
+				<-goOn
+				return newMachine()
+			}
+		},
+	})
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer release()
+	const document = `{"name":"large"}`
+	body := document + strings.Repeat(" ", bodyBytes-len(document))
+	slow := a.send(fmt.Sprintf("POST /api/v1/apply HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", bodyBytes, body[:bodyBytes/2]))
+	defer slow.Close()
+	statuses := make(chan int, held+1)
+	for range held + 1 {
+		requests.Go(func() {
+			got, err := a.try(call{"POST", "/api/v1/apply?dry_run=true", body, nil})
+			if err != nil {
+				t.Error(err)
+			}
+			statuses <- got.status
+		})
+	}
+	if got := <-statuses; got != 503 {
+		t.Fatalf("the first answer has status %d, want 503", got)
+	}
+	select {
+	case <-entered:
+	case <-time.After(patience):
+		t.Fatal("no manifest got its turn")
+	}
+	a.putPackage("small")
+	a.must(a.do(call{"POST", pkgs, "name: &n aliased\nversion: *n", []string{"Content-Type: application/yaml"}}), 201)
+	release()
+	for range held {
+		if got := <-statuses; got != 200 {
+			t.Errorf("a manifest that waited has status %d, want 200", got)
+		}
+	}
+	a.must(a.do(call{"POST", pkgs, body, nil}), 201)
+}
+
+// TestTooLargeNamesTheLimitOfTheRoute sends bodies of known and of unknown length.
+//
+// Fault: A body in chunks exceeds the limit of a route that has its own.
+// Expected: The answer names that limit, not server.max_body_bytes.
+func TestTooLargeNamesTheLimitOfTheRoute(t *testing.T) {
+	t.Parallel()
+	behind := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(behind.Close)
+	a := start(t, options{config: func(c *httpapi.Config) {
+		c.MaxBodyBytes, c.MaxRestoreBytes = 2000, 3000
+		c.Gateway.URL, c.Gateway.MaxPayloadBytes = behind.URL, 4000
+		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = c.Gateway.URL, t.TempDir()
+	}})
+	for _, route := range []struct {
+		line  string
+		limit int
+	}{
+		{"PUT " + artifacts + "/" + strings.Repeat("0", 64), scripts.MaxModule},
+		{"POST /api/v1/cluster/snapshot", 3000},
+		{"POST /api/gateway/x", 4000},
+		{"POST " + pkgs, 2000},
+	} {
+		for _, framing := range []string{"Transfer-Encoding: chunked\r\n\r\n%x\r\n", "Content-Length: %d\r\n\r\n"} {
+			conn := a.send(route.line + " HTTP/1.1\r\nHost: x\r\n" + fmt.Sprintf(framing, 200_000_000))
+			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := io.ReadAll(response.Body)
+			conn.Close()
+			if want := fmt.Sprintf("exceeds %d bytes", route.limit); err != nil || response.StatusCode != 413 || !strings.Contains(string(got), want) {
+				t.Errorf("%s, %q: got %d %s, %v; want 413 and %q", route.line, framing, response.StatusCode, got, err, want)
+			}
+		}
+	}
+}
+
+// send opens a connection and sends the beginning of a request.
+func (a *api) send(request string) net.Conn {
+	a.t.Helper()
+	conn, err := net.Dial("tcp", a.addr)
+	if err != nil {
+		a.t.Fatalf("dial: %v", err)
+	}
+	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+		a.t.Fatalf("set deadline: %v", err)
+	}
+	if _, err := io.WriteString(conn, request); err != nil {
+		a.t.Fatalf("send request: %v", err)
+	}
+	return conn
+}
