@@ -220,6 +220,9 @@ func (s *Server) handleDeleteDeployment(rq request) error {
 	if err != nil {
 		return err
 	}
+	if err := rq.refuseEmpty("cluster", "env"); err != nil {
+		return err
+	}
 	cluster, err := rq.queryAlias("cluster", "env")
 	if err != nil {
 		return err

@@ -66,6 +66,9 @@ func (s *Server) handleLogLevel(rq request) error {
 
 // looked reads which node to inspect, and for how long.
 func (rq request) looked() (node string, span time.Duration, err error) {
+	if err := rq.refuseEmpty("node"); err != nil {
+		return "", 0, err
+	}
 	if node, err = rq.queryName("node"); err != nil {
 		return "", 0, err
 	}

@@ -3137,7 +3137,7 @@ components:
     lookedNode:
       in: query
       name: node
-      description: "Name or id of the node; without it the one that answers"
+      description: "Name or id of the node; without it the one that answers. An empty value is refused."
       schema: {type: string}
     accessId:
       in: path
@@ -3480,7 +3480,7 @@ components:
     deleteCluster:
       in: query
       name: cluster
-      description: "Delete from this cluster only: take it off target_envs"
+      description: "Delete from this cluster only: take it off target_envs. An empty value is refused."
       schema:
         type: string
     deleteEnv:

@@ -183,6 +183,21 @@ func (rq request) queryName(name string) (string, error) {
 	return text, nil
 }
 
+// refuseEmpty refuses parameters that are given without a value. Use it for a parameter that limits
+// a deletion or selects a target: a client whose variable is not set must not get the default.
+func (rq request) refuseEmpty(names ...string) error {
+	for _, name := range names {
+		text, given, err := rq.query(name)
+		if err != nil {
+			return err
+		}
+		if given && strings.TrimSpace(text) == "" {
+			return invalidField(name, "query parameter %s is empty: give it a value, or leave it out", name)
+		}
+	}
+	return nil
+}
+
 // queryWait reads a duration such as 30s, or a number of seconds, capped by
 // configuration. Absent is 0.
 func (rq request) queryWait() (time.Duration, error) {
