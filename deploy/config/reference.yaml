@@ -11,7 +11,9 @@
 #
 # In values, ${VAR} is replaced by the environment variable and ${VAR:-default}
 # by the default where the variable is unset or empty; ${VAR} alone is an error
-# when VAR is not set. $${ stands for ${. Durations are 500ms, 30s, 5m, 7d, or a bare
+# when VAR is not set. In settings marked "Protects" it is also an error when VAR is empty,
+# because that could turn a protection off or select another target.
+# $${ stands for ${. Durations are 500ms, 30s, 5m, 7d, or a bare
 # number of seconds; sizes are numbers of bytes, 8MiB or 8MB. Unknown keys are errors.
 #
 # SIGHUP makes a node read its settings again: those marked with "SIGHUP" apply at once, the
@@ -23,11 +25,11 @@ server:
   # The API listens on this HOST:PORT; port 0 lets the system choose. You can set `host` and
   # `port` (SERVER_HOST, SERVER_PORT) instead. If SERVER_HOST is not an address of this machine,
   # the API listens on all addresses.
-  # Flag --http-addr; OPRC_HTTP_ADDR.
+  # Flag --http-addr; OPRC_HTTP_ADDR; Protects.
   http_addr: 0.0.0.0:8080
   # The API listens for HTTPS on this address, in addition to http_addr, so that clients can
   # switch one by one. If empty, HTTPS is off.
-  # Flag --https-addr; OPRC_HTTPS_ADDR.
+  # Flag --https-addr; OPRC_HTTPS_ADDR; Protects.
   https_addr: ""
   # These are the certificates that https_addr presents and accepts.
   tls:
@@ -77,7 +79,7 @@ server:
   # This limits the connections from one client address, in the same way as max_conns; 0 means no
   # limit. Behind a proxy that does not identify its clients (X-Forwarded-For, Forwarded), all
   # clients share one address.
-  # SIGHUP.
+  # SIGHUP; Protects.
   max_conns_per_ip: 0
   # The node handles this many requests at once; additional ones get 503.
   # SIGHUP.
@@ -85,10 +87,10 @@ server:
   # These rate limits apply per caller and per node.
   rates:
     # A caller may send this many reads per second; 0 means no limit.
-    # SIGHUP.
+    # SIGHUP; Protects.
     reads_per_second: 0
     # A caller may send this many writes per second; 0 means no limit.
-    # SIGHUP.
+    # SIGHUP; Protects.
     writes_per_second: 0
   # These are the networks of trusted proxies, such as 10.0.0.0/8, separated by commas. A request
   # from such a proxy is attributed to the client in X-Forwarded-For, and may carry a token over
@@ -101,6 +103,7 @@ server:
   # Web pages from these origins may use the API. Separate origins such as https://ui.example.com
   # with commas; * allows all and "" allows none. With reads, pages from any origin may read.
   # Pages from this service and from the browser's own machine may always write.
+  # Protects.
   cors_allow_origin: reads
   # Browsers reach the API at this URL, including any path prefix that a proxy adds, for example
   # https://pm.example.com/oprc. If empty, it is derived from each request (Host,
@@ -113,16 +116,18 @@ auth:
   # that enforce would refuse are counted and logged. With enforce, a request without the
   # required role is refused. Each node has its own mode, so that you can secure a running
   # control plane node by node.
-  # Flag --auth-mode.
+  # Flag --auth-mode; Protects.
   mode: "off"
   # This file lists grants and tokens, such as those of the first admin. The leader keeps them in
   # sync with the file. Give it to all nodes.
+  # Protects.
   grants_file: ""
   # These are the identity providers, each under a name of your choice: a provider's user ann is
   # NAME:ann here. The environment variable OPRC_AUTH_ISSUERS (JSON) replaces this map.
   issuers: {}
   #  corp:
   #    # This must match the issuer (iss) in its tokens exactly.
+  #    # Protects.
   #    url: https://login.example.com
   #    # People sign in through this client of the issuer. The redirect URL is
   #    # https://NODE/api/v1/login/NAME/callback for the console, and http://127.0.0.1/callback with
@@ -140,19 +145,24 @@ auth:
   #    scopes: []
   #    # Programs, such as CI jobs and Kubernetes service accounts, may present tokens for one of
   #    # these audiences (aud). If empty, no such tokens are accepted.
+  #    # Protects.
   #    audiences: [oprc-pm]
   #    # This claim, in the token or from UserInfo, lists a user's groups.
+  #    # Protects.
   #    groups_claim: groups
   #    # The issuer's keys are fetched from this URL. If empty, it is discovered from url.
+  #    # Protects.
   #    jwks_url: ""
   #    # This file holds the token for jwks_url, if one is required. Kubernetes requires a pod's
   #    # token: /var/run/secrets/kubernetes.io/serviceaccount/token
   #    jwks_token_file: ""
   #    # This file holds the issuer's keys, for cases where they cannot be fetched. It is reread when
   #    # it changes.
+  #    # Protects.
   #    jwks_file: ""
   #    # This file holds the authorities for the issuer's certificate. If empty, the system's are
   #    # used.
+  #    # Protects.
   #    ca_file: ""
 
 # This section sets how nodes discover and identify each other.
@@ -161,13 +171,13 @@ cluster:
   # Flag --node-name; OPRC_NODE_NAME.
   node_name: ""
   # This directory holds all of the node's persistent state.
-  # Flag --data-dir; OPRC_DATA_DIR.
+  # Flag --data-dir; OPRC_DATA_DIR; Protects.
   data_dir: ./data
   # The node listens here for Raft and node-to-node calls.
-  # Flag --cluster-addr; OPRC_CLUSTER_ADDR.
+  # Flag --cluster-addr; OPRC_CLUSTER_ADDR; Protects.
   cluster_addr: 0.0.0.0:7000
   # The node listens here for discovery (gossip), over TCP and UDP.
-  # Flag --gossip-addr; OPRC_GOSSIP_ADDR.
+  # Flag --gossip-addr; OPRC_GOSSIP_ADDR; Protects.
   gossip_addr: 0.0.0.0:7946
   # Other nodes reach this node at this name or address. A DNS name is kept as a name and
   # resolved on every dial. If empty, it is derived from cluster_addr and gossip_addr.
@@ -180,11 +190,13 @@ cluster:
   # This names the control plane in the certificates of its nodes. Each node presents a
   # certificate for server.NAME and requires the same from its peers. Use the same name on all
   # nodes.
+  # Protects.
   name: oprc
   # Sets the encryption between nodes, on cluster_addr and gossip_addr: off, accept (sends
   # plaintext, accepts both), send (sends encrypted, accepts both) or require. Each step is
   # compatible with the one before and the one after it. In a running control plane, move all
   # nodes by one step before you start the next (docs/security.md).
+  # Protects.
   security: "off"
   # The TLS files are required unless security is off.
   tls:
@@ -201,13 +213,13 @@ cluster:
   # The node contacts these seeds to discover its peers. Each is the HOST or HOST:PORT of a
   # gossip_addr; a DNS name may resolve to many nodes. In an environment variable, separate them
   # with commas.
-  # Flag --join; OPRC_JOIN.
+  # Flag --join; OPRC_JOIN; Protects.
   join: []
   # This many nodes must discover each other before they form a new control plane. Use the same
   # value on all nodes. Once the control plane exists, the value only affects
   # autopilot.min_quorum. With 1, a node bootstraps alone; but if join is set and leads to
   # anything other than the node itself, the node waits to be added.
-  # Flag --bootstrap-expect; OPRC_BOOTSTRAP_EXPECT.
+  # Flag --bootstrap-expect; OPRC_BOOTSTRAP_EXPECT; Protects.
   bootstrap_expect: 1
   # Autopilot controls how the leader manages the servers. Regardless of these settings, a node
   # that was replaced by one with the same name and an empty disk is removed once its replacement
@@ -216,7 +228,9 @@ cluster:
     # If true, servers that have been silent for longer than dead_server_threshold are removed, one
     # at a time and only while all other servers are healthy. A server that comes back later is
     # added again. A server whose vote went to a new server is removed regardless.
+    # Protects.
     cleanup_dead_servers: true
+    # Protects.
     dead_server_threshold: 5m
     # A server is healthy only if it has heard from the leader within this time.
     last_contact_threshold: 1s
@@ -228,6 +242,7 @@ cluster:
     # Autopilot never removes a server if fewer than this many voters would remain. 0 means a
     # majority of bootstrap_expect or of the current voters, whichever is larger. It does not keep
     # a lost voter from giving up its vote to a new server.
+    # Protects.
     min_quorum: 0
 
 # This section configures the replicated log.
@@ -293,14 +308,14 @@ storage:
   # (docs/etcd.md). You can write `storage_type` instead of `type`. If the type is not set but
   # etcd.endpoints is, a new node uses etcd, and a node with documents in its data directory
   # keeps using raft.
-  # Flag --storage; STORAGE_TYPE.
+  # Flag --storage; STORAGE_TYPE; Protects.
   type: raft
   # This section is read only if type is etcd.
   etcd:
-    # ETCD_ENDPOINTS.
+    # ETCD_ENDPOINTS; Protects.
     endpoints:
       - localhost:2379
-    # ETCD_KEY_PREFIX.
+    # ETCD_KEY_PREFIX; Protects.
     key_prefix: /oaas/pm
     # ETCD_USERNAME.
     username: ""
@@ -311,12 +326,12 @@ storage:
     # TLS is on if it is enabled here, if a certificate is set, or if an endpoint starts with
     # https://.
     tls:
-      # ETCD_TLS_ENABLED.
+      # ETCD_TLS_ENABLED; Protects.
       enabled: false
       # This file holds the trusted certificate authorities. If empty, the system's are used.
-      # ETCD_CA_CERT_PATH.
+      # ETCD_CA_CERT_PATH; Protects.
       ca_cert_path: ""
-      # ETCD_CLIENT_CERT_PATH.
+      # ETCD_CLIENT_CERT_PATH; Protects.
       client_cert_path: ""
       # ETCD_CLIENT_KEY_PATH.
       client_key_path: ""
@@ -338,7 +353,7 @@ crm:
   # This cluster is used for new deployments and for requests that name no cluster. If `clusters`
   # is not empty, it must be one of them. An environment variable that names none of them has no
   # effect.
-  # CRM_DEFAULT_CLUSTER.
+  # CRM_DEFAULT_CLUSTER; Protects.
   default_cluster: ""
   # This protocol is used for clusters that do not set their own: http, grpc or auto. With auto,
   # a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
@@ -364,7 +379,7 @@ crm:
   # password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when needed and reread when
   # they change. Settings in `clusters` take precedence over these files, and the files over
   # CRM_<NAME>_TOKEN.
-  # CRM_SECRETS_DIR.
+  # CRM_SECRETS_DIR; Protects.
   secrets_dir: ""
   # Planning uses these values where deployments and CRMs give none.
   planning:
@@ -379,8 +394,10 @@ crm:
   # Failover moves deployments that opted in away from a lost cluster.
   failover:
     # Deployments leave a cluster after it has been unhealthy for this long.
+    # Protects.
     toleration: 5m
     # At most this many deployments are moved per minute.
+    # Protects.
     max_evictions_per_minute: 100
     # A cluster must be healthy for this long before deployments may return to it.
     recovery: 30s
@@ -393,6 +410,7 @@ crm:
     # those that are certainly ours).
     orphan_policy: report
     # An orphan is removed only after it has been seen for this long.
+    # Protects.
     orphan_grace: 1m
   # This section controls how units are deployed to clusters.
   deploy:
@@ -457,9 +475,12 @@ crm:
   #    # If base_url starts with http://, these settings have no effect, except that `enabled` stops
   #    # credentials from being sent there. The files are reread when they change.
   #    tls:
+  #      # Protects.
   #      enabled: false
   #      # This file holds the trusted certificate authorities. If empty, the system's are used.
+  #      # Protects.
   #      ca_cert_path: ""
+  #      # Protects.
   #      client_cert_path: ""
   #      client_key_path: ""
   #      # The server's certificate must have this name. If empty, the host that is called is expected.
@@ -472,11 +493,15 @@ crm:
   #    # `secrets_dir`, or else the service account of its own pod. If `enabled` is false, the access
   #    # is used when it is available. If it is true, the cluster is not called without it.
   #    kubernetes:
+  #      # Protects.
   #      enabled: false
+  #      # Protects.
   #      kubeconfig: ""
   #      # If empty, the kubeconfig's current context is used.
+  #      # Protects.
   #      context: ""
   #      # This is the CRM's namespace. If empty, the context's namespace is used, or the pod's own.
+  #      # Protects.
   #      namespace: ""
 
 # This section configures the gateway through which web pages reach objects.
@@ -487,7 +512,7 @@ gateway:
   url: ""
   # These are the gateways of individual environments, for /api/gateway/env/NAME/. Other names
   # use url or, if that is empty, the first of these gateways in name order.
-  # GATEWAY_URLS_JSON.
+  # GATEWAY_URLS_JSON; Protects.
   urls: {}
   # The gateway may take this long to respond, and may then pause for this long.
   # GATEWAY_TIMEOUT.
@@ -510,7 +535,7 @@ scripts:
   compiler_max_retries: 2
   # Modules are stored in this directory, which should outlive the node. Each node has its own,
   # and fetches missing modules from the other nodes.
-  # OPRC_ARTIFACT_DIR.
+  # OPRC_ARTIFACT_DIR; Protects.
   artifact_dir: /data/wasm-modules
   # Units download modules from this URL, for example http://oprc-pm:8080/api/v1/artifacts. If
   # empty, they download them from this node.
@@ -533,23 +558,27 @@ packages:
 backup:
   # When the newest backup is this old, the leader creates a new one, reads it back, and then
   # removes old ones. 0 turns scheduled backups off.
-  # SIGHUP.
+  # SIGHUP; Protects.
   interval: 0s
   # Retention limits the backups of this control plane that are kept at each destination; 0 means
   # no limit. The newest backup is always kept.
   retention:
-    # SIGHUP.
+    # SIGHUP; Protects.
     count: 30
     # SIGHUP.
     age: 0s
   # Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
   # directory; otherwise each leader writes to its own.
+  # Protects.
   directory: ""
   s3:
     # An endpoint that starts with https:// turns TLS on.
+    # Protects.
     endpoint: ""
     # The bucket must already exist.
+    # Protects.
     bucket: ""
+    # Protects.
     prefix: oprc-pm
     region: us-east-1
     # The keys, and the session token of temporary keys, can be given in files instead. The files
@@ -569,6 +598,7 @@ backup:
     # If true, the node uses the AWS role of its machine, container or pod instead of keys.
     instance_role: false
     # This endpoint issues the keys for a role. If empty, they come from AWS.
+    # Protects.
     role_endpoint: ""
     # If true, the bucket name goes in the URL's path instead of the host name. This is the same as
     # address_style: path.
@@ -580,11 +610,14 @@ backup:
     # encryption_key_id, or the default key. customer uses the key in encryption_key_file (32
     # bytes, raw or in base64). The store does not keep a customer key: if you lose that file, you
     # lose the backups.
+    # Protects.
     encryption: ""
+    # Protects.
     encryption_key_id: ""
     encryption_key_file: ""
     tls:
       # This file holds the trusted certificate authorities. If empty, the system's are used.
+      # Protects.
       ca_cert_path: ""
       # If true, any certificate is trusted.
       insecure: false
@@ -592,6 +625,7 @@ backup:
   # the newest intact backup in directory or s3 (not in subdirectories), regardless of its name
   # and of the control plane that created it. The log shows which backup was restored and which
   # were skipped.
+  # Protects.
   restore_if_empty: false
   # This limits the size of a backup that is restored through the API. The backup is held in
   # memory during the restore.
@@ -632,8 +666,10 @@ audit:
   # The directory of the audit log. Its files hold one JSON line for each change, denial and
   # backup, with the caller, the time and the action, but never the request body. Each node needs
   # its own directory, outside data_dir. If empty, nothing is recorded.
+  # Protects.
   dir: ""
   # If true, read-only requests are recorded too.
+  # Protects.
   reads: false
   # When an audit file reaches this size, a new one is started.
   file_bytes: 104857600
@@ -642,6 +678,7 @@ audit:
   # Sets what happens when the disk is full. With continue, changes are still made, and the
   # number of missing records is recorded later. With refuse, changes fail with 503 until they
   # can be recorded again; reads still work.
+  # Protects.
   on_full: continue
 
 # Events are posted to these webhooks, each under a name of your choice (docs/webhooks.md).
@@ -671,6 +708,7 @@ webhooks: {}
 #    allow_http: false
 #    # This file holds the authorities for the receiver's certificate. If empty, the system's are
 #    # used.
+#    # Protects.
 #    ca_file: ""
 #    # The node waits this long for a response.
 #    timeout: 10s

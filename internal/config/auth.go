@@ -11,10 +11,10 @@ type Auth struct {
 	// that enforce would refuse are counted and logged. With enforce, a request without the
 	// required role is refused. Each node has its own mode, so that you can secure a running
 	// control plane node by node.
-	Mode AuthMode `yaml:"mode" default:"off" must:"off|observe|enforce" flag:"auth-mode" usage:"off, observe or enforce: access control for the API"`
+	Mode AuthMode `yaml:"mode" default:"off" must:"off|observe|enforce" flag:"auth-mode" usage:"off, observe or enforce: access control for the API" protects:"true"`
 	// This file lists grants and tokens, such as those of the first admin. The leader keeps them in
 	// sync with the file. Give it to all nodes.
-	GrantsFile string `yaml:"grants_file" default:""`
+	GrantsFile string `yaml:"grants_file" default:"" protects:"true"`
 	// These are the identity providers, each under a name of your choice: a provider's user ann is
 	// NAME:ann here. The environment variable OPRC_AUTH_ISSUERS (JSON) replaces this map.
 	Issuers map[string]Issuer `yaml:"issuers"`

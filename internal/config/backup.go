@@ -6,19 +6,19 @@ import "time"
 type Backup struct {
 	// When the newest backup is this old, the leader creates a new one, reads it back, and then
 	// removes old ones. 0 turns scheduled backups off.
-	Interval time.Duration `yaml:"interval" default:"0s" must:">=0" reread:"true"`
+	Interval time.Duration `yaml:"interval" default:"0s" must:">=0" reread:"true" protects:"true"`
 	// Retention limits the backups of this control plane that are kept at each destination; 0 means
 	// no limit. The newest backup is always kept.
 	Retention Retention `yaml:"retention"`
 	// Backups go to this directory, to S3-compatible storage, or to both. The nodes can share the
 	// directory; otherwise each leader writes to its own.
-	Directory string `yaml:"directory" default:""`
+	Directory string `yaml:"directory" default:"" protects:"true"`
 	S3        S3     `yaml:"s3"`
 	// If true, the control plane restores a backup at its first start, and never later. It picks
 	// the newest intact backup in directory or s3 (not in subdirectories), regardless of its name
 	// and of the control plane that created it. The log shows which backup was restored and which
 	// were skipped.
-	RestoreIfEmpty bool `yaml:"restore_if_empty" default:"false"`
+	RestoreIfEmpty bool `yaml:"restore_if_empty" default:"false" protects:"true"`
 	// This limits the size of a backup that is restored through the API. The backup is held in
 	// memory during the restore.
 	MaxRestoreBytes int `yaml:"max_restore_bytes" default:"268435456" must:">=1048576" unit:"bytes" reread:"true"`
@@ -26,17 +26,17 @@ type Backup struct {
 
 // Retention limits the backups of this control plane that are kept at a destination.
 type Retention struct {
-	Count int           `yaml:"count" default:"30" must:">=0" reread:"true"`
+	Count int           `yaml:"count" default:"30" must:">=0" reread:"true" protects:"true"`
 	Age   time.Duration `yaml:"age" default:"0s" must:">=0" reread:"true"`
 }
 
 // S3 is a bucket in S3-compatible storage. Without an endpoint, S3 is not used.
 type S3 struct {
 	// An endpoint that starts with https:// turns TLS on.
-	Endpoint string `yaml:"endpoint" default:""`
+	Endpoint string `yaml:"endpoint" default:"" protects:"true"`
 	// The bucket must already exist.
-	Bucket string `yaml:"bucket" default:""`
-	Prefix string `yaml:"prefix" default:"oprc-pm"`
+	Bucket string `yaml:"bucket" default:"" protects:"true"`
+	Prefix string `yaml:"prefix" default:"oprc-pm" protects:"true"`
 	Region string `yaml:"region" default:"us-east-1"`
 	// The keys, and the session token of temporary keys, can be given in files instead. The files
 	// are reread when they are needed.
@@ -53,7 +53,7 @@ type S3 struct {
 	// If true, the node uses the AWS role of its machine, container or pod instead of keys.
 	InstanceRole bool `yaml:"instance_role" default:"false"`
 	// This endpoint issues the keys for a role. If empty, they come from AWS.
-	RoleEndpoint string `yaml:"role_endpoint" default:"" must:"public"`
+	RoleEndpoint string `yaml:"role_endpoint" default:"" must:"public" protects:"true"`
 	// If true, the bucket name goes in the URL's path instead of the host name. This is the same as
 	// address_style: path.
 	PathStyle bool `yaml:"path_style" default:"false"`
@@ -64,8 +64,8 @@ type S3 struct {
 	// encryption_key_id, or the default key. customer uses the key in encryption_key_file (32
 	// bytes, raw or in base64). The store does not keep a customer key: if you lose that file, you
 	// lose the backups.
-	Encryption        string `yaml:"encryption" default:"" must:"AES256|aws:kms|customer|"`
-	EncryptionKeyID   string `yaml:"encryption_key_id" default:""`
+	Encryption        string `yaml:"encryption" default:"" must:"AES256|aws:kms|customer|" protects:"true"`
+	EncryptionKeyID   string `yaml:"encryption_key_id" default:"" protects:"true"`
 	EncryptionKeyFile string `yaml:"encryption_key_file" default:""`
 	TLS               S3TLS  `yaml:"tls"`
 }
@@ -73,7 +73,7 @@ type S3 struct {
 // S3TLS configures how the store's certificate is verified.
 type S3TLS struct {
 	// This file holds the trusted certificate authorities. If empty, the system's are used.
-	CACertPath string `yaml:"ca_cert_path" also:"ca_cert" default:""`
+	CACertPath string `yaml:"ca_cert_path" also:"ca_cert" default:"" protects:"true"`
 	// If true, any certificate is trusted.
 	Insecure bool `yaml:"insecure" default:"false"`
 }

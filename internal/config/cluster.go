@@ -16,11 +16,11 @@ type Node struct {
 	// The node appears under this name in lists and logs. If empty, the host name is used.
 	NodeName string `yaml:"node_name" default:"" must:"word" env:"OPRC_NODE_NAME" flag:"node-name" usage:"name of this node; default: the host name"`
 	// This directory holds all of the node's persistent state.
-	DataDir string `yaml:"data_dir" default:"./data" env:"OPRC_DATA_DIR" flag:"data-dir" usage:"DIR that holds all state"`
+	DataDir string `yaml:"data_dir" default:"./data" env:"OPRC_DATA_DIR" flag:"data-dir" usage:"DIR that holds all state" protects:"true"`
 	// The node listens here for Raft and node-to-node calls.
-	ClusterAddr string `yaml:"cluster_addr" default:"0.0.0.0:7000" must:"address" env:"OPRC_CLUSTER_ADDR" flag:"cluster-addr" usage:"HOST:PORT of Raft and node-to-node calls"`
+	ClusterAddr string `yaml:"cluster_addr" default:"0.0.0.0:7000" must:"address" env:"OPRC_CLUSTER_ADDR" flag:"cluster-addr" usage:"HOST:PORT of Raft and node-to-node calls" protects:"true"`
 	// The node listens here for discovery (gossip), over TCP and UDP.
-	GossipAddr string `yaml:"gossip_addr" default:"0.0.0.0:7946" must:"address" env:"OPRC_GOSSIP_ADDR" flag:"gossip-addr" usage:"HOST:PORT of discovery"`
+	GossipAddr string `yaml:"gossip_addr" default:"0.0.0.0:7946" must:"address" env:"OPRC_GOSSIP_ADDR" flag:"gossip-addr" usage:"HOST:PORT of discovery" protects:"true"`
 	// Other nodes reach this node at this name or address. A DNS name is kept as a name and
 	// resolved on every dial. If empty, it is derived from cluster_addr and gossip_addr.
 	AdvertiseHost string `yaml:"advertise_host" default:"" must:"word" env:"OPRC_ADVERTISE_HOST" flag:"advertise-host" usage:"name or address that peers can reach"`
@@ -31,12 +31,12 @@ type Node struct {
 	// This names the control plane in the certificates of its nodes. Each node presents a
 	// certificate for server.NAME and requires the same from its peers. Use the same name on all
 	// nodes.
-	Name string `yaml:"name" default:"oprc" must:"certified"`
+	Name string `yaml:"name" default:"oprc" must:"certified" protects:"true"`
 	// Sets the encryption between nodes, on cluster_addr and gossip_addr: off, accept (sends
 	// plaintext, accepts both), send (sends encrypted, accepts both) or require. Each step is
 	// compatible with the one before and the one after it. In a running control plane, move all
 	// nodes by one step before you start the next (docs/security.md).
-	Security Security `yaml:"security" default:"off" must:"off|accept|send|require"`
+	Security Security `yaml:"security" default:"off" must:"off|accept|send|require" protects:"true"`
 	// The TLS files are required unless security is off.
 	TLS NodeTLS `yaml:"tls"`
 	// This file holds gossip keys, one per line, as created by `oprc-pm tls gossip-key`. The first
@@ -46,12 +46,12 @@ type Node struct {
 	// The node contacts these seeds to discover its peers. Each is the HOST or HOST:PORT of a
 	// gossip_addr; a DNS name may resolve to many nodes. In an environment variable, separate them
 	// with commas.
-	Join []string `yaml:"join" default:"" must:"seed" env:"OPRC_JOIN" flag:"join" usage:"HOST[:PORT],... of gossip seeds; a name may resolve to many"`
+	Join []string `yaml:"join" default:"" must:"seed" env:"OPRC_JOIN" flag:"join" usage:"HOST[:PORT],... of gossip seeds; a name may resolve to many" protects:"true"`
 	// This many nodes must discover each other before they form a new control plane. Use the same
 	// value on all nodes. Once the control plane exists, the value only affects
 	// autopilot.min_quorum. With 1, a node bootstraps alone; but if join is set and leads to
 	// anything other than the node itself, the node waits to be added.
-	BootstrapExpect int `yaml:"bootstrap_expect" default:"1" must:">=1 <=9" env:"OPRC_BOOTSTRAP_EXPECT" flag:"bootstrap-expect" usage:"nodes that form a new cluster"`
+	BootstrapExpect int `yaml:"bootstrap_expect" default:"1" must:">=1 <=9" env:"OPRC_BOOTSTRAP_EXPECT" flag:"bootstrap-expect" usage:"nodes that form a new cluster" protects:"true"`
 	// Follower marks a node that is one of several, and not the first. It never bootstraps alone,
 	// even if it finds no peers, because they may just be down.
 	Follower bool `yaml:"-"`
@@ -103,8 +103,8 @@ type Autopilot struct {
 	// If true, servers that have been silent for longer than dead_server_threshold are removed, one
 	// at a time and only while all other servers are healthy. A server that comes back later is
 	// added again. A server whose vote went to a new server is removed regardless.
-	CleanupDeadServers  bool          `yaml:"cleanup_dead_servers" default:"true"`
-	DeadServerThreshold time.Duration `yaml:"dead_server_threshold" default:"5m"`
+	CleanupDeadServers  bool          `yaml:"cleanup_dead_servers" default:"true" protects:"true"`
+	DeadServerThreshold time.Duration `yaml:"dead_server_threshold" default:"5m" protects:"true"`
 	// A server is healthy only if it has heard from the leader within this time.
 	LastContactThreshold time.Duration `yaml:"last_contact_threshold" default:"1s" must:">0"`
 	// A server is healthy only if it is at most this many log entries behind.
@@ -115,7 +115,7 @@ type Autopilot struct {
 	// Autopilot never removes a server if fewer than this many voters would remain. 0 means a
 	// majority of bootstrap_expect or of the current voters, whichever is larger. It does not keep
 	// a lost voter from giving up its vote to a new server.
-	MinQuorum int `yaml:"min_quorum" default:"0" must:">=0 <=9"`
+	MinQuorum int `yaml:"min_quorum" default:"0" must:">=0 <=9" protects:"true"`
 }
 
 // Raft configures the replicated log.

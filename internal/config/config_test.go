@@ -749,7 +749,7 @@ func TestExpand(t *testing.T) {
 		"$${A}":          "${A}",
 		"${A} and $${A}": "1 and ${A}",
 	} {
-		got, err := expand(text, lookup)
+		got, err := expand(text, lookup, false)
 		if err != nil {
 			t.Errorf("expand(%q): %v", text, err)
 		}

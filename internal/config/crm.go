@@ -11,7 +11,7 @@ type CRM struct {
 	// This cluster is used for new deployments and for requests that name no cluster. If `clusters`
 	// is not empty, it must be one of them. An environment variable that names none of them has no
 	// effect.
-	DefaultCluster string `yaml:"default_cluster" default:"" env:"CRM_DEFAULT_CLUSTER"`
+	DefaultCluster string `yaml:"default_cluster" default:"" env:"CRM_DEFAULT_CLUSTER" protects:"true"`
 	// This protocol is used for clusters that do not set their own: http, grpc or auto. With auto,
 	// a CRM is called over HTTP until it turns out to speak gRPC, and always over gRPC after that.
 	DefaultProtocol Protocol `yaml:"default_protocol" default:"auto" must:"http|grpc|auto|" env:"CRM_DEFAULT_PROTOCOL"`
@@ -24,7 +24,7 @@ type CRM struct {
 	// password, tls.crt, tls.key, ca.crt and kubeconfig. They are read when needed and reread when
 	// they change. Settings in `clusters` take precedence over these files, and the files over
 	// CRM_<NAME>_TOKEN.
-	SecretsDir string `yaml:"secrets_dir" default:"" env:"CRM_SECRETS_DIR"`
+	SecretsDir string `yaml:"secrets_dir" default:"" env:"CRM_SECRETS_DIR" protects:"true"`
 	// Planning uses these values where deployments and CRMs give none.
 	Planning Planning `yaml:"planning"`
 	// Failover moves deployments that opted in away from a lost cluster.
@@ -78,9 +78,9 @@ type Planning struct {
 // Failover configures how deployments that opted in move away from lost clusters.
 type Failover struct {
 	// Deployments leave a cluster after it has been unhealthy for this long.
-	Toleration time.Duration `yaml:"toleration" default:"5m" must:">=0"`
+	Toleration time.Duration `yaml:"toleration" default:"5m" must:">=0" protects:"true"`
 	// At most this many deployments are moved per minute.
-	MaxEvictionsPerMinute int `yaml:"max_evictions_per_minute" default:"100" must:">=1"`
+	MaxEvictionsPerMinute int `yaml:"max_evictions_per_minute" default:"100" must:">=1" protects:"true"`
 	// A cluster must be healthy for this long before deployments may return to it.
 	Recovery time.Duration `yaml:"recovery" default:"30s" must:">=0"`
 }
@@ -94,7 +94,7 @@ type Drift struct {
 	// those that are certainly ours).
 	OrphanPolicy string `yaml:"orphan_policy" default:"report" must:"report|adopt|remove"`
 	// An orphan is removed only after it has been seen for this long.
-	OrphanGrace time.Duration `yaml:"orphan_grace" default:"1m" must:">=0"`
+	OrphanGrace time.Duration `yaml:"orphan_grace" default:"1m" must:">=0" protects:"true"`
 }
 
 // Deploy configures how units are deployed to clusters.
@@ -154,12 +154,12 @@ func (c CRMCluster) InClear() bool {
 
 // Kubernetes identifies the cluster in which a CRM creates its units, and the credentials for it.
 type Kubernetes struct {
-	Enabled    bool   `yaml:"enabled" default:"false"`
-	Kubeconfig string `yaml:"kubeconfig" default:""`
+	Enabled    bool   `yaml:"enabled" default:"false" protects:"true"`
+	Kubeconfig string `yaml:"kubeconfig" default:"" protects:"true"`
 	// If empty, the kubeconfig's current context is used.
-	Context string `yaml:"context" default:""`
+	Context string `yaml:"context" default:"" protects:"true"`
 	// This is the CRM's namespace. If empty, the context's namespace is used, or the pod's own.
-	Namespace string `yaml:"namespace" default:""`
+	Namespace string `yaml:"namespace" default:"" protects:"true"`
 }
 
 // Protocol is the protocol used to call a CRM.

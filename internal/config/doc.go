@@ -17,6 +17,7 @@
 //	env      additional variables that set it, highest precedence first
 //	flag     the flag of `oprc-pm server` that sets it, with usage as its help
 //	reread   "true": takes effect when a running node rereads its settings (SIGHUP)
+//	protects "true": an empty ${VAR} would turn a protection off or select another target, and is refused
 //	ignored  accepted for compatibility with existing files and environments, but has no effect
 //	example  the value shown in the reference file if the default is not informative
 //

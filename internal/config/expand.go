@@ -11,9 +11,9 @@ type LookupFunc func(name string) (value string, ok bool)
 
 // expand replaces ${NAME} and ${NAME:-default} in text. As in a shell, the default is used if the
 // variable is unset or empty. An unset variable without a default is an error, because a forgotten
-// token must not become an empty one. $${ produces a literal ${. Errors show only variable names,
-// because the text may be a secret.
-func expand(text string, lookup LookupFunc) (string, error) {
+// token must not become an empty one. If needed is true, so is an empty variable. $${ produces a
+// literal ${. Errors show only variable names, because the text may be a secret.
+func expand(text string, lookup LookupFunc, needed bool) (string, error) {
 	var out strings.Builder
 	for {
 		start := strings.Index(text, "${")
@@ -30,7 +30,7 @@ func expand(text string, lookup LookupFunc) (string, error) {
 		if length < 0 {
 			return "", errors.New("a ${ has no closing brace (write $${ for a literal one)")
 		}
-		value, err := expandOne(text[start+2:start+length], lookup)
+		value, err := expandOne(text[start+2:start+length], lookup, needed)
 		if err != nil {
 			return "", err
 		}
@@ -40,7 +40,7 @@ func expand(text string, lookup LookupFunc) (string, error) {
 }
 
 // expandOne resolves the text between the braces.
-func expandOne(reference string, lookup LookupFunc) (string, error) {
+func expandOne(reference string, lookup LookupFunc, needed bool) (string, error) {
 	name, fallback, hasDefault := strings.Cut(reference, ":-")
 	if !validVariable(name) {
 		return "", errors.New("the text after ${ is not the name of an environment variable (write $${ for a literal one)")
@@ -49,10 +49,14 @@ func expandOne(reference string, lookup LookupFunc) (string, error) {
 	switch {
 	case ok && hasDefault && isPortLink(name, value): // set for a service that happens to have this name
 		return fallback, nil
-	case ok && (value != "" || !hasDefault):
+	case value != "":
 		return value, nil
 	case hasDefault:
 		return fallback, nil
+	case ok && needed:
+		return "", fmt.Errorf("environment variable %s is empty, which could turn a protection off or select another target (set it, or write ${%s:-DEFAULT})", name, name)
+	case ok:
+		return "", nil
 	}
 	return "", fmt.Errorf("environment variable %s is not set (write ${%s:-} to allow that)", name, name)
 }

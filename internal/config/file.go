@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -98,7 +99,12 @@ func (r *reader) read(n *model.Tree, s setting) {
 }
 
 func (r *reader) scalar(n *model.Tree, s setting) {
-	text, ok := r.text(n, s.key)
+	text, ok := r.text(n, s.key, s.protects())
+	if words := s.alternatives(); ok && text == "" && s.protects() && words != nil && !slices.Contains(words, "") {
+		// ${MODE:-} can name its default, so it has no reason to fall back to ours.
+		r.report(n, s.key, "must be "+orList(words)+", is empty")
+		return
+	}
 	if !ok || text == "" && n.Plain {
 		return // an unquoted ${PORT:-} that expands to nothing sets nothing
 	}
@@ -109,9 +115,14 @@ func (r *reader) scalar(n *model.Tree, s setting) {
 	r.note(s.key, r.at(n))
 }
 
-// text returns the content of a scalar with its variables expanded.
-func (r *reader) text(n *model.Tree, path string) (string, bool) {
-	text, err := expand(n.Text, r.lookup)
+// protects reports whether an empty variable in the setting's value could turn a protection off,
+// widen a deletion, or select another target.
+func (s setting) protects() bool { return s.tag.Get("protects") != "" }
+
+// text returns the content of a scalar with its variables expanded. If needed is true, an empty
+// variable is an error.
+func (r *reader) text(n *model.Tree, path string, needed bool) (string, bool) {
+	text, err := expand(n.Text, r.lookup, needed)
 	if err != nil {
 		r.report(n, path, err.Error())
 	}
@@ -244,7 +255,7 @@ func (r *reader) hostOrPort(e entry, server *Server, path string) {
 		r.report(e.value, key, "must be a single value")
 		return
 	}
-	text, ok := r.text(e.value, key)
+	text, ok := r.text(e.value, key, e.key.Text == "host") // without a host, the API listens everywhere
 	if !ok || e.value.Null || text == "" && e.value.Plain {
 		return
 	}
@@ -299,7 +310,7 @@ func (r *reader) table(n *model.Tree, s setting) {
 		} else if value.Kind() == reflect.Struct {
 			setDefaults(value)
 		}
-		r.read(e.value, setting{key: join(s.key, e.key.Text), value: value})
+		r.read(e.value, setting{key: join(s.key, e.key.Text), tag: s.tag, value: value})
 		if cluster, ok := value.Addr().Interface().(*CRMCluster); ok {
 			cluster.settle()
 		}
@@ -330,7 +341,7 @@ func (r *reader) list(n *model.Tree, s setting) {
 			r.report(item, path, "must be a single value")
 			continue
 		}
-		if text, ok := r.text(item, path); ok {
+		if text, ok := r.text(item, path, s.protects()); ok {
 			items = append(items, text)
 		}
 	}

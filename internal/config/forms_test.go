@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -245,6 +246,9 @@ func TestNothingIsNothingForEverySetting(t *testing.T) {
 			{nested(key, "null"), nil}, {nested(key, "~"), nil}, {nested(key, ""), nil}, {nested(key, "${X:-}"), nil},
 			{"", []string{s.variables[0] + "="}}, {"", []string{s.variables[0] + `=""`}}, {"", []string{s.variables[0] + "= \r"}},
 		} {
+			if strings.Contains(test.file, "${") && slices.Contains(protectingChoices, key) {
+				continue // TestEmptyVariableInEverySetting
+			}
 			c, err := Load("file", []byte(test.file), test.environ)
 			if err != nil {
 				t.Errorf("%s: %v with %q %q", key, err, test.file, test.environ)
@@ -315,7 +319,7 @@ func TestVariablesAreUnique(t *testing.T) {
 // The tags are read at run time: a misspelt rule must not wait for the node that meets it.
 func TestTagsAreUnderstood(t *testing.T) {
 	t.Parallel()
-	known := map[string]bool{"yaml": true, "also": true, "default": true, "must": true, "unit": true, "env": true, "flag": true, "usage": true, "ignored": true, "example": true, "reread": true}
+	known := map[string]bool{"yaml": true, "also": true, "default": true, "must": true, "unit": true, "env": true, "flag": true, "usage": true, "ignored": true, "example": true, "reread": true, "protects": true}
 	for key, s := range declared() {
 		for _, tag := range strings.Fields(string(s.tag)) {
 			name, _, isTag := strings.Cut(tag, `:"`)

@@ -14,7 +14,7 @@ import (
 // programs.
 type Issuer struct {
 	// This must match the issuer (iss) in its tokens exactly.
-	URL string `yaml:"url" default:"" must:"url" example:"https://login.example.com"`
+	URL string `yaml:"url" default:"" must:"url" example:"https://login.example.com" protects:"true"`
 	// People sign in through this client of the issuer. The redirect URL is
 	// https://NODE/api/v1/login/NAME/callback for the console, and http://127.0.0.1/callback with
 	// any port for `oprc-pm login`. If empty, people cannot sign in.
@@ -31,20 +31,20 @@ type Issuer struct {
 	Scopes []string `yaml:"scopes" default:""`
 	// Programs, such as CI jobs and Kubernetes service accounts, may present tokens for one of
 	// these audiences (aud). If empty, no such tokens are accepted.
-	Audiences []string `yaml:"audiences" default:"" example:"[oprc-pm]"`
+	Audiences []string `yaml:"audiences" default:"" example:"[oprc-pm]" protects:"true"`
 	// This claim, in the token or from UserInfo, lists a user's groups.
-	GroupsClaim string `yaml:"groups_claim" default:"groups"`
+	GroupsClaim string `yaml:"groups_claim" default:"groups" protects:"true"`
 	// The issuer's keys are fetched from this URL. If empty, it is discovered from url.
-	JWKSURL string `yaml:"jwks_url" default:"" must:"public"`
+	JWKSURL string `yaml:"jwks_url" default:"" must:"public" protects:"true"`
 	// This file holds the token for jwks_url, if one is required. Kubernetes requires a pod's
 	// token: /var/run/secrets/kubernetes.io/serviceaccount/token
 	JWKSTokenFile string `yaml:"jwks_token_file" default:""`
 	// This file holds the issuer's keys, for cases where they cannot be fetched. It is reread when
 	// it changes.
-	JWKSFile string `yaml:"jwks_file" default:""`
+	JWKSFile string `yaml:"jwks_file" default:"" protects:"true"`
 	// This file holds the authorities for the issuer's certificate. If empty, the system's are
 	// used.
-	CAFile string `yaml:"ca_file" default:""`
+	CAFile string `yaml:"ca_file" default:"" protects:"true"`
 }
 
 // DefaultIssuer returns the default settings of an issuer.

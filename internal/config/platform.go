@@ -10,7 +10,7 @@ type Gateway struct {
 	URL string `yaml:"url" default:"" must:"public" env:"GATEWAY_URL"`
 	// These are the gateways of individual environments, for /api/gateway/env/NAME/. Other names
 	// use url or, if that is empty, the first of these gateways in name order.
-	URLs map[string]string `yaml:"urls" default:"" must:"public" env:"GATEWAY_URLS_JSON" example:"{edge: 'http://gateway.edge'}"`
+	URLs map[string]string `yaml:"urls" default:"" must:"public" env:"GATEWAY_URLS_JSON" example:"{edge: 'http://gateway.edge'}" protects:"true"`
 	// The gateway may take this long to respond, and may then pause for this long.
 	Timeout time.Duration `yaml:"timeout" default:"30s" must:">0" env:"GATEWAY_TIMEOUT"`
 	// Larger request bodies are refused with 413.
@@ -28,7 +28,7 @@ type Scripts struct {
 	CompilerMaxRetries int `yaml:"compiler_max_retries" default:"2" must:">=0 <=10" env:"OPRC_COMPILER_MAX_RETRIES"`
 	// Modules are stored in this directory, which should outlive the node. Each node has its own,
 	// and fetches missing modules from the other nodes.
-	ArtifactDir string `yaml:"artifact_dir" default:"/data/wasm-modules" env:"OPRC_ARTIFACT_DIR"`
+	ArtifactDir string `yaml:"artifact_dir" default:"/data/wasm-modules" env:"OPRC_ARTIFACT_DIR" protects:"true"`
 	// Units download modules from this URL, for example http://oprc-pm:8080/api/v1/artifacts. If
 	// empty, they download them from this node.
 	ArtifactBaseURL string `yaml:"artifact_base_url" default:"" must:"public" env:"OPRC_ARTIFACT_BASE_URL"`

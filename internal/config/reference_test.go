@@ -34,7 +34,9 @@ const (
 #
 # In values, ${VAR} is replaced by the environment variable and ${VAR:-default}
 # by the default where the variable is unset or empty; ${VAR} alone is an error
-# when VAR is not set. $${ stands for ${. Durations are 500ms, 30s, 5m, 7d, or a bare
+# when VAR is not set. In settings marked "Protects" it is also an error when VAR is empty,
+# because that could turn a protection off or select another target.
+# $${ stands for ${. Durations are 500ms, 30s, 5m, 7d, or a bare
 # number of seconds; sizes are numbers of bytes, 8MiB or 8MB. Unknown keys are errors.
 #
 # SIGHUP makes a node read its settings again: those marked with "SIGHUP" apply at once, the
@@ -169,6 +171,9 @@ func (w *referenceWriter) otherSources(tag reflect.StructTag) string {
 	}
 	if tag.Get("reread") != "" {
 		sources = append(sources, "SIGHUP")
+	}
+	if tag.Get("protects") != "" {
+		sources = append(sources, "Protects")
 	}
 	if len(sources) == 0 {
 		return ""

@@ -7,10 +7,10 @@ type Server struct {
 	// The API listens on this HOST:PORT; port 0 lets the system choose. You can set `host` and
 	// `port` (SERVER_HOST, SERVER_PORT) instead. If SERVER_HOST is not an address of this machine,
 	// the API listens on all addresses.
-	HTTPAddr string `yaml:"http_addr" default:"0.0.0.0:8080" must:"address" env:"OPRC_HTTP_ADDR" flag:"http-addr" usage:"HOST:PORT of the API"`
+	HTTPAddr string `yaml:"http_addr" default:"0.0.0.0:8080" must:"address" env:"OPRC_HTTP_ADDR" flag:"http-addr" usage:"HOST:PORT of the API" protects:"true"`
 	// The API listens for HTTPS on this address, in addition to http_addr, so that clients can
 	// switch one by one. If empty, HTTPS is off.
-	HTTPSAddr string `yaml:"https_addr" default:"" must:"optional" env:"OPRC_HTTPS_ADDR" flag:"https-addr" usage:"HOST:PORT of the API over TLS"`
+	HTTPSAddr string `yaml:"https_addr" default:"" must:"optional" env:"OPRC_HTTPS_ADDR" flag:"https-addr" usage:"HOST:PORT of the API over TLS" protects:"true"`
 	// These are the certificates that https_addr presents and accepts.
 	TLS ServerTLS `yaml:"tls"`
 	// EnvHost is the value of SERVER_HOST. It need not be an address of this machine.
@@ -47,9 +47,9 @@ type ServerTLS struct {
 // remaining quota.
 type Rates struct {
 	// A caller may send this many reads per second; 0 means no limit.
-	Reads int `yaml:"reads_per_second" default:"0" must:">=0" reread:"true"`
+	Reads int `yaml:"reads_per_second" default:"0" must:">=0" reread:"true" protects:"true"`
 	// A caller may send this many writes per second; 0 means no limit.
-	Writes int `yaml:"writes_per_second" default:"0" must:">=0" reread:"true"`
+	Writes int `yaml:"writes_per_second" default:"0" must:">=0" reread:"true" protects:"true"`
 }
 
 // API limits the resources that clients can use.
@@ -74,7 +74,7 @@ type API struct {
 	// This limits the connections from one client address, in the same way as max_conns; 0 means no
 	// limit. Behind a proxy that does not identify its clients (X-Forwarded-For, Forwarded), all
 	// clients share one address.
-	MaxConnsPerIP int `yaml:"max_conns_per_ip" default:"0" must:">=0" reread:"true"`
+	MaxConnsPerIP int `yaml:"max_conns_per_ip" default:"0" must:">=0" reread:"true" protects:"true"`
 	// The node handles this many requests at once; additional ones get 503.
 	MaxInFlight int `yaml:"max_in_flight" default:"2048" must:">=2" reread:"true"`
 	// These rate limits apply per caller and per node.
@@ -88,7 +88,7 @@ type API struct {
 	// Web pages from these origins may use the API. Separate origins such as https://ui.example.com
 	// with commas; * allows all and "" allows none. With reads, pages from any origin may read.
 	// Pages from this service and from the browser's own machine may always write.
-	CORSAllowOrigin string `yaml:"cors_allow_origin" default:"reads" must:"origins"`
+	CORSAllowOrigin string `yaml:"cors_allow_origin" default:"reads" must:"origins" protects:"true"`
 	// Browsers reach the API at this URL, including any path prefix that a proxy adds, for example
 	// https://pm.example.com/oprc. If empty, it is derived from each request (Host,
 	// X-Forwarded-Host, X-Forwarded-Prefix).

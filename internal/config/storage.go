@@ -9,7 +9,7 @@ type Storage struct {
 	// (docs/etcd.md). You can write `storage_type` instead of `type`. If the type is not set but
 	// etcd.endpoints is, a new node uses etcd, and a node with documents in its data directory
 	// keeps using raft.
-	Type StorageType `yaml:"type" also:"storage_type" default:"raft" must:"raft|etcd|memory" env:"STORAGE_TYPE" flag:"storage" usage:"raft, etcd or memory"`
+	Type StorageType `yaml:"type" also:"storage_type" default:"raft" must:"raft|etcd|memory" env:"STORAGE_TYPE" flag:"storage" usage:"raft, etcd or memory" protects:"true"`
 	// This section is read only if type is etcd.
 	Etcd   Etcd   `yaml:"etcd"`
 	Memory Memory `yaml:"memory"`
@@ -32,8 +32,8 @@ type Memory struct{}
 
 // Etcd configures the connection to a shared etcd.
 type Etcd struct {
-	Endpoints []string      `yaml:"endpoints" default:"localhost:2379" env:"ETCD_ENDPOINTS"`
-	KeyPrefix string        `yaml:"key_prefix" default:"/oaas/pm" env:"ETCD_KEY_PREFIX"`
+	Endpoints []string      `yaml:"endpoints" default:"localhost:2379" env:"ETCD_ENDPOINTS" protects:"true"`
+	KeyPrefix string        `yaml:"key_prefix" default:"/oaas/pm" env:"ETCD_KEY_PREFIX" protects:"true"`
 	Username  string        `yaml:"username" default:"" env:"ETCD_USERNAME"`
 	Password  Secret        `yaml:"password" default:"" env:"ETCD_PASSWORD"`
 	Timeout   time.Duration `yaml:"timeout" default:"30s" must:">0" env:"ETCD_TIMEOUT"`
@@ -50,10 +50,10 @@ type Etcd struct {
 // TLS configures the client side of a TLS connection. A configuration file may omit _path from the
 // three keys that name files.
 type TLS struct {
-	Enabled bool `yaml:"enabled" default:"false" env:"ETCD_TLS_ENABLED"`
+	Enabled bool `yaml:"enabled" default:"false" env:"ETCD_TLS_ENABLED" protects:"true"`
 	// This file holds the trusted certificate authorities. If empty, the system's are used.
-	CACertPath     string `yaml:"ca_cert_path" also:"ca_cert" default:"" env:"ETCD_CA_CERT_PATH"`
-	ClientCertPath string `yaml:"client_cert_path" also:"client_cert" default:"" env:"ETCD_CLIENT_CERT_PATH"`
+	CACertPath     string `yaml:"ca_cert_path" also:"ca_cert" default:"" env:"ETCD_CA_CERT_PATH" protects:"true"`
+	ClientCertPath string `yaml:"client_cert_path" also:"client_cert" default:"" env:"ETCD_CLIENT_CERT_PATH" protects:"true"`
 	ClientKeyPath  string `yaml:"client_key_path" also:"client_key" default:"" env:"ETCD_CLIENT_KEY_PATH"`
 	// The server's certificate must have this name. If empty, the host that is called is expected.
 	ServerName string `yaml:"server_name" default:""`

@@ -35,7 +35,7 @@ type Webhook struct {
 	AllowHTTP bool `yaml:"allow_http" default:"false"`
 	// This file holds the authorities for the receiver's certificate. If empty, the system's are
 	// used.
-	CAFile string `yaml:"ca_file" default:""`
+	CAFile string `yaml:"ca_file" default:"" protects:"true"`
 	// The node waits this long for a response.
 	Timeout time.Duration `yaml:"timeout" default:"10s" must:">=100ms <=2m"`
 }
