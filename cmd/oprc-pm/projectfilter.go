@@ -29,7 +29,7 @@ type projectFilter struct {
 // where changes go. Clusters and members are in no project.
 func (p *program) projectFilter(cmd *cobra.Command, c *client.Client, k *kind, query url.Values) (*projectFilter, error) {
 	var f *projectFilter
-	if !cmd.Flags().Changed("project") || p.project == "" || k.collection == client.Clusters || k.collection == client.Members {
+	if !cmd.Flags().Changed("project") || p.project == "" || p.project == model.AllProjects || k.collection == client.Clusters || k.collection == client.Members {
 		return f, nil
 	}
 	f = &projectFilter{name: p.project, fresh: pick(query, "consistency"), owners: map[string]bool{}}
