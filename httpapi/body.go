@@ -115,7 +115,7 @@ func (rq request) warnFunctions(m model.Manifest) {
 // warnNamed warns about functions that a deployment names but its package doesn't define. This node
 // has the package by now, because the deployment was stored or planned.
 func (rq request) warnNamed(d model.Deployment) {
-	if len(d.Functions) == 0 {
+	if len(d.Functions) == 0 && len(d.EnvOverrides) == 0 {
 		return
 	}
 	var functions manifest.Functions

@@ -23,6 +23,7 @@ func TestSettingsInVainAreTold(t *testing.T) {
 	for _, tt := range []struct{ method, path, body, want string }{
 		{"PUT", pkgs + "/shop?apply_deployments=true", pkg, unused},
 		{"PUT", deps + "/d", deployment, unused},
+		{"PUT", deps + "/d", strings.Replace(deployment, `"config":{"A":"b"}`, `"functions":[{"function_key":"f"}]`, 1), "is not defined in package shop"},
 		{"POST", "/api/v1/apply", pkg, unused},
 		{"PUT", clusters + "/c", cluster, plain},
 		{"POST", "/api/v1/apply", `{"clusters":[` + cluster + `]}`, plain},
