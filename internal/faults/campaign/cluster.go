@@ -198,6 +198,7 @@ func (c *cluster) heal() error {
 	var err error
 	for _, s := range slices.Concat(c.servers, c.etcd) {
 		s.disk.Heal()
+		s.clearPoints()
 		err = errors.Join(err, s.disk.Empty(), s.setClock(0))
 	}
 	return err

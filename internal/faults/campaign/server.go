@@ -29,6 +29,8 @@ type server struct {
 	dir   string
 	args  []string
 	clock string
+	// points are the failpoints that were set since the last calm period.
+	points []string
 
 	mu sync.Mutex // guards what follows
 	// program may change from one start to the next.

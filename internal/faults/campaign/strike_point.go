@@ -18,8 +18,9 @@ import (
 var pointKinds = []kind{
 	{"die-at-point", "a server dies at one of the failpoints", func(ctx context.Context, r *round) (func() error, error) {
 		s, point := anyone(ctx, r), r.point()
-		// It stays there until it is killed.
-		if point == "" || !s.setPoint(ctx, point, fmt.Sprintf("%d*off->1*sleep(60000)", r.random.IntN(20))) {
+		// It stays there until it is killed. The kill is missed if the server was paused when the
+		// point was set, or reaches it as the fault ends. So the stay is shorter than readyLimit.
+		if point == "" || !s.setPoint(ctx, point, fmt.Sprintf("%d*off->1*sleep(5000)", r.random.IntN(20))) {
 			return nil, nil
 		}
 		return meanwhile(ctx, func(ctx context.Context) {
@@ -79,12 +80,22 @@ func (s *server) askPoint(ctx context.Context, method, path, body string) (strin
 }
 
 func (s *server) setPoint(ctx context.Context, point, terms string) bool {
+	s.points = append(s.points, point)
 	_, ok := s.askPoint(ctx, http.MethodPut, point, terms)
 	return ok
 }
 
 func (s *server) clearPoint(point string) {
 	s.askPoint(context.Background(), http.MethodDelete, point, "")
+}
+
+// clearPoints clears every failpoint that was set. A paused server sets one when it resumes, though
+// the request has timed out.
+func (s *server) clearPoints() {
+	for _, point := range s.points {
+		s.clearPoint(point)
+	}
+	s.points = nil
 }
 
 // atPoint reports whether the server has reached a failpoint that blocks it.
