@@ -30,7 +30,7 @@ type Config struct {
 	// BackoffLong.
 	BackoffMin, BackoffMax, BackoffLong time.Duration
 	// RefusedRetryInterval is the time before retrying a call that the CRM refused with a permanent
-	// error.
+	// error. A refused change waits at most SettledPollInterval.
 	RefusedRetryInterval time.Duration
 	// UncertainPeriod is how long a CRM may keep processing a deploy call that we gave up on. A
 	// deletion during this period is repeated when the period ends.

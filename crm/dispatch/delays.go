@@ -132,6 +132,10 @@ func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time
 // delay returns the time until the next call, based on the result of the last one.
 func (r *run) delay(t *unitCache, record model.UnitStatus, o *callResult, now time.Time) time.Duration {
 	switch class := crm.ClassOf(o.err); {
+	case crm.Refused(o.err) && o.call == callChange:
+		// Only this call finds out whether the unit still serves.
+		t.failures++
+		return wait.Jitter(min(r.cfg.RefusedRetryInterval, r.cfg.SettledPollInterval), 0.1)
 	case crm.Refused(o.err):
 		t.failures++
 		return wait.Jitter(r.cfg.RefusedRetryInterval, 0.1)

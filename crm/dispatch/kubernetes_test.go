@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -96,7 +97,7 @@ func TestRefusedVolumeChangeBlocksNothing(t *testing.T) {
 // Expected: The deployment is DOWN until the data grid is back.
 func TestRefusedChangeHidesNoOutage(t *testing.T) {
 	t.Parallel()
-	w, _ := onVolume(t, cart("a"))
+	w, _ := onVolume(t, cart("a"), withConfig(func(c *Config) { c.RefusedRetryInterval = time.Hour }))
 	w.put(withVolume(model.VolumeSpec{StorageClass: new("other")}))
 	w.failsAndServes("cannot change that")
 	w.sims["a"].SetFaults(sim.Faults{Volumes: "lost-machine"})

@@ -40,9 +40,9 @@ func impatient(_ *world, sims map[string]*sim.Config) {
 const volumeObjects = 30
 
 // onVolume runs a deployment on a volume, with objects.
-func onVolume(t *testing.T, d model.Deployment) (w *world, stop func()) {
+func onVolume(t *testing.T, d model.Deployment, options ...option) (w *world, stop func()) {
 	t.Helper()
-	w = newWorld(t, onPlatform(new(*sim.Platform), true))
+	w = newWorld(t, append(options, onPlatform(new(*sim.Platform), true))...)
 	w.healthy("a", "b")
 	w.putPackage(persistent("img:1"))
 	stop = w.lead(1)
