@@ -18,7 +18,7 @@ status: {phase: ` + phase + `}
 }
 
 // Fault: Kubernetes keeps a pod that has ended, as after an eviction or the shutdown of a machine.
-// Expected: Every call answers as if the pod were gone.
+// Expected: Every call but that for logs answers as if the pod were gone.
 func TestEndedPodChangesNoAnswer(t *testing.T) {
 	t.Parallel()
 	answers := func(t *testing.T, objects string) []any {
@@ -27,7 +27,6 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 		note := func(answer ...any) { all = append(all, answer...) }
 		note(n.Protect(t.Context(), "u"))
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
-		note(n.LogSources(t.Context(), "u", true))
 		s.drop("pods/u-odgm-1")
 		note(n.Look(t.Context(), "u", sampleFunctions("x:1")))
 		note(n.Retire(t.Context(), "u"))
@@ -42,6 +41,15 @@ func TestEndedPodChangesNoAnswer(t *testing.T) {
 				t.Errorf("answers (-got +want):\n%s", diff)
 			}
 		})
+	}
+}
+
+func TestEndedPodKeepsItsLog(t *testing.T) {
+	t.Parallel()
+	_, n := newAPIServer(t, sampleUnit+endedPod("Failed"))
+	sources, err := n.LogSources(t.Context(), "u", true)
+	if err != nil || len(sources) != 2 || sources[0].Pod != "u-odgm-0" {
+		t.Errorf("got %+v, %v, want the ended pod and its successor", sources, err)
 	}
 }
 

@@ -33,10 +33,11 @@ func (n *Namespace) LogSources(ctx context.Context, id string, dataGrid bool) ([
 	if err != nil {
 		return nil, err
 	}
-	all, err := list[pod](ctx, n, pods, ownerLabel, u.runtime.Metadata.Name)
+	// The log of a pod that has ended may say why.
+	all, err := selected[pod](ctx, n, pods, ownerLabel+"="+u.runtime.Metadata.Name)
 	for i := 0; err == nil && i < len(u.services); i++ {
 		var more []pod
-		more, err = list[pod](ctx, n, pods, "serving.knative.dev/service", u.services[i].Metadata.Name)
+		more, err = selected[pod](ctx, n, pods, "serving.knative.dev/service="+u.services[i].Metadata.Name)
 		all = append(all, more...)
 	}
 	var sources []LogSource
