@@ -106,7 +106,8 @@ func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOpti
 		}
 		targets, owners, err = p.targetsOfFiles(ctx, o.files)
 		if o.cluster != "" && len(targets) > len(owners) {
-			return nil, nil, usagef("--cluster applies to deployments only, and the files also describe packages or clusters")
+			p.errorf("note: --cluster applies to deployments only, so the packages and clusters in the files stay\n")
+			targets = slices.DeleteFunc(targets, func(t target) bool { return t.kind.collection != client.Deployments })
 		}
 		return targets, owners, err
 	}

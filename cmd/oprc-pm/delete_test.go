@@ -46,13 +46,13 @@ func TestDeletedIsSaidLast(t *testing.T) {
 
 // Fault: delete -f FILE --cluster NAME ignored the flag for the file's packages and clusters, and
 // deleted them everywhere.
-// Expected: it is refused, as it is with names.
+// Expected: only the deployments leave that cluster, and a note says so.
 func TestDeleteFilesFromOneCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := shopWith("target_envs: [oaas-1, oaas-2]")
 	cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
-	r := cli(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitUsage)
-	contains(t, r.err, "--cluster applies to deployments only")
+	r := cli(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitOK)
+	contains(t, r.err+r.out, "--cluster applies to deployments only", "deleted from cluster oaas-1")
 	cli(t, server, "", "get", "package", "shop").want(t, exitOK)
 }
