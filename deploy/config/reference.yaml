@@ -452,14 +452,17 @@ crm:
   #    # size.
   #    max_concurrency: 8
   #    # Deployments use these labels in selectors and spread constraints.
+  #    # Protects.
   #    labels: {zone: a}
   #    # Deployments can also target the cluster under these names.
+  #    # Protects.
   #    environments: [edge]
   #    # A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
   #    # weight 0 gets only the units of deployments that name it.
   #    weight: 100
   #    # At most this many units are placed in the cluster. 0 means the capacity that the CRM reports,
   #    # or no limit if it reports none.
+  #    # Protects.
   #    capacity: 0
   #    authentication:
   #      # The type is none, bearer (token), basic (username, password) or certificate. If omitted, the
@@ -508,7 +511,7 @@ crm:
 gateway:
   # This is the platform's gateway, for example http://gateway:80. If empty, /api/gateway/
   # returns 503.
-  # GATEWAY_URL.
+  # GATEWAY_URL; Protects.
   url: ""
   # These are the gateways of individual environments, for /api/gateway/env/NAME/. Other names
   # use url or, if that is empty, the first of these gateways in name order.
@@ -700,6 +703,7 @@ webhooks: {}
 #    reasons: []
 #    # Only events about one of these objects are sent, such as deployment/shop-*, cluster/edge-1,
 #    # package/* or node/*. If empty, events about all objects are sent.
+#    # Protects.
 #    objects: []
 #    # The receiver may be in these loopback, private or link-local networks, such as 10.0.0.0/8.
 #    # Events are sent only to these networks and to public addresses, whatever a name resolves to.

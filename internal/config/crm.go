@@ -123,15 +123,15 @@ type CRMCluster struct {
 	// size.
 	MaxConcurrency int `yaml:"max_concurrency" default:"8" must:">=1 <=1024"`
 	// Deployments use these labels in selectors and spread constraints.
-	Labels map[string]string `yaml:"labels" example:"{zone: a}"`
+	Labels map[string]string `yaml:"labels" example:"{zone: a}" protects:"true"`
 	// Deployments can also target the cluster under these names.
-	Environments []string `yaml:"environments" default:"" must:"name" example:"[edge]"`
+	Environments []string `yaml:"environments" default:"" must:"name" example:"[edge]" protects:"true"`
 	// A cluster with weight 200 gets twice as many units as one with weight 100. A cluster with
 	// weight 0 gets only the units of deployments that name it.
 	Weight int `yaml:"weight" default:"100" must:">=0 <=10000"`
 	// At most this many units are placed in the cluster. 0 means the capacity that the CRM reports,
 	// or no limit if it reports none.
-	Capacity       int            `yaml:"capacity" default:"0" must:">=0 <=1000000"`
+	Capacity       int            `yaml:"capacity" default:"0" must:">=0 <=1000000" protects:"true"`
 	Authentication Authentication `yaml:"authentication" also:"auth"`
 	// You can give a token here as `api_key` instead of using authentication.
 	APIKey Secret `yaml:"api_key,omitempty" also:"token" default:""`

@@ -22,10 +22,11 @@ var protecting = append(strings.Fields(`
 	crm.default_cluster crm.secrets_dir crm.failover.toleration crm.failover.max_evictions_per_minute crm.drift.orphan_grace
 	crm.clusters.one.tls.enabled crm.clusters.one.tls.ca_cert_path crm.clusters.one.tls.client_cert_path
 	crm.clusters.one.kubernetes.enabled crm.clusters.one.kubernetes.kubeconfig crm.clusters.one.kubernetes.context
-	crm.clusters.one.kubernetes.namespace gateway.urls scripts.artifact_dir
+	crm.clusters.one.kubernetes.namespace crm.clusters.one.labels crm.clusters.one.environments crm.clusters.one.capacity
+	gateway.url gateway.urls scripts.artifact_dir
 	backup.interval backup.retention.count backup.directory backup.restore_if_empty backup.s3.endpoint backup.s3.bucket backup.s3.prefix
 	backup.s3.role_endpoint backup.s3.encryption backup.s3.encryption_key_id backup.s3.tls.ca_cert_path
-	audit.dir audit.reads webhooks.one.ca_file`), protectingChoices...)
+	audit.dir audit.reads webhooks.one.ca_file webhooks.one.objects`), protectingChoices...)
 
 // everyKey returns the keys of all single settings, also of those in named sections.
 func everyKey(section reflect.Value, path string) (keys []string) {

@@ -7,7 +7,7 @@ import "time"
 type Gateway struct {
 	// This is the platform's gateway, for example http://gateway:80. If empty, /api/gateway/
 	// returns 503.
-	URL string `yaml:"url" default:"" must:"public" env:"GATEWAY_URL"`
+	URL string `yaml:"url" default:"" must:"public" env:"GATEWAY_URL" protects:"true"`
 	// These are the gateways of individual environments, for /api/gateway/env/NAME/. Other names
 	// use url or, if that is empty, the first of these gateways in name order.
 	URLs map[string]string `yaml:"urls" default:"" must:"public" env:"GATEWAY_URLS_JSON" example:"{edge: 'http://gateway.edge'}" protects:"true"`

@@ -27,7 +27,7 @@ type Webhook struct {
 	Reasons []string `yaml:"reasons" default:"" must:"pattern"`
 	// Only events about one of these objects are sent, such as deployment/shop-*, cluster/edge-1,
 	// package/* or node/*. If empty, events about all objects are sent.
-	Objects []string `yaml:"objects" default:"" must:"object"`
+	Objects []string `yaml:"objects" default:"" must:"object" protects:"true"`
 	// The receiver may be in these loopback, private or link-local networks, such as 10.0.0.0/8.
 	// Events are sent only to these networks and to public addresses, whatever a name resolves to.
 	Networks []string `yaml:"networks" default:"" must:"network"`
