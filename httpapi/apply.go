@@ -124,7 +124,7 @@ func (rq request) readApplication(turn *turn) (*application, error) {
 	if turn.small() {
 		defer turn.end()
 	}
-	documents, err := model.DecodeManifests(body, format)
+	documents, err := model.DecodeManifestsToApply(body, format)
 	if err != nil {
 		return nil, err
 	}

@@ -143,6 +143,7 @@ func TestApplyRefuses(t *testing.T) {
 		"a wrong value":       {"", "name: x\n---\nname: shop\ndisabled: maybe\n", 400, "document 2: disabled@4", "true or false"},
 		"something else":      {"", "name: x\n---\napiVersion: v1\n", 400, "document 2@3", "neither a package"},
 		"twice":               {"", "name: x\n---\nname: x\n", 400, "package/x@3", "more than once"},
+		"many times":          {"", strings.Repeat("- name: x\n", 200), 400, "package/x@2", "more problems are not listed"},
 		"in a circle":         {"", "name: x\ndependencies: [y]\n---\nname: y\ndependencies: [x]\n", 400, "package/x: dependencies@0", "cycle"},
 		"unknown field":       {"?strict=true", "name: x\nversion: 1\ncolour: red\n", 400, "document 1: colour@3", "not a known field"},
 		"no such package":     {"", "name: x\n---\nkey: d\nclass_key: K\npackage_name: none\n", 404, "deployment/d: package_name@5", `package "none" does not exist`},

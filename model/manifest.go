@@ -90,6 +90,47 @@ type projectSet struct {
 // the problems of all documents; their paths begin with the document's number (document 2:
 // classes[0].key). Each element of a list counts as a document.
 func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
+	return decodeManifests(data, f, func(Manifest) error { return nil })
+}
+
+// DecodeManifestsToApply is DecodeManifests for a caller that refuses objects which are described
+// more than once. It fails as soon as names have repeated 100 times, so that such a file takes
+// little memory. The caller must still look for fewer repeats.
+func DecodeManifestsToApply(data []byte, f Format) ([]Manifest, error) {
+	seen := map[[2]string]bool{}
+	var twice []Problem
+	return decodeManifests(data, f, func(m Manifest) error {
+		m.eachObject(func(kind, name string) {
+			if seen[[2]string{kind, name}] && len(twice) < maxProblems {
+				twice = append(twice, Problem{Path: kind + "/" + name, Message: "is described more than once", Line: m.Line})
+			}
+			seen[[2]string{kind, name}] = true
+		})
+		if len(twice) < maxProblems {
+			return nil
+		}
+		return Invalid(append(twice, Problem{Message: "more problems are not listed"}))
+	})
+}
+
+// eachObject calls fn with the kind and name of everything that the document describes.
+func (m Manifest) eachObject(fn func(kind, name string)) {
+	if m.Package != nil {
+		fn("package", m.Package.Name)
+	}
+	for i := range m.Deployments {
+		fn("deployment", m.Deployments[i].Key)
+	}
+	for i := range m.Clusters {
+		fn("cluster", m.Clusters[i].Name)
+	}
+	for i := range m.RuntimeStates {
+		fn("runtime-state", m.RuntimeStates[i].Key)
+	}
+}
+
+// decodeManifests is DecodeManifests, and ends with the first error that admit has for a document.
+func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manifest, error) {
 	documents, err := newReader(data, f, true)
 	if err != nil {
 		return nil, Invalid([]Problem{inDocument(1, problemOf(err))})
@@ -132,9 +173,13 @@ func DecodeManifests(data []byte, f Format) ([]Manifest, error) {
 					all.add(p)
 				}
 			}
-			if all.count() == 0 {
-				manifests = append(manifests, m)
+			if all.count() > 0 {
+				continue
 			}
+			if err := admit(m); err != nil {
+				return nil, err
+			}
+			manifests = append(manifests, m)
 		}
 	}
 	if all.omitted > 0 {

@@ -93,3 +93,33 @@ func TestElementsHaveTheirOwnLimits(t *testing.T) {
 		wantEqual(t, []any{got[2].Index, got[2].Line, *got[2].Package.Version}, []any{1, c.line, "1"})
 	}
 }
+
+// TestRepeatedNamesEndDecoding holds invariant I10.
+//
+// Fault: A text to apply describes the same object a hundred thousand times.
+// Expected: It is refused after the first repeats, and no part of it is returned. DecodeManifests
+// still accepts repeats.
+func TestRepeatedNamesEndDecoding(t *testing.T) {
+	const allowed = 16 << 20
+	for _, c := range []struct{ head, unit, tail, path string }{
+		{"", "---\nname: w\n", "", "package/w"},
+		{"", "- name: a\n", "", "package/a"},
+		{"[", `{"name":"a"},`, `{"name":"b"}]`, "package/a"},
+		{"", "- {key: d, package_name: p, class_key: c}\n", "", "deployment/d"},
+		{"", "- {name: c, base_url: 'http://c'}\n", "", "cluster/c"},
+	} {
+		data := []byte(c.head + strings.Repeat(c.unit, 100_000) + c.tail)
+		before := memoryStats().TotalAlloc
+		got, err := model.DecodeManifestsToApply(data, model.YAML)
+		if got := memoryStats().TotalAlloc - before; got > allowed {
+			t.Errorf("%q: %d MiB were allocated, want at most %d", c.unit, got>>20, allowed>>20)
+		}
+		refusal, ok := errors.AsType[*model.Error](err)
+		if !ok || got != nil || len(refusal.Problems) != 101 || refusal.Problems[0].Path != c.path {
+			t.Errorf("%q: got %d manifests and %.200v, want none and 101 problems about %s", c.unit, len(got), err, c.path)
+		}
+		if got, err := model.DecodeManifests([]byte(c.head+strings.Repeat(c.unit, 200)+c.tail), model.YAML); len(got) < 200 {
+			t.Errorf("%q: DecodeManifests returned %d manifests and %v, want all", c.unit, len(got), err)
+		}
+	}
+}

@@ -146,10 +146,10 @@ func decodeDocument(d export.Document, format model.Format) ([]model.Manifest, e
 	if d.Old && format == model.YAML {
 		format = model.OldExport
 	}
-	found, err := model.DecodeManifests(d.Text, format)
+	found, err := model.DecodeManifestsToApply(d.Text, format)
 	if err != nil {
 		// Only on error: pad with empty lines, so that line numbers match the stream.
-		_, err = model.DecodeManifests(append(bytes.Repeat([]byte("\n"), d.Line-1), d.Text...), format)
+		_, err = model.DecodeManifestsToApply(append(bytes.Repeat([]byte("\n"), d.Line-1), d.Text...), format)
 		var invalid *model.Error
 		if errors.As(err, &invalid) {
 			err = model.Invalid(renumber(invalid.Problems, d.Index))

@@ -62,7 +62,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 			if err != nil {
 				return manifests{}, err
 			}
-			found, err := model.DecodeManifests(data, formatOf(file))
+			found, err := model.DecodeManifestsToApply(data, formatOf(file))
 			problems = append(problems, inFile(file, err)...)
 			for _, m := range found {
 				problems = append(problems, p.unknownFields(file, m, o.strict)...)

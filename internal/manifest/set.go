@@ -81,13 +81,17 @@ func (s *Set) Each(fn func(kind, name string)) {
 	}
 }
 
-// Twice reports objects that are described more than once, which is ambiguous.
+// maxTwice is the number of repeats that Twice lists.
+const maxTwice = 100
+
+// Twice reports objects that are described more than once, which is ambiguous. It lists only the
+// first repeats.
 func (s *Set) Twice() []model.Problem {
 	var problems []model.Problem
 	seen := map[string]bool{}
 	s.Each(func(kind, name string) {
 		id := kind + "/" + name
-		if seen[id] {
+		if seen[id] && len(problems) < maxTwice {
 			problems = append(problems, model.Problem{Path: id, Message: "is described more than once"})
 		}
 		seen[id] = true
