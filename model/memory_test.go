@@ -26,6 +26,14 @@ func memoryStats() (stats runtime.MemStats) {
 func TestRefusalsTakeLittleMemory(t *testing.T) {
 	const size, allowed, tooMany = 2 << 20, 24 << 20, "document 1: more than 300000 values"
 	fill := func(head, unit, tail string) string { return head + strings.Repeat(unit, size/len(unit)) + tail }
+	anchored := func(element string) string {
+		var elements, aliases strings.Builder
+		for i := range 100 {
+			fmt.Fprintf(&elements, element, i, strings.Repeat("a,", size/200))
+			fmt.Fprintf(&aliases, "*a%d,", i)
+		}
+		return elements.String() + "- [" + aliases.String() + "]"
+	}
 	for name, c := range map[string]struct{ text, want string }{
 		"flow list":           {fill("name: w\nx: [", "a,", "a]"), tooMany + " (line 2)"},
 		"block list":          {fill("x:\n", "- a\n", ""), tooMany},
@@ -44,6 +52,8 @@ func TestRefusalsTakeLittleMemory(t *testing.T) {
 		"comments":            {fill("a:\n  b:\n    c: d\n", "#\n #\n", ""), "is neither"},
 		"lines":               {fill("%YAML 1.2\n---\na: b", "\n", ""), "is neither"},
 		"tokens":              {fill("- [a,\n  ", `"" `, ""), "malformed YAML: line 2"},
+		"large anchors":       {anchored("- &a%d {name: p, classes: [], x: [%s]}\n"), tooMany + " (line 101)"},
+		"large block anchors": {anchored("- &a%d\n  name: p\n  classes: []\n  x: [%s]\n"), tooMany + " (line 401)"},
 		"long tags":           {"%TAG !e! " + strings.Repeat("x", 30_000) + "\n---\nx: [" + strings.Repeat("!e!a [],", 4_000) + "]", "%TAG directives add more"},
 	} {
 		data := []byte(c.text)
@@ -60,6 +70,19 @@ func TestRefusalsTakeLittleMemory(t *testing.T) {
 		}
 		if got := strings.Join(messages, "\n"); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %.200q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestTagsCostOnlyTheirOwnPrefix: the library copies one prefix for a tag, not all directives.
+//
+// Fault: A document has a long %TAG directive, and many tags that do not use it.
+// Expected: It is accepted.
+func TestTagsCostOnlyTheirOwnPrefix(t *testing.T) {
+	for _, tag := range []string{"!!str", "!y!str", "!<tag:yaml.org,2002:str>"} {
+		text := "%TAG ! " + strings.Repeat("x", 30_000) + "\n%TAG !y! tag:yaml.org,2002:\n---\nname: p\nclasses: []\nx:\n" + strings.Repeat("- "+tag+" a\n", 2_000)
+		if _, err := model.DecodeManifests([]byte(text), model.YAML); err != nil {
+			t.Errorf("%s: %v", tag, err)
 		}
 	}
 }

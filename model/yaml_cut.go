@@ -2,6 +2,8 @@ package model
 
 import (
 	"bytes"
+	"regexp"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -44,6 +46,8 @@ type yamlCut struct {
 	pieces []yamlPiece
 	// aliased holds the names that aliases use. It is nil if they are not known, or too many.
 	aliased map[string]bool
+	// expanded is the least number of values that aliases add to the whole text.
+	expanded int
 }
 
 // uncut returns a text as one piece.
@@ -67,19 +71,41 @@ type cutter struct {
 	values, surplus, comments int
 	// asked is the number of members that were counted at their "?", and may still get a colon.
 	asked int
-	// directives holds the %TAG lines of the document, and repeated counts how much of them the
-	// library may copy in the whole text.
+	// directives holds the %TAG lines of the document, and prefixes the length of each handle's
+	// prefix. repeated counts the bytes of them that the library copies in the whole text, and one
+	// for each directive that it may pass when it looks for a handle.
 	directives []byte
+	prefixes   map[string]int
 	repeated   int
+	// anchor is the outermost anchor whose value has not ended, and sizes holds the number of values
+	// within each such anchor of the document.
+	anchor openAnchor
+	sizes  map[string]int
+	// earlier is the number of pieces that begin no later than the document.
+	earlier int
 	// ownsText is set once text is a copy.
 	ownsText bool
 }
+
+// openAnchor is an anchor on a line, within depth brackets and braces and in a block list or object
+// at the column indent. The zero value is none.
+type openAnchor struct {
+	name                string
+	line, depth, indent int
+}
+
+var (
+	// tagDirective matches the handle and the prefix of a %TAG line.
+	tagDirective = regexp.MustCompile(`^%TAG\s+(\S+)\s+(\S+)`)
+	// tagHandle matches the start of a tag that selects a directive, or "!<", which selects none.
+	tagHandle = regexp.MustCompile(`^!(?:[\w-]*!|<)?`)
+)
 
 // cutYAML cuts a text into pieces of about size tokens. If a document has more than limit values,
 // the last piece is a refusal.
 func cutYAML(text []byte, each bool, size, limit int) yamlCut {
 	c := cutter{yamlCut: uncut(text), scanner: newYAMLScanner(text), each: each, size: size, begin: yamlPiece{line: 1}}
-	c.aliased = map[string]bool{}
+	c.aliased, c.prefixes, c.sizes, c.earlier = map[string]bool{}, map[string]int{}, map[string]int{}, 1
 	for {
 		before, depth := c.scanner.last, len(c.scanner.flow)
 		kind, at := c.scanner.next()
@@ -97,6 +123,8 @@ func cutYAML(text []byte, each bool, size, limit int) yamlCut {
 		switch {
 		case c.values > limit:
 			return c.refuse(Errorf(CodeInvalid, "more than %d values (line %d)", limit, at.line))
+		case c.expanded > maxValues:
+			return c.refuse(Errorf(CodeInvalid, "more than %d values (line %d)", maxValues, at.line))
 		case c.repeated > maxExpandedBytes:
 			return c.refuse(Errorf(CodeInvalid, "%%TAG directives add more than %d bytes of text (line %d)", maxExpandedBytes, at.line))
 		case c.surplus > maxSurplus:
@@ -126,6 +154,7 @@ func (c *cutter) marker(kind, before byte, at yamlPlace) {
 	c.root, c.values, c.asked, c.surplus, c.comments = 0, 0, 0, 0, 0
 	if before != '%' {
 		c.directives = nil
+		clear(c.prefixes)
 	}
 	switch {
 	case kind == tokenDocumentEnd:
@@ -133,9 +162,14 @@ func (c *cutter) marker(kind, before byte, at yamlPlace) {
 	case kind == tokenDocumentStart && before != '%', kind == '%' && before == tokenDocumentEnd:
 		c.mayCut(yamlPiece{start: at.at, line: at.line})
 	}
+	c.anchor, c.earlier = openAnchor{}, len(c.pieces)
+	clear(c.sizes)
 	if line := c.scanner.text[at.at:c.scanner.at]; bytes.HasPrefix(line, []byte("%TAG")) {
 		c.directives = append(append(c.directives, line...), '\n')
-		c.repeated += len(c.directives)
+		if words := tagDirective.FindSubmatch(line); words != nil {
+			c.prefixes[string(words[1])] = len(words[2])
+		}
+		c.repeated += len(c.prefixes)
 	}
 }
 
@@ -148,9 +182,10 @@ func (c *cutter) content(kind, before byte, depth int, at yamlPlace) {
 		if c.aliased[string(s.text[at.at+1:s.at])] = true; len(c.aliased) > maxItems {
 			c.aliased = nil
 		}
-	case kind == '!':
-		c.repeated += len(c.directives)
+	case kind == '!' && len(c.prefixes) > 0:
+		c.repeated += c.prefixes[string(tagHandle.Find(s.text[at.at:s.at]))] + len(c.prefixes)
 	}
+	c.followAnchors(kind, before, depth, at)
 	first := c.root == 0
 	if first && kind != '&' && kind != '!' {
 		c.root = kind
@@ -171,6 +206,26 @@ func (c *cutter) content(kind, before byte, depth int, at yamlPlace) {
 	}
 }
 
+// followAnchors notes where an anchored value begins and ends, and counts what an alias repeats. In
+// doubt it ends the value, so that it never counts too much.
+func (c *cutter) followAnchors(kind, before byte, depth int, at yamlPlace) {
+	s, a := &c.scanner, c.anchor
+	below := depth == 0 && at.line > a.line
+	opens := !below && before == '&' && (kind == '[' || kind == '{')
+	if inside := depth > a.depth || opens || below && at.column() > a.indent; !inside {
+		c.anchor = openAnchor{}
+	}
+	switch kind {
+	case '*':
+		c.expanded += c.sizes[string(s.text[at.at+1:s.at])]
+	case '&':
+		name := string(s.text[at.at+1 : s.at])
+		if delete(c.sizes, name); (c.anchor.name == "" || c.anchor.name == name) && len(c.sizes) < maxItems {
+			c.anchor = openAnchor{name: name, line: at.line, depth: depth, indent: s.indent()}
+		}
+	}
+}
+
 // count counts the values that a token begins.
 func (c *cutter) count(kind, before byte, depth int) {
 	begun := c.values
@@ -188,6 +243,9 @@ func (c *cutter) count(kind, before byte, depth int) {
 		c.asked, c.surplus = c.asked-1, 0
 	case kind == '-', kind == ':', kind == tokenMember:
 		c.values++
+	}
+	if c.anchor.name != "" && kind != '&' && c.values > begun {
+		c.sizes[c.anchor.name] += c.values - begun
 	}
 	c.surplus = max(c.surplus+1-(c.values-begun)*tokensPerValue, 0)
 }
@@ -231,9 +289,12 @@ func (c *cutter) cut() {
 	c.pieces, c.tokens = append(c.pieces, next), 0
 }
 
-// refuse ends the text before the current document or element.
+// refuse ends the text before the current document or element. It drops the pieces in the middle of
+// the document's list, whose anchors would be kept for nothing.
 func (c *cutter) refuse(refusal error) yamlCut {
 	c.cut()
-	c.pieces[len(c.pieces)-1].refusal = refusal
+	last := len(c.pieces) - 1
+	c.pieces[last].refusal = refusal
+	c.pieces = slices.Delete(c.pieces, min(c.earlier, last), last)
 	return c.yamlCut
 }

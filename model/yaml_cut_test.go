@@ -22,14 +22,15 @@ var cutSeeds = []string{
 	"&r !!seq\n- &a {b: c}\n- *a\n- {<<: *a, &k d: e}\n- *k : f\n- &a g\n- *a\n", "&r [a, b, *r]", "- &a b\n---\n- *a\n",
 	"%TAG !e! tag:yaml.org,2002:\n---\n- !e!str 1\n- !<tag:yaml.org,2002:str> 2\n...\n%TAG !f! tag:yaml.org,2002:\n--- [!f!str 1, !f!str 2]\n",
 	"a: #fff\n# b\n# c\n# d\ne:\n- f: #g\n  # h\n #i\n  #j\n- k\n... # l\n--- # m\n---\n", "[a, b]: c", "[a,, b]", "- a\n- b\nc: d", "- [a,\n- b]\n- c",
+	"- &a [b, &c [d], e]\n- [*a, *c]\n- &a\n  f: &a [g]\n  h: i\n- *a\n- &a j: [k]\n  l: m\n- *a\n- n: &a\n  o: [p]\n- [&c , [q], *a, *c]\n",
 	"-\ta\n- b:\tc\n\t# d\n- \"e\": f\n  'g':\n    h\n    - i\n",
 }
 
 // parsedValues lists every value that next yields, with its document, position and content. The
 // elements of a top-level list follow each other, whatever part they are in. most is the
 // largest number of values in a document, or with each in such an element. It counts neither the
-// root nor what aliases repeat.
-func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bool) (values []string, most int, err error) {
+// root nor what aliases repeat; expanded counts the latter.
+func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bool) (values []string, most, expanded int, err error) {
 	var count func(y *yaml.Node) int
 	count = func(y *yaml.Node) (n int) {
 		for i, child := range y.Content {
@@ -43,9 +44,9 @@ func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bo
 	for {
 		root, resumed, err := next()
 		if errors.Is(err, io.EOF) {
-			return values, most, nil
+			return values, most, expanded, nil
 		} else if err != nil {
-			return nil, 0, err
+			return nil, 0, 0, err
 		}
 		recursive := false
 		walkYAML(root, func(y *yaml.Node) {
@@ -58,6 +59,7 @@ func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bo
 				_, text, _ = strings.Cut(text, " ")
 			}
 			if y.Alias != nil {
+				expanded += count(y.Alias)
 				recursive = recursive || y.Alias == root
 				text += fmt.Sprintf(" of %d:%d", y.Alias.Line, y.Alias.Column)
 			}
@@ -71,10 +73,10 @@ func parsedValues(next func() (*yaml.Node, bool, error), lines []string, each bo
 			values = append(values, text)
 		})
 		if recursive {
-			return nil, 0, errors.New("the document holds itself")
+			return nil, 0, 0, errors.New("the document holds itself")
 		}
 		if root.Kind == yaml.MappingNode && len(root.Content) > 0 && root.Content[0].Kind == yaml.SequenceNode {
-			return nil, 0, errors.New("what began as a top-level list is a name, and names must be text")
+			return nil, 0, 0, errors.New("what began as a top-level list is a name, and names must be text")
 		}
 		if !each || root.Kind != yaml.SequenceNode {
 			most = max(most, count(root))
@@ -99,14 +101,15 @@ func checkPieces(t *testing.T, text string) (wellFormed bool) {
 	lines := lineBreak.Split(string(data)+"\n", -1)
 	for _, each := range []bool{false, true} {
 		decoder := yaml.NewDecoder(strings.NewReader(string(data)))
-		want, most, wantErr := parsedValues(func() (*yaml.Node, bool, error) {
+		want, most, expanded, wantErr := parsedValues(func() (*yaml.Node, bool, error) {
 			var document yaml.Node
 			if err := decoder.Decode(&document); err != nil {
 				return nil, false, err
 			}
 			return document.Content[0], false, nil
 		}, lines, each)
-		got, _, err := parsedValues(newYAMLParser(cutYAML(data, each, 1, maxValues)).next, lines, each)
+		cut := cutYAML(data, each, 1, maxValues)
+		got, _, _, err := parsedValues(newYAMLParser(cut).next, lines, each)
 		if (err == nil) != (wantErr == nil) {
 			t.Fatalf("%q in pieces: got error %v, want %v", text, err, wantErr)
 		}
@@ -115,6 +118,9 @@ func checkPieces(t *testing.T, text string) (wellFormed bool) {
 		}
 		if diff := cmp.Diff(got, want); diff != "" {
 			t.Fatalf("%q in pieces (-got +want):\n%s", text, diff)
+		}
+		if cut.expanded > expanded {
+			t.Fatalf("%q: %d values were counted for aliases, which repeat %d", text, cut.expanded, expanded)
 		}
 		refused := func(limit int) bool {
 			pieces := cutYAML(data, each, 1, limit).pieces
@@ -153,7 +159,7 @@ func TestPiecesAgree(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	wellFormed := 0
 	for range 20_000 {
-		around := [][2]string{{"", ""}, {"- ", "\n- z"}, {"[", ", z]"}, {"k: ", "\nz: z"}}[random.IntN(4)]
+		around := [][2]string{{"", ""}, {"- ", "\n- z"}, {"[", ", z]"}, {"k: ", "\nz: z"}, {"- &a ", "\n- *a"}, {"[&a ", ", *a]"}}[random.IntN(6)]
 		text := around[0]
 		for range 1 + random.IntN(12) {
 			text += words[random.IntN(len(words))]
