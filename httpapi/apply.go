@@ -83,6 +83,10 @@ func (s *Server) handleApply(rq request) error {
 			rq.setETag(found.version)
 			return rq.answerLarge(&answer)
 		}
+		// Others must not wait for the writes, unless they too would hold much memory during theirs.
+		if !turn.huge() {
+			turn.end()
+		}
 		err = rq.store(found, key, pre.version != 0)
 		if err == nil {
 			answer.Stored = true

@@ -10,31 +10,35 @@ import (
 )
 
 // Decoding takes up to some hundred times the size of a body, so bodies take turns (I10). Small
-// ones have their own queue and never wait for large ones. A body has arrived whole before it
-// queues, and its turn ends before the response is sent, so a slow client holds no turn (I8).
+// ones, large ones and huge ones each have a queue, and never wait for another. A body has arrived
+// whole before it queues, and its turn ends before the response is sent, so a slow client holds no
+// turn (I8).
 
 const (
 	// smallBytesAtOnce and largeBytesAtOnce limit the bytes that are decoded at once. A body above
 	// the limit is decoded alone.
 	smallBytesAtOnce = 4 * model.SmallInput
 	largeBytesAtOnce = 8 * model.SmallInput
+	// hugeBytes is the size above which a large body is huge. Huge bodies go one at a time.
+	hugeBytes = 1 << 20
 	// aliasedAtOnce limits the small bodies that may have YAML aliases, which can make a large
 	// document of a few lines.
 	aliasedAtOnce = 4
-	// queuedBodies limits the bytes in the queue of large bodies, as a multiple of the largest body.
+	// queuedBodies limits the bytes of large and huge bodies, as a multiple of the largest body.
 	queuedBodies = 32
 )
 
 // decodeQueues holds the requests that decode their bodies or wait to.
 type decodeQueues struct {
-	small, aliased, large *semaphore.Weighted
+	small, aliased, large, huge *semaphore.Weighted
 	// largeBytes is the size of the large bodies, waiting or not.
 	largeBytes atomic.Int64
 }
 
 func newDecodeQueues() *decodeQueues {
 	return &decodeQueues{
-		small: semaphore.NewWeighted(smallBytesAtOnce), aliased: semaphore.NewWeighted(aliasedAtOnce), large: semaphore.NewWeighted(largeBytesAtOnce),
+		small: semaphore.NewWeighted(smallBytesAtOnce), aliased: semaphore.NewWeighted(aliasedAtOnce),
+		large: semaphore.NewWeighted(largeBytesAtOnce), huge: semaphore.NewWeighted(1),
 	}
 }
 
@@ -54,6 +58,9 @@ func (rq request) awaitTurn(format model.Format) (turn, error) {
 	switch {
 	case size > model.SmallInput:
 		t.queue, t.weight, t.largeBytes = queues.large, min(size, largeBytesAtOnce), size
+		if size > hugeBytes {
+			t.queue, t.weight = queues.huge, 1
+		}
 		if queues.largeBytes.Add(size) > queuedBodies*int64(rq.s.live.Load().MaxBodyBytes) {
 			queues.largeBytes.Add(-size)
 			rq.s.metrics.overloads.Inc()
@@ -72,6 +79,9 @@ func (rq request) awaitTurn(format model.Format) (turn, error) {
 
 // small reports whether the body is known to decode to little.
 func (t *turn) small() bool { return t.queue == t.queues.small }
+
+// huge reports whether the turn is held for a body above hugeBytes.
+func (t *turn) huge() bool { return t.queue != nil && t.queue == t.queues.huge }
 
 // end lets the next bodies be decoded. Further calls do nothing.
 func (t *turn) end() {

@@ -2,11 +2,13 @@ package httpapi_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -79,6 +81,63 @@ func TestLargeBodiesTakeTurns(t *testing.T) {
 		}
 	}
 	a.must(a.do(call{"POST", pkgs, body, nil}), 201)
+}
+
+// stalledWrite is a store whose first write waits until goOn is closed.
+type stalledWrite struct {
+	storage.Store
+	stalled       atomic.Bool
+	entered, goOn chan struct{}
+}
+
+func (s *stalledWrite) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
+	if s.stalled.CompareAndSwap(false, true) {
+		close(s.entered)
+		<-s.goOn
+	}
+	return s.Store.Apply(ctx, req)
+}
+
+// TestBodiesPassTheWritesOfAnApply holds invariant I8.
+//
+// Fault: The writes of a large or huge manifest take long.
+// Expected: A body of 70 KB does not wait for them.
+func TestBodiesPassTheWritesOfAnApply(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{600 << 10, 2 << 20} {
+		t.Run(strconv.Itoa(size), func(t *testing.T) {
+			t.Parallel()
+			store := &stalledWrite{entered: make(chan struct{}), goOn: make(chan struct{})}
+			a := start(t, options{deps: func(d *httpapi.Deps) { store.Store, d.Store = d.Store, store }})
+			var requests sync.WaitGroup
+			defer requests.Wait()
+			defer close(store.goOn)
+			requests.Go(func() {
+				got, err := a.try(call{"POST", "/api/v1/apply", `{"name":"large"}` + strings.Repeat(" ", size), nil})
+				if err != nil || got.status != 200 {
+					t.Errorf("the manifest has status %d and error %v, want 200", got.status, err)
+				}
+			})
+			select {
+			case <-store.entered:
+			case <-time.After(patience):
+				t.Fatal("the manifest was not written")
+			}
+			passed := make(chan struct{})
+			requests.Go(func() {
+				defer close(passed)
+				got, err := a.try(call{"POST", pkgs, `{"name":"other"}` + strings.Repeat(" ", 70_000), nil})
+				if err != nil || got.status != 201 {
+					t.Errorf("the package has status %d and error %v, want 201", got.status, err)
+				}
+			})
+			select {
+			case <-passed:
+			case <-time.After(patience):
+				t.Fatal("the package waited for the writes of the manifest")
+			}
+		})
+	}
 }
 
 // TestTooLargeNamesTheLimitOfTheRoute sends bodies of known and of unknown length.
