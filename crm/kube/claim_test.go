@@ -55,6 +55,7 @@ func TestBoundClaimOutdatesTheScheduler(t *testing.T) {
 	for message, want := range map[string]error{
 		`persistentvolumeclaim "c" is being deleted.`:       ErrNotYet,
 		"pod has unbound immediate PersistentVolumeClaims.": ErrNotYet,
+		"no available persistent volumes to bind.":          ErrNotYet,
 		"1 node(s) had volume node affinity conflict.":      nil,
 	} {
 		_, n := newAPIServer(t, edit(sampleUnit, "addons: null", "package_class_key: p.C")+"---"+edit(sampleClaim, "spec: {", "spec: {volumeName: v, ")+`---

@@ -112,7 +112,7 @@ func (n *Namespace) TakeVolume(ctx context.Context, id string, v *model.UnitVolu
 	switch {
 	case len(all) > 1, strings.Contains(scheduled.Message, onePod) && c.bound():
 		return notYet("its data grid starts when the previous one has released the volume")
-	case c.bound() && strings.Contains(strings.ToLower(scheduled.Message), "persistentvolumeclaim"):
+	case c.bound() && (strings.Contains(strings.ToLower(scheduled.Message), "persistentvolumeclaim") || strings.Contains(scheduled.Message, "persistent volumes to bind")):
 		return notYet("claim %s is bound, and its data grid waits for the scheduler to try again", v.Claim)
 	case c.bound(), scheduled.Reason == "Unschedulable" && !strings.Contains(strings.ToLower(scheduled.Message), "volume"):
 		return nil
