@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/scripts"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -33,7 +35,7 @@ const (
 // scripting is what a node needs for scripts.
 type scripting struct {
 	compiler *scripts.Compiler
-	modules  scripts.Modules
+	modules  modules.Folder
 	// base is the base URL from which units download modules.
 	base  string
 	peers *http.Client
@@ -46,7 +48,7 @@ func newScripting(cfg Config) *scripting {
 	}
 	return &scripting{
 		compiler: scripts.NewCompiler(cfg.Scripts.CompilerURL, cfg.Scripts.CompilerTimeout, cfg.Scripts.CompilerMaxRetries),
-		modules:  scripts.NewModules(cfg.Scripts.ArtifactDir), base: strings.TrimRight(cfg.Scripts.ArtifactBaseURL, "/"),
+		modules:  modules.Below(cfg.Scripts.ArtifactDir), base: strings.TrimRight(cfg.Scripts.ArtifactBaseURL, "/"),
 		peers: &http.Client{Timeout: peerPatience, Transport: &http.Transport{MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute}},
 	}
 }
@@ -56,6 +58,19 @@ func (s *scripting) close() {
 		s.compiler.Close()
 		s.peers.CloseIdleConnections()
 	}
+}
+
+// read returns a module, or nil if this node lacks it.
+func (s *scripting) read(id string) ([]byte, error) {
+	file, _, err := s.modules.Open(id)
+	if errors.Is(err, modules.ErrMissing) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	module, err := io.ReadAll(file)
+	return module, errors.Join(err, file.Close())
 }
 
 func (s *scripting) urlOf(module string) string { return s.base + "/" + module }
@@ -125,7 +140,7 @@ func (s *Server) handleListArtifacts(rq request) error {
 // moduleID reads the id from the path.
 func (rq request) moduleID() (string, error) {
 	id, err := rq.pathParam("id")
-	if err == nil && !scripts.IsID(strings.ToLower(id)) {
+	if err == nil && !modules.IsID(strings.ToLower(id)) {
 		err = invalidField("id", "%q is not a module id: an id is a SHA-256 of 64 hexadecimal digits", printable([]byte(id)))
 	}
 	return strings.ToLower(id), err
@@ -145,7 +160,7 @@ func (s *Server) handleGetArtifact(rq request) error {
 	if err != nil {
 		return err
 	}
-	module, err := scripting.modules.Read(id)
+	module, err := scripting.read(id)
 	if err == nil && module == nil && !here {
 		module, err = s.fetchModule(id)
 	}
@@ -194,7 +209,7 @@ func (s *Server) fetchModule(id string) ([]byte, error) {
 func (s *Server) askForModule(ctx context.Context, member storage.Member, id string) ([]byte, error) {
 	if s.deps.Inspect != nil {
 		module, err := s.deps.Inspect(ctx, member.ID, diagnosis.Question{About: diagnosis.AboutModule, Module: id})
-		if err == nil && scripts.IDOf(module) == id {
+		if err == nil && modules.IDOf(module) == id {
 			return module, nil
 		}
 	}
@@ -206,7 +221,7 @@ func (s *Server) Module(id string) ([]byte, error) {
 	if s.scripts == nil {
 		return nil, model.Errorf(model.CodeFailedPrecondition, "this node has no compiler configured")
 	}
-	module, err := s.scripts.modules.Read(id)
+	module, err := s.scripts.read(id)
 	if err == nil && module == nil {
 		err = model.Errorf(model.CodeNotFound, "module %s is not here", id)
 	}
@@ -223,13 +238,13 @@ func (s *scripting) fetchFrom(ctx context.Context, addr, id string) ([]byte, err
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
-	module, err := io.ReadAll(io.LimitReader(response.Body, scripts.MaxModule+1))
+	module, err := io.ReadAll(io.LimitReader(response.Body, modules.MaxSize+1))
 	switch {
 	case err != nil:
 		return nil, err
 	case response.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("the node returned status %d", response.StatusCode)
-	case scripts.IDOf(module) != id:
+	case modules.IDOf(module) != id:
 		return nil, fmt.Errorf("the node's response is not module %s", id)
 	}
 	return module, nil
@@ -246,7 +261,7 @@ func (s *Server) handlePutArtifact(rq request) error {
 		return err
 	}
 	module := rq.ctx.PostBody()
-	if actual := scripts.IDOf(module); actual != id {
+	if actual := modules.IDOf(module); actual != id {
 		return invalidField("id", "the body has the SHA-256 %s, and the path says %s", actual, id)
 	}
 	if _, err := scripting.modules.Keep(module); err != nil {

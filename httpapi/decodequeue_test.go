@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -157,7 +157,7 @@ func TestTooLargeNamesTheLimitOfTheRoute(t *testing.T) {
 		line  string
 		limit int
 	}{
-		{"PUT " + artifacts + "/" + strings.Repeat("0", 64), scripts.MaxModule},
+		{"PUT " + artifacts + "/" + strings.Repeat("0", 64), modules.MaxSize},
 		{"POST /api/v1/cluster/snapshot", 3000},
 		{"POST /api/gateway/x", 4000},
 		{"POST " + pkgs, 2000},

@@ -10,7 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/diagnosis"
-	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -61,7 +61,7 @@ func TestScriptsAndTheirModules(t *testing.T) {
 	if got := string(first.must(first.get("/api/v1/scripts/shop/Cart"), 200).body); !strings.Contains(got, `"source":"2"`) {
 		t.Errorf("the source is %s", got)
 	}
-	uploaded := scripts.IDOf([]byte("uploaded"))
+	uploaded := modules.IDOf([]byte("uploaded"))
 	first.must(first.do(call{"PUT", artifacts + "/" + uploaded, "uploaded", nil}), 200)
 	first.must(first.do(call{"PUT", artifacts + "/" + uploaded, "other", nil}), 400)
 	list := decode[[]struct {
@@ -89,7 +89,7 @@ func TestScriptsAndTheirModules(t *testing.T) {
 		t.Errorf("the other node gives %q, %v", got.body, got.header)
 	}
 	second.must(second.get(path+"?here=true"), 200)
-	second.must(second.get(artifacts+"/"+scripts.IDOf(nil)), 404)
+	second.must(second.get(artifacts+"/"+modules.IDOf(nil)), 404)
 	second.must(second.get(artifacts+"/x"), 400)
 
 	third := scripted(t, func(d *httpapi.Deps) {
@@ -106,7 +106,7 @@ func TestScriptsAndTheirModules(t *testing.T) {
 	if got := third.must(third.get(path), 200); !strings.HasPrefix(string(got.body), "module of ") {
 		t.Errorf("over the nodes' own port comes %q", got.body)
 	}
-	third.must(third.get(artifacts+"/"+scripts.IDOf(nil)), 404)
+	third.must(third.get(artifacts+"/"+modules.IDOf(nil)), 404)
 }
 
 // TestDeployScript changes its own class and function, and nothing else of the package.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -58,7 +58,7 @@ func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.gateway.MaxPayloadBytes}
 	}
 	if bytes.HasPrefix(path, []byte(artifactPath)) && s.scripts != nil && header.IsPut() {
-		return fasthttp.RequestConfig{MaxRequestBodySize: scripts.MaxModule}
+		return fasthttp.RequestConfig{MaxRequestBodySize: modules.MaxSize}
 	}
 	if string(path) != snapshotPath || !header.IsPost() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.live.Load().MaxBodyBytes}

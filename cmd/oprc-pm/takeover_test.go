@@ -15,7 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/testetcd"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -338,7 +338,7 @@ func TestTakeoverCopy(t *testing.T) {
 	f := newLegacyPlatform(t, "a")
 	f.deploy("cart", "img:1", "a")
 	document := f.read("deployments/cart")
-	id := scripts.IDOf([]byte("module"))
+	id := modules.IDOf([]byte("module"))
 	loaded := make(chan string, 1)
 	old := http.NewServeMux()
 	for path, answer := range map[string]string{

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/scripts"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
@@ -129,7 +129,7 @@ func (p *program) askForModule(ctx context.Context, method, url string, body io.
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, scripts.MaxModule+1))
+	answer, err := io.ReadAll(io.LimitReader(response.Body, modules.MaxSize+1))
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s answers %d: %.200s", url, response.StatusCode, answer)
 	}
@@ -148,14 +148,14 @@ func (p *program) saveModules(ctx context.Context, from, folder string) error {
 	if err != nil {
 		return fmt.Errorf("list its modules: %w", err)
 	}
-	modules := scripts.NewModules(folder)
+	saved := modules.Below(folder)
 	for _, listed := range list {
 		module, err := p.askForModule(ctx, http.MethodGet, base+"/"+listed.ID, nil)
-		if err == nil && scripts.IDOf(module) != listed.ID {
+		if err == nil && modules.IDOf(module) != listed.ID {
 			err = errors.New("the download has a different hash")
 		}
 		if err == nil {
-			_, err = modules.Keep(module)
+			_, err = saved.Keep(module)
 		}
 		if err != nil {
 			return fmt.Errorf("save module %s: %w", listed.ID, err)
@@ -166,15 +166,17 @@ func (p *program) saveModules(ctx context.Context, from, folder string) error {
 }
 
 func (p *program) loadModules(ctx context.Context, folder, to string) error {
-	modules := scripts.NewModules(folder)
-	sizes, err := modules.Sizes()
+	saved := modules.Below(folder)
+	sizes, err := saved.Sizes()
 	if err != nil {
 		return err
 	}
 	for id := range sizes {
-		module, err := modules.Read(id)
-		if err == nil && module == nil {
-			err = errors.New("the file is damaged")
+		var module []byte
+		file, _, err := saved.Open(id)
+		if err == nil {
+			module, err = io.ReadAll(file)
+			err = errors.Join(err, file.Close())
 		}
 		if err == nil {
 			_, err = p.askForModule(ctx, http.MethodPut, strings.TrimRight(to, "/")+artifactsBelow+"/"+id, strings.NewReader(string(module)))

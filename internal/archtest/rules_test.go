@@ -20,7 +20,7 @@ type room struct {
 // package needs a row here, and so a reason.
 var rooms = []room{
 	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
-	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/audit", "internal/backups", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/ownersocket", "internal/pki", "internal/secretfile", "internal/shell", "internal/tracing", "internal/trend", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
+	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/audit", "internal/backups", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/modules", "internal/ownersocket", "internal/pki", "internal/secretfile", "internal/shell", "internal/tracing", "internal/trend", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
@@ -47,7 +47,7 @@ var rooms = []room{
 	{path: "crm/records", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
 	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
-	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/tree", "internal/trend", "internal/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/access", "internal/audit", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/manifest", "internal/scripts", "internal/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
+	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/tree", "internal/trend", "internal/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/access", "internal/audit", "internal/config", "internal/diagnosis", "internal/identity", "internal/issuers", "internal/manifest", "internal/modules", "internal/scripts", "internal/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
 	{path: "httpapi/conns", about: "the connections below the HTTP server: limits, deadlines, closing"},
 	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/secretfile", "model", "storage"}},
 	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
@@ -59,7 +59,8 @@ var rooms = []room{
 	{path: "internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
 	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
 	{path: "internal/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/secretfile", "internal/shell"}},
-	{path: "internal/scripts", about: "building modules from the sources of classes, and keeping them by their hash"},
+	{path: "internal/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/modules"}},
+	{path: "internal/modules", about: "WebAssembly modules by their hash: the folder, the documents that name them, and their copies on other nodes", mayImport: []string{"internal/wait", "model", "storage"}},
 	{path: "internal/config", about: "every setting of a node: its name, default, variables and rules, and how it is read", mayImport: []string{"model"}},
 	{path: "deploy/config", about: "the reference of all settings, and those for development and production"},
 	{path: "internal/access", about: "who may do what: the rights of each role, and what follows from grants; pure", mayImport: []string{"model"}},
@@ -99,7 +100,7 @@ var rooms = []room{
 
 // testSupport may be imported by every _test.go file.
 var testSupport = []string{
-	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm",
+	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/modules",
 	"internal/testcluster", "internal/testetcd", "internal/testissuer", "internal/testleak", "internal/testotlp", "internal/testproc", "internal/testtls",
 }
 

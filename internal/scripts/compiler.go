@@ -10,11 +10,11 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/oprc/oprc-pm/internal/modules"
 )
 
 const (
-	// MaxModule limits a module's size, in bytes.
-	MaxModule = 64 << 20
 	// maxAnswer limits the compiler's other responses.
 	maxAnswer = 4 << 20
 	// repeatAfter is the delay before the first retry. Each later delay grows by the same amount.
@@ -70,7 +70,7 @@ func (c *Compiler) Compile(ctx context.Context, source, language string) ([]byte
 }
 
 func (c *Compiler) compile(ctx context.Context, request []byte) ([]byte, error) {
-	status, kind, body, err := c.post(ctx, "/compile", request, MaxModule)
+	status, kind, body, err := c.post(ctx, "/compile", request, modules.MaxSize)
 	switch {
 	case err != nil:
 		return nil, err

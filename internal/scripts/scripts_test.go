@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -52,44 +51,5 @@ func TestCompile(t *testing.T) {
 				t.Errorf("%v, want %v", err, ErrUnavailable)
 			}
 		})
-	}
-}
-
-// TestModules are kept by their hash, and one that is damaged is not given away.
-func TestModules(t *testing.T) {
-	t.Parallel()
-	m := NewModules(t.TempDir() + "/new")
-	if sizes, err := m.Sizes(); err != nil || len(sizes) > 0 {
-		t.Errorf("before the first: %v, %v", sizes, err)
-	}
-	id, err := m.Keep([]byte("module"))
-	if err != nil || id != IDOf([]byte("module")) || !IsID(id) {
-		t.Fatalf("kept as %q, %v", id, err)
-	}
-	if again, err := m.Keep([]byte("module")); err != nil || again != id {
-		t.Errorf("kept again as %q, %v", again, err)
-	}
-	if sizes, err := m.Sizes(); err != nil || len(sizes) != 1 || sizes[id] != 6 {
-		t.Errorf("there are %v, %v", sizes, err)
-	}
-	if module, err := m.Read(id); err != nil || string(module) != "module" {
-		t.Errorf("read %q, %v", module, err)
-	}
-	for _, none := range []string{"", "../" + id, IDOf(nil)} {
-		if module, err := m.Read(none); module != nil || err != nil {
-			t.Errorf("%q is %q, %v", none, module, err)
-		}
-	}
-	if err := os.WriteFile(m.path(id), []byte("modul"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if module, err := m.Read(id); module != nil || err != nil {
-		t.Errorf("damaged it is %q, %v", module, err)
-	}
-	if _, err := m.Keep([]byte("module")); err != nil {
-		t.Fatal(err)
-	}
-	if module, err := m.Read(id); err != nil || string(module) != "module" {
-		t.Errorf("kept anew it is %q, %v", module, err)
 	}
 }

@@ -1,0 +1,162 @@
+package modules
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+const (
+	// subfolder and extension match the platform's legacy package manager.
+	subfolder = "wasm-modules"
+	extension = ".wasm"
+	// unfinished begins the name of a file that is still being written.
+	unfinished = ".new-"
+)
+
+var (
+	// ErrMissing means that a folder has no intact copy of a module.
+	ErrMissing = errors.New("the module is missing")
+	// ErrDamaged is the ErrMissing of a file that no longer matches its hash.
+	ErrDamaged = fmt.Errorf("%w: its file is damaged", ErrMissing)
+	// ErrTooLarge means that a module exceeds MaxSize.
+	ErrTooLarge = fmt.Errorf("a module may have at most %d bytes", MaxSize)
+)
+
+// MismatchError means that some content is not the module that it was said to be.
+type MismatchError struct{ Got, Want string }
+
+func (e *MismatchError) Error() string {
+	return fmt.Sprintf("the content has the SHA-256 %s, not %s", e.Got, e.Want)
+}
+
+// Folder is a directory of modules. It is safe for concurrent use, even by several processes.
+type Folder struct{ dir string }
+
+// At returns the modules in a directory, which is created when the first module is stored.
+func At(dir string) Folder { return Folder{dir} }
+
+// Below returns the modules in the subdirectory that nodes and the platform use.
+func Below(dir string) Folder { return At(filepath.Join(dir, subfolder)) }
+
+func (f Folder) path(id string) string { return filepath.Join(f.dir, id+extension) }
+
+// Open verifies a module's hash, and returns the module and its size. The error wraps ErrMissing if
+// the folder has no intact copy.
+func (f Folder) Open(id string) (module *os.File, size int64, err error) {
+	if !IsID(id) {
+		return nil, 0, ErrMissing
+	}
+	file, err := os.Open(f.path(id))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, 0, ErrMissing
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("read a module: %w", err)
+	}
+	got, size, err := Hash(file)
+	if err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	switch {
+	case err != nil:
+		err = fmt.Errorf("read a module: %w", err)
+	case got != id:
+		err = ErrDamaged
+	default:
+		return file, size, nil
+	}
+	_ = file.Close() // it was only read
+	return nil, 0, err
+}
+
+// Has reports whether the folder has an intact copy of a module.
+func (f Folder) Has(id string) bool {
+	file, _, err := f.Open(id)
+	return err == nil && file.Close() == nil
+}
+
+// Put reads a module to its end and stores it, replacing a damaged copy. The write is atomic, and
+// survives a power loss once Put returns. Errors: *MismatchError, ErrTooLarge, or those of the
+// reader and the disk.
+func (f Folder) Put(id string, module io.Reader) (size int64, err error) {
+	if err := makeDir(f.dir); err != nil {
+		return 0, fmt.Errorf("store a module: %w", err)
+	}
+	file, err := os.CreateTemp(f.dir, unfinished+"*")
+	if err != nil {
+		return 0, fmt.Errorf("store a module: %w", err)
+	}
+	got, size, err := Hash(io.TeeReader(io.LimitReader(module, MaxSize+1), file))
+	switch {
+	case err != nil:
+	case size > MaxSize:
+		err = ErrTooLarge
+	case got != id:
+		err = &MismatchError{Got: got, Want: id}
+	default:
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err == nil {
+		err = os.Rename(file.Name(), f.path(id))
+	}
+	if err != nil {
+		return 0, errors.Join(fmt.Errorf("store a module: %w", err), os.Remove(file.Name()))
+	}
+	return size, syncDir(f.dir)
+}
+
+// Keep is Put for a module that is in memory already. It returns the id.
+func (f Folder) Keep(module []byte) (id string, err error) {
+	id = IDOf(module)
+	_, err = f.Put(id, bytes.NewReader(module))
+	return id, err
+}
+
+// Sizes returns the sizes of all stored modules, by id. It verifies no hash.
+func (f Folder) Sizes() (map[string]int64, error) {
+	entries, err := os.ReadDir(f.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list modules: %w", err)
+	}
+	sizes := map[string]int64{}
+	for _, entry := range entries {
+		id, ok := strings.CutSuffix(entry.Name(), extension)
+		if !ok || !IsID(id) {
+			continue
+		}
+		if info, err := entry.Info(); err == nil {
+			sizes[id] = info.Size()
+		}
+	}
+	return sizes, nil
+}
+
+// makeDir creates a directory and its parents, so that they survive a power loss.
+func makeDir(dir string) error {
+	_, err := os.Stat(dir)
+	parent := filepath.Dir(dir)
+	if !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeDir(parent); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncDir(parent)
+}
+
+func syncDir(dir string) error {
+	file, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
