@@ -10,15 +10,19 @@ import (
 	"strconv"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	constants "k8s.io/apimachinery/pkg/util/portforward"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/portforward"
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/client-go/transport/websocket"
 	streaming "k8s.io/streaming/pkg/httpstream"
 	spdystream "k8s.io/streaming/pkg/httpstream/spdy"
+)
+
+const (
+	forwardProtocol = "portforward.k8s.io"
+	// forwardPings is the time between pings, which keep proxies from closing an idle connection.
+	forwardPings = 10 * time.Second
 )
 
 // forwards is the resource of port-forwards, as roles name it.
@@ -60,11 +64,11 @@ func (n *Namespace) upgradeToWebSocket(ctx context.Context, url string) (streami
 	if err != nil {
 		return nil, err
 	}
-	conn, err := websocket.Negotiate(transport, holder, request, constants.WebsocketsSPDYTunnelingPrefix+portforward.PortForwardProtocolV1Name)
+	conn, err := websocket.Negotiate(transport, holder, request, constants.WebsocketsSPDYTunnelingPrefix+forwardProtocol)
 	if err != nil {
 		return nil, err
 	}
-	return spdystream.NewClientConnectionWithPings(portforward.NewTunnelingConnection("client", conn), portforward.PingPeriod)
+	return spdystream.NewClientConnectionWithPings(&tunnel{Conn: conn}, forwardPings)
 }
 
 // upgradeToSPDY is the fallback for servers, or proxies in front of them, that do not support
@@ -78,7 +82,7 @@ func (n *Namespace) upgradeToSPDY(ctx context.Context, url string) (streaming.Co
 	if err != nil {
 		return nil, err
 	}
-	conn, _, err := spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, portforward.PortForwardProtocolV1Name)
+	conn, _, err := spdy.NegotiateStreaming(upgrader, &http.Client{Transport: transport}, request, forwardProtocol)
 	return conn, err
 }
 
@@ -95,15 +99,15 @@ func upgradeRefusal(err error) error {
 // openPort opens the pair of streams that make up a connection to one port.
 func openPort(conn streaming.Connection, port int64) (net.Conn, error) {
 	headers := http.Header{}
-	headers.Set(corev1.PortHeader, strconv.FormatInt(port, 10))
-	headers.Set(corev1.PortForwardRequestIDHeader, "0")
-	headers.Set(corev1.StreamType, corev1.StreamTypeError)
+	headers.Set("port", strconv.FormatInt(port, 10))
+	headers.Set("requestID", "0")
+	headers.Set("streamType", "error")
 	failures, err := conn.CreateStream(headers)
 	if err != nil {
 		return nil, err
 	}
 	_ = failures.Close() // nothing is written to it
-	headers.Set(corev1.StreamType, corev1.StreamTypeData)
+	headers.Set("streamType", "data")
 	data, err := conn.CreateStream(headers)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,51 @@
+package kube
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// tunnel is the stream of bytes that the messages of a WebSocket carry, as a net.Conn. client-go
+// has such a type, but its package links all core types of Kubernetes, a twentieth of the image.
+type tunnel struct {
+	*websocket.Conn
+	// rest is the unread part of the current message, or nil.
+	rest io.Reader
+}
+
+func (t *tunnel) Read(p []byte) (n int, err error) {
+	for n == 0 && err == nil && len(p) > 0 {
+		if t.rest == nil {
+			if _, t.rest, err = t.NextReader(); err != nil {
+				break
+			}
+		}
+		if n, err = t.rest.Read(p); errors.Is(err, io.EOF) {
+			t.rest, err = nil, nil // the message ends here, but the stream goes on
+		}
+	}
+	if websocket.IsCloseError(err, websocket.CloseNormalClosure) {
+		return n, io.EOF
+	}
+	return n, err
+}
+
+func (t *tunnel) Write(p []byte) (int, error) {
+	if err := t.WriteMessage(websocket.BinaryMessage, p); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// Close says goodbye first, or else the API server would log an error.
+func (t *tunnel) Close() error {
+	_ = t.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(time.Second))
+	return t.Conn.Close()
+}
+
+func (t *tunnel) SetDeadline(at time.Time) error {
+	return errors.Join(t.SetReadDeadline(at), t.SetWriteDeadline(at))
+}
