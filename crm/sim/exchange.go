@@ -123,6 +123,7 @@ func headerNumber(text, name string, into *uint64) error {
 // run applies the faults to a call and executes it. The error is a *refusal or errCut. If garbage
 // is set, the protocol must send nonsense instead of the response.
 func (s *Sim) run(ctx context.Context, x *exchange) (reply answer, garbage bool, err error) {
+	s.download(ctx)
 	reply, err = s.perform(ctx, x)
 	if err != nil && ctx.Err() != nil {
 		return reply, false, errCut // the caller disconnected, or the simulator is stopping

@@ -45,6 +45,9 @@ type Faults struct {
 	Images []ImageFault `json:"images,omitempty"`
 	// Volumes is the fault of volumes on a platform.
 	Volumes VolumeFault `json:"volumes,omitempty"`
+	// SlowStats: the data grids of a platform never finish counting their objects, as on a large
+	// volume.
+	SlowStats bool `json:"slow_stats,omitempty"`
 }
 
 // UnitFault is a fault of the units that match all of its patterns. Patterns use the syntax of

@@ -22,6 +22,7 @@ import (
 func addPlatformControl(mux *http.ServeMux) {
 	control := func(pattern string, handle func(s *Sim, r *http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			simOf(r).download(r.Context())
 			body, err := handle(simOf(r), r)
 			if err != nil {
 				refuse(w, asRefusal(platformRefusal(err)))

@@ -59,13 +59,14 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
-		serveGrid(s.platform, pod, stream)
+		s.serveGrid(pod, stream)
 	case <-conn.CloseChan():
 	}
 }
 
 // serveGrid responds like a data grid until the stream closes.
-func serveGrid(cluster *platform.Cluster, pod string, stream httpstream.Stream) {
+func (s *Sim) serveGrid(pod string, stream httpstream.Stream) {
+	cluster := s.platform
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
 		if err := call.RecvMsg(&request); err != nil {
@@ -73,8 +74,13 @@ func serveGrid(cluster *platform.Cluster, pod string, stream httpstream.Stream) 
 		}
 		switch method, _ := grpc.MethodFromServerStream(call); method {
 		case "/oprc.DataService/Stats":
+			if s.faults.get().SlowStats {
+				<-call.Context().Done()
+			}
 			stats := gridStats(cluster.Shards(pod))
 			return call.SendMsg(&stats)
+		case "/oprc.DataService/GetValue":
+			return getValue(cluster, pod, request, call)
 		case "/oprc.DataService/Capabilities":
 			answer := protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), protowire.EncodeBool(cluster.ReportsPipeline(pod)))
 			return call.SendMsg(&answer)

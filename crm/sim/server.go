@@ -99,7 +99,9 @@ func StartFor(t interface {
 	Cleanup(func())
 }, cfg Config) *Server {
 	t.Helper()
-	v, err := Start(New(cfg), Addrs{HTTP: Loopback, GRPC: Loopback})
+	s := New(cfg)
+	s.inTest = true
+	v, err := Start(s, Addrs{HTTP: Loopback, GRPC: Loopback})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -115,6 +115,8 @@ type Sim struct {
 
 	// platform is the cluster of the platform, if there is one.
 	platform *platform.Cluster
+	// inTest keeps downloads of modules on this machine.
+	inTest bool
 
 	openOnce sync.Once
 	openErr  error

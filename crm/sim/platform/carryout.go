@@ -141,8 +141,9 @@ type collection struct {
 	} `json:"invocations"`
 }
 
-// route is where a data grid finds the function of a binding.
-type route struct{ binding, url string }
+// route is where a data grid finds the function of a binding. module is the URL of its
+// WebAssembly module, or "" for a container.
+type route struct{ binding, url, module string }
 
 // routes are encoded in slice order. CRMs write them in random order, and a different order changes
 // the pod's environment.
@@ -156,7 +157,11 @@ func (r routes) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		fmt.Fprintf(&b, `%q:{"url":%q}`, route.binding, route.url)
+		fmt.Fprintf(&b, `%q:{"url":%q`, route.binding, route.url)
+		if route.module != "" {
+			fmt.Fprintf(&b, `,"wasm_module_url":%q`, route.module)
+		}
+		b.WriteByte('}')
 	}
 	b.WriteByte('}')
 	return b.Bytes(), nil
@@ -164,12 +169,15 @@ func (r routes) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *routes) UnmarshalJSON(data []byte) error {
-	var byBinding map[string]struct{ URL string }
+	var byBinding map[string]struct {
+		URL    string
+		Module string `json:"wasm_module_url"`
+	}
 	if err := json.Unmarshal(data, &byBinding); err != nil {
 		return err
 	}
 	for binding, to := range byBinding {
-		*r = append(*r, route{binding, to.URL})
+		*r = append(*r, route{binding, to.URL, to.Module})
 	}
 	return nil
 }
@@ -226,16 +234,20 @@ func fits(list []model.ShardAssignment, partitions, replicas uint32) bool {
 // routes returns the requested routes, plus one for each function under the last part of its key,
 // in random order.
 func (c *Cluster) routes(r *classRuntime) routes {
-	urls, byBinding := map[string]string{}, map[string]string{}
+	urls, byBinding, modules := map[string]string{}, map[string]string{}, map[string]string{}
 	for i, f := range r.spec.Functions {
 		url := serviceURL(functionService(r.name, i, len(r.spec.Functions)), c.name)
+		if p := f.ProvisionConfig; p != nil && p.WasmModuleURL != nil {
+			url = moduleScheme + f.FunctionKey
+			modules[url] = *p.WasmModuleURL
+		}
 		urls[f.FunctionKey] = url
 		byBinding[f.FunctionKey[strings.LastIndexByte(f.FunctionKey, '.')+1:]] = url
 	}
 	if r.spec.ODGM.Invocations != nil {
 		for binding, wished := range r.spec.ODGM.Invocations.Routes {
 			url := wished.URL
-			if url == "" {
+			if url == "" || modules[urls[wished.FunctionKey]] != "" {
 				url = urls[wished.FunctionKey]
 			} else {
 				url = serviceURL(serviceOf(url), c.name)
@@ -245,7 +257,7 @@ func (c *Cluster) routes(r *classRuntime) routes {
 	}
 	list := make(routes, 0, len(byBinding))
 	for binding, url := range byBinding {
-		list = append(list, route{binding, url})
+		list = append(list, route{binding, url, modules[url]})
 	}
 	slices.SortFunc(list, func(a, b route) int { return cmp.Compare(a.binding, b.binding) })
 	c.platform.rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })

@@ -39,6 +39,8 @@ type Cluster struct {
 	blind map[string]bool
 	// turn chooses among the pods of a function.
 	turn int
+	// downloads are the modules that data grids wait for.
+	downloads []Download
 }
 
 // Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images

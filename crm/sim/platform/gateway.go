@@ -21,7 +21,8 @@ func (c *Cluster) Gateway() Gateway { return Gateway{c} }
 type Answer struct {
 	Cluster string `json:"cluster"`
 	Unit    string `json:"unit"`
-	Image   string `json:"image"`
+	// Image is the image of a container, or the URL of a module.
+	Image string `json:"image"`
 }
 
 // route picks the data grid for a query about an object. It prefers a data grid in this cluster,
@@ -139,6 +140,12 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 	i := slices.IndexFunc(s.Invocations.Routes, func(r route) bool { return r.binding == binding })
 	if i < 0 {
 		return Answer{}, notFound("%s: no function is bound to %q", class, binding)
+	}
+	switch r := s.Invocations.Routes[i]; {
+	case s.lacksModule(s.partition(id), r):
+		return Answer{}, unreachable("%s: WASM module not loaded for fn_id=%s", class, binding)
+	case r.module != "":
+		return Answer{Cluster: s.cluster.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}, nil
 	}
 	service := serviceOf(s.Invocations.Routes[i].url)
 	called := s.cluster.answering(service)

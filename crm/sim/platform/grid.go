@@ -38,6 +38,8 @@ type share struct {
 	copying bool
 	// folders holds the folders of its partitions on a volume, or nil if it has no volume.
 	folders map[uint32]*folder
+	// modules are those that its shards have compiled.
+	modules map[loadedModule]bool
 }
 
 // object is one state of an object. Deleted objects are remembered as long as another data grid
@@ -107,6 +109,7 @@ func (c *Cluster) startGrid(p *pod) {
 		}
 		p.grid = append(p.grid, s)
 	}
+	c.loadModules(p)
 }
 
 // ownAssignments returns the assignments that a data grid creates if it is given none. A node may

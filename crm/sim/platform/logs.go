@@ -7,7 +7,7 @@ import (
 )
 
 // keptLines is how many lines a container's log has at most.
-const keptLines = 100
+const keptLines = 1000
 
 // log adds a line to the log of a pod's container, with the time as the kubelet writes it.
 func (c *Cluster) log(p *pod, format string, args ...any) {

@@ -42,12 +42,15 @@ type Delays struct {
 	Endpoints time.Duration
 	// Copy is the interval at which a data grid copies new writes to the others; default 5s.
 	Copy time.Duration
+	// Compile is how long each shard takes to compile a module; default 5s. A debug build of the
+	// data grid takes 40 to 125s.
+	Compile time.Duration
 }
 
 // Validate returns all problems, joined.
 func (c Config) Validate() error {
 	d := c.Delays
-	if min(c.Second, d.Look, d.Again, d.Start, d.Grace, d.Endpoints, d.Copy) < 0 {
+	if min(c.Second, d.Look, d.Again, d.Start, d.Grace, d.Endpoints, d.Copy, d.Compile) < 0 {
 		return errors.New("the length of a second and delays must not be negative")
 	}
 	return nil
@@ -67,6 +70,7 @@ func (c Config) withDefaults() Config {
 	}{
 		{&d.Look, 200 * time.Millisecond}, {&d.Again, 5 * time.Second}, {&d.Start, 1500 * time.Millisecond},
 		{&d.Grace, 30 * time.Second}, {&d.Endpoints, 500 * time.Millisecond}, {&d.Copy, 5 * time.Second},
+		{&d.Compile, 5 * time.Second},
 	} {
 		if *delay.value == 0 {
 			*delay.value = delay.measured

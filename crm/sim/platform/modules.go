@@ -1,0 +1,181 @@
+package platform
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A data grid with modules opens its shards one after the other. Each shard downloads and compiles
+// every module. A module that fails costs one line in the log, and the shard opens without it.
+
+// moduleScheme begins the URL of a route whose function runs inside the data grid.
+const moduleScheme = "wasm://"
+
+// ModuleStart is how every WebAssembly file begins.
+const ModuleStart = "\x00asm"
+
+// loader opens the shards of one process of a data grid.
+type loader struct {
+	pod *pod
+	// steps are still to be done. since is when the first of them began.
+	steps []loadStep
+	since time.Time
+}
+
+// loadStep loads the module of a route into a shard. A step without a route opens the shard.
+type loadStep struct {
+	share     *share
+	partition uint32
+	shard     uint64
+	route     route
+}
+
+// loadedModule names a module that a shard has compiled.
+type loadedModule struct {
+	shard uint64
+	url   string
+}
+
+// Download is a module that a data grid waits for. The model does no I/O, so whoever takes a
+// Download fetches its URL and calls Cluster.Downloaded.
+type Download struct {
+	URL    string
+	loader *loader
+}
+
+// loadModules closes the shards of a starting data grid that have modules, and begins to open them.
+func (c *Cluster) loadModules(p *pod) {
+	l := &loader{pod: p, since: c.platform.time}
+	for _, s := range p.grid {
+		modules := slices.DeleteFunc(slices.Clone(s.Invocations.Routes), func(r route) bool { return r.module == "" })
+		if len(modules) == 0 {
+			continue
+		}
+		slices.SortFunc(modules, func(a, b route) int { return cmp.Compare(a.binding, b.binding) })
+		for _, partition := range slices.Sorted(maps.Keys(s.shards)) {
+			for _, shard := range s.shards[partition] {
+				for _, r := range append(slices.Clone(modules), route{}) {
+					l.steps = append(l.steps, loadStep{s, partition, shard, r})
+				}
+			}
+		}
+		s.shards, s.modules = map[uint32][]uint64{}, map[loadedModule]bool{}
+	}
+	if len(l.steps) > 0 {
+		c.log(p, "Starting tokio runtime with 2 worker threads")
+		c.load(l)
+	}
+}
+
+// alive reports whether the process of a loader still runs.
+func (l *loader) alive() bool { return slices.Contains(l.pod.grid, l.steps[0].share) }
+
+// load does the next steps, until one has to wait for a download or a compilation.
+func (c *Cluster) load(l *loader) {
+	for ; len(l.steps) > 0 && l.alive(); l.steps = l.steps[1:] {
+		step := l.steps[0]
+		url := step.route.module
+		switch path, local := strings.CutPrefix(url, "file://"); {
+		case url == "":
+			c.openShard(step)
+		case step.share.modules[loadedModule{step.shard, url}]:
+		case local: // the simulated container has no files
+			c.logFailure(step, "failed to read WASM module from "+path)
+		case strings.HasPrefix(url, "http://"), strings.HasPrefix(url, "https://"):
+			c.downloads = append(c.downloads, Download{url, l})
+			return
+		default: // there is no simulated registry, so every oci:// module exists
+			c.compile(l)
+			return
+		}
+	}
+}
+
+// NextDownload takes a download that a data grid of the cluster waits for.
+func (c *Cluster) NextDownload() (d Download, found bool) {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	c.downloads = slices.DeleteFunc(c.downloads, func(d Download) bool { return !d.loader.alive() })
+	if len(c.downloads) == 0 {
+		return Download{}, false
+	}
+	d, c.downloads = c.downloads[0], c.downloads[1:]
+	return d, true
+}
+
+// Downloaded ends a download with the first bytes of the module, or with the data grid's words for
+// a failure.
+func (c *Cluster) Downloaded(d Download, start []byte, failure string) {
+	c.platform.enter()
+	defer c.platform.mu.Unlock()
+	l := d.loader
+	if failure == "" && !bytes.HasPrefix(start, []byte(ModuleStart)) {
+		failure = "failed to parse WebAssembly module"
+	}
+	switch {
+	case !l.alive():
+	case failure == "":
+		c.compile(l)
+	default:
+		c.logFailure(l.steps[0], failure)
+		l.steps = l.steps[1:]
+		c.load(l)
+	}
+}
+
+// compile finishes the first step after the time to compile. That time counts from when the
+// download was due, so that it does not matter how soon somebody took it.
+func (c *Cluster) compile(l *loader) {
+	p, step := c.platform, l.steps[0]
+	l.since = l.since.Add(p.real(p.cfg.Delays.Compile))
+	p.at(p.time.Add(max(0, l.since.Sub(p.time))), func() {
+		if l.alive() {
+			step.share.modules[loadedModule{step.shard, step.route.module}] = true
+			c.trace(l.pod, "INFO", "oprc_wasm::store", "WASM module loaded and cached", "fn_id", step.route.binding, "url", step.route.module)
+			c.load(l)
+		}
+	})
+}
+
+func (c *Cluster) openShard(step loadStep) {
+	s := step.share
+	s.shards[step.partition] = append(s.shards[step.partition], step.shard)
+	c.trace(s.pod, "INFO", "oprc_odgm::shard::manager", fmt.Sprintf("Successfully created shard: %d (type: %s)", step.shard, s.ShardType))
+	clear(s.sent)
+	for _, each := range c.platform.grids[s.Name] {
+		delete(each.sent, s) // earlier copies left this partition out
+		c.platform.copyLater(each)
+	}
+}
+
+func (c *Cluster) logFailure(step loadStep, cause string) {
+	c.trace(step.share.pod, "WARN", "oprc_odgm::wasm_bridge", "Failed to load WASM module",
+		"fn_id", step.route.binding, "url", step.route.module, "error", cause)
+}
+
+// trace logs a line as the data grid does, with colours. fields are names and values in turn. Of
+// the filter in ODGM_LOG, only a level at its start counts.
+func (c *Cluster) trace(p *pod, level, target, message string, fields ...string) {
+	switch filter, _, _ := strings.Cut(strings.ToLower(p.set.spec.env("ODGM_LOG")), ","); {
+	case filter == "off", filter == "error", filter == "warn" && level != "WARN":
+		return
+	}
+	paint := func(code, text string) string { return "\x1b[" + code + "m" + text + "\x1b[0m" }
+	for pair := range slices.Chunk(fields, 2) {
+		message += " " + paint("3", pair[0]) + paint("2", "=") + pair[1]
+	}
+	c.log(p, "%s %s %s %s %s", paint("2", c.platform.time.UTC().Format("2006-01-02T15:04:05.000000Z")), paint("33", " "+level),
+		paint("2", target+":"), paint("2", "simulated.rs:1:"), message)
+}
+
+// lacksModule reports whether a route leads to a module that the shard of a partition has not
+// loaded. The data grid then fails the call with "WASM module not loaded for fn_id=BINDING".
+func (s *share) lacksModule(partition uint32, r route) bool {
+	shards := s.shards[partition]
+	return r.module != "" && (len(shards) == 0 || !s.modules[loadedModule{shards[0], r.module}])
+}
