@@ -18,11 +18,13 @@ func (s *Server) handleGetDeployment(rq request) error {
 	if err != nil {
 		return err
 	}
-	view, err := rq.queryView(viewFull, viewSummary, viewYAML)
+	view, err := rq.queryView(viewFull, viewSummary, viewYAML, viewMethods)
 	if err != nil {
 		return err
 	}
 	switch {
+	case view == viewMethods:
+		return rq.answerMethods(key)
 	case view != viewFull:
 		return rq.answerView(key, view)
 	case rq.fills():

@@ -55,6 +55,10 @@ type Kubernetes interface {
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, unit model.UnitStatus) error
+	// RunningGrid finds the data grid that serves a unit.
+	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
+	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.
+	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
 }
 
 // Deps is what the API serves.

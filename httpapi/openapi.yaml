@@ -436,6 +436,7 @@ paths:
                 oneOf:
                   - $ref: '#/components/schemas/Deployment'
                   - $ref: '#/components/schemas/DeploymentSummary'
+                  - $ref: '#/components/schemas/Methods'
             application/yaml:
               schema:
                 $ref: '#/components/schemas/Deployment'
@@ -792,6 +793,52 @@ paths:
           $ref: '#/components/responses/E404'
         '409':
           $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/invoke/{method}:
+    post:
+      operationId: invoke
+      tags: [deployments]
+      summary: "Run a method of a deployment, at most once"
+      description: >-
+        Needs the role developer, and access to the cluster's Kubernetes. The body is the payload, whatever its type, up to 1 MiB;
+        a WebAssembly module gets null in place of an empty one. The method has 30 s and may answer with 4 MiB. A node runs up to 8 calls
+        of a deployment at once. After unknown_outcome, the method may have run; after any other error of the API it has not.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/callMethod'
+        - $ref: '#/components/parameters/callObject'
+        - $ref: '#/components/parameters/callCluster'
+        - $ref: '#/components/parameters/callPartition'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          description: The payload of the method, unchanged. Its type is application/json if it is JSON
+          headers:
+            X-Oprc-Call-Status:
+              $ref: '#/components/headers/CallStatus'
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '422':
+          description: 'The method failed. The body is its payload, unchanged: often {"error": TEXT}, or text'
+          headers:
+            X-Oprc-Call-Status:
+              $ref: '#/components/headers/CallStatus'
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        '504':
+          $ref: '#/components/responses/E504'
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/logs:
@@ -3107,6 +3154,9 @@ paths:
           $ref: '#/components/responses/Error'
 components:
   headers:
+    CallStatus:
+      description: How the method ended
+      schema: {type: string, enum: [OKAY, INVALID_REQUEST, APP_ERROR, SYSTEM_ERROR]}
     ETag:
       description: Version of the document, for If-Match and If-None-Match
       schema: {type: string}
@@ -3119,6 +3169,10 @@ components:
       scheme: bearer
       description: A token (oprc-pm token create). It is wanted where the setting auth.mode is enforce.
   parameters:
+    callMethod: {name: method, in: path, required: true, schema: {type: string}, description: the name of a function binding}
+    callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: 'its id, in any case; it need not exist yet. A stateless method takes none'}
+    callCluster: {name: cluster, in: query, schema: {type: string}, description: needed if the deployment runs in several}
+    callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "the number in the gateway's path"}
     logCluster: {name: cluster, in: query, schema: {type: string}, description: this cluster only}
     logDataGrid: {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
     logPrevious: {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
@@ -3288,10 +3342,10 @@ components:
     viewOne:
       in: query
       name: view
-      description: "summary: only the state and the reason for it; yaml: what the user wrote, as it can be applied. full is the default"
+      description: "summary: only the state and the reason for it; yaml: what the user wrote, as it can be applied; methods: how to call it. full is the default"
       schema:
         type: string
-        enum: [full, summary, yaml]
+        enum: [full, summary, yaml, methods]
     unitsOf:
       in: query
       name: deployment
@@ -4100,6 +4154,19 @@ components:
         resource_attributes:
           type: object
           additionalProperties: {type: string}
+    Methods:
+      type: object
+      required: [methods]
+      properties:
+        methods:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              stateless: {type: boolean, description: a call names no object}
+              gateway_path: {type: string, description: "where the platform's gateway takes a POST for partition 0; ID stands for the object"}
+              gateway_url: {type: string, description: 'the whole URL, if a gateway is configured'}
     Logs:
       type: object
       properties:

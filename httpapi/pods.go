@@ -6,20 +6,21 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// developerUnits returns the units of the deployment in the path, if the caller is a developer in
-// its project. Other writes have their project checked at commit, but these requests commit
+// developerDeployment returns the deployment in the path and its units, if the caller is a developer
+// in its project. Other writes have their project checked at commit, but these requests commit
 // nothing.
-func (rq request) developerUnits() (key string, units []model.UnitStatus, err error) {
-	if key, err = rq.pathParam("key"); err != nil {
-		return "", nil, err
+func (rq request) developerDeployment() (d model.Deployment, units []model.UnitStatus, err error) {
+	key, err := rq.pathParam("key")
+	if err != nil {
+		return d, nil, err
 	}
-	var d model.Deployment
 	var found bool
 	if _, err = rq.view(storage.ReadOptions{}, func(r storage.Reader) (err error) {
 		if d, found, err = readDeployment(r, key); err == nil && found {
@@ -27,27 +28,31 @@ func (rq request) developerUnits() (key string, units []model.UnitStatus, err er
 		}
 		return err
 	}); err != nil {
-		return "", nil, err
+		return d, nil, err
 	}
 	if !found {
-		return "", nil, deploymentMissing(key)
+		return d, nil, deploymentMissing(key)
 	}
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
 	now := rq.standing() // the caller's rights may have changed in this view
 	if err := now.check(ctx); err != nil {
-		return "", nil, err
+		return d, nil, err
 	}
 	project := cmp.Or(d.Project, model.DefaultProject)
 	if c := now.caller; c != nil && rq.s.cfg.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.route.resource, rq.route.verb) {
 		rq.s.metrics.refusals[whyNoRight].Inc()
-		return "", nil, model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
+		return d, nil, model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
 			project, shell.Quote(c.Principal))
 	}
-	if rq.s.deps.Kubernetes == nil {
-		return "", nil, model.Errorf(model.CodeConflict, "this node has no access to Kubernetes")
+	if wanted := rq.ctx.Request.Header.Peek(headerProject); rq.route.verb == access.Write && len(wanted) > 0 && string(wanted) != project {
+		return d, nil, model.Errorf(model.CodeForbidden, "deployment %q is in project %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
+			key, project, printable(wanted), headerProject)
 	}
-	return key, units, nil
+	if rq.s.deps.Kubernetes == nil {
+		return d, nil, model.Errorf(model.CodeConflict, "this node has no access to Kubernetes")
+	}
+	return d, units, nil
 }
 
 func (rq request) logQuery() (q model.LogQuery, err error) {
@@ -75,13 +80,13 @@ func (s *Server) handleLogs(rq request) error {
 	if err != nil {
 		return err
 	}
-	key, units, err := rq.developerUnits()
+	d, units, err := rq.developerDeployment()
 	if err != nil {
 		return err
 	}
 	if q.Cluster != "" {
 		if units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Cluster != q.Cluster }); len(units) == 0 {
-			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", key, q.Cluster)
+			return model.Errorf(model.CodeNotFound, "deployment %q has no unit in cluster %q", d.Key, q.Cluster)
 		}
 	}
 	ctx := rq.deadline(s.live.Load().RequestTimeout)
@@ -96,23 +101,23 @@ func (s *Server) handleLogs(rq request) error {
 // handleRestart replaces the pod of a data grid on a volume. It responds once Kubernetes has
 // accepted the request.
 func (s *Server) handleRestart(rq request) error {
-	key, units, err := rq.developerUnits()
+	d, units, err := rq.developerDeployment()
 	if err != nil {
 		return err
 	}
 	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting })
 	switch {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
-		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them", key)
+		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them", d.Key)
 	case len(units) == 0:
-		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", key)
+		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}
 	// During a change there are two units, and only one of them has a pod to restart.
 	ctx := rq.deadline(s.live.Load().RequestTimeout)
 	defer ctx.release()
 	for _, unit := range units {
 		if err = s.deps.Kubernetes.Restart(ctx, unit); err == nil {
-			return rq.answerJSON(fasthttp.StatusOK, append(appendOutcome(nil, key, "restarted", "The data grid gets a new pod"), '}', '\n'))
+			return rq.answerJSON(fasthttp.StatusOK, append(appendOutcome(nil, d.Key, "restarted", "The data grid gets a new pod"), '}', '\n'))
 		}
 	}
 	return err

@@ -88,6 +88,7 @@ var routes = []route{
 	{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", (*Server).handleResumeDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/restart", "restartDeployment", (*Server).handleRestart, access.Deployments, access.Write, access.One, forTenants},
+	{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", (*Server).handleInvoke, access.Deployments, access.Write, access.One, forTenants | relayed},
 	{get, "/api/v1/deployments/{key}/logs", "getLogs", (*Server).handleLogs, access.Logs, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", (*Server).handleDeploymentEvents, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/units", "listUnits", (*Server).handleListUnits, access.Deployments, access.Read, access.One, forTenants},

@@ -54,6 +54,8 @@ type Server struct {
 	// proxies are the networks of server.trusted_proxies.
 	proxies atomic.Pointer[[]netip.Prefix]
 
+	gridSlots gridSlots
+
 	// restoring is held while a backup is restored through this node.
 	restoring sync.Mutex
 	// rehearsing is held while this node runs a rehearsal.

@@ -23,6 +23,7 @@ var (
 	// operation followed by a name.
 	refusedParameters = []string{
 		"deleteDeployment cluster", "deleteDeployment env", "getProfile node", "getReport node", "wait", "consistency",
+		"invoke cluster", "invoke object",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{

@@ -38,6 +38,7 @@ type Namespace struct {
 	close func()
 	// config is for connections to pods, which are not requests.
 	config *rest.Config
+	links  links
 }
 
 const (
@@ -93,7 +94,10 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 }
 
 // Close drops idle connections. Calls in flight continue.
-func (n *Namespace) Close() { n.close() }
+func (n *Namespace) Close() {
+	n.links.close()
+	n.close()
+}
 
 // access returns how to reach the API server, and the namespace.
 func access(cfg Config) (*rest.Config, string, error) {

@@ -80,6 +80,7 @@ var operations = map[string]calls{
 	}},
 	"getDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Get(ctx, "x", fresh...)) },
 		func(ctx context.Context, c pm) error { return only(c.Deployments.Summary(ctx, "x")) },
+		func(ctx context.Context, c pm) error { return only(c.Deployments.Methods(ctx, "x")) },
 		func(ctx context.Context, c pm) error { return only(c.Deployments.YAML(ctx, "x")) }},
 	"putDeployment": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Put(ctx, model.Deployment{Key: "x"}, client.TakeOver(), client.Force(), client.Wait(time.Second), client.IfVersion(4)))
@@ -100,6 +101,9 @@ var operations = map[string]calls{
 		func(ctx context.Context, c pm) error { return only(c.Deployments.PlanRollback(ctx, "x", 3)) }},
 	"pauseDeployment":   {func(ctx context.Context, c pm) error { return only(c.Deployments.Pause(ctx, "x", client.IfVersion(4))) }},
 	"restartDeployment": {func(ctx context.Context, c pm) error { return only(c.Deployments.Restart(ctx, "x")) }},
+	"invoke": {func(ctx context.Context, c pm) error {
+		return only(c.Deployments.Invoke(ctx, "x", model.Call{Method: "m", Object: "o", Cluster: "a", Partition: 1, Payload: []byte("5")}))
+	}},
 	"getLogs": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Logs(ctx, "x", model.LogQuery{Cluster: "a", DataGrid: true, Previous: true, Tail: 5, After: "c"}))
 	}},

@@ -244,6 +244,12 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 	}
 	var answered *Error
 	if errors.As(err, &answered) {
+		// A proxy answers 502 or 503 also if the node died in the middle of the request. The node's
+		// own refusal of a connection has Retry-After and no body.
+		if r.NotTwice && answered.Code == model.CodeUnavailable && answered.Body != nil && (len(answered.Body) > 0 || answered.RetryAfter == 0) {
+			answered.Code = model.CodeUnknownOutcome
+			answered.Message += " (the request may have been executed)"
+		}
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
 		// A full disk, too, only shows that this attempt changed nothing.
 		changedNothing := again(answered) || answered.Code == model.CodeDiskFull
@@ -284,7 +290,8 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 	if len(body) > limit {
 		return nil, &Error{Status: response.StatusCode, Server: server, Code: model.CodeTooLarge, Message: "the answer is too large; use a limit"}
 	}
-	if response.StatusCode < 200 || response.StatusCode > 299 {
+	// The payload of a method that failed is a result, and must never be read as an error of the API.
+	if (response.StatusCode < 200 || response.StatusCode > 299) && response.Header.Get(model.HeaderCallStatus) == "" {
 		return nil, errorFrom(server, response, body)
 	}
 	return &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: server}, nil

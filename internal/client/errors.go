@@ -87,7 +87,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 		e.Message, e.Body = fmt.Sprintf("%s answered %s", server, response.Status), body
 	}
 	if e.Code == "" {
-		e.Code = codeOfStatus(e.Status)
+		e.Code, e.Body = codeOfStatus(e.Status), body
 	}
 	if path := surplusPath(server, e.Message); path != "" {
 		// Callers must not conclude that the resource does not exist.

@@ -1,0 +1,195 @@
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A new port-forward costs a TLS handshake and many round trips, so the requests of users share one
+// for each data grid.
+const (
+	// maxLinks is how many links a namespace keeps. Further ones serve one request each.
+	maxLinks = 32
+	// linkIdle is how long an unused link stays open.
+	linkIdle = 30 * time.Second
+	// linkPatience is how long a kept link may be silent before a new one takes its place.
+	linkPatience = 2 * time.Second
+)
+
+// getMethod takes a collection (1), a partition (2) and the id of an object (4). Unlike statsMethod
+// it costs the same in a shard of any size, and the data grid never passes it on.
+const (
+	getMethod   = "/oprc.DataService/Get"
+	probeObject = "oprc-pm.probe"
+	noSuchShard = "not found shard"
+)
+
+// link is one connection to one process of a data grid. It never reconnects, because a new
+// connection could reach a new process, whose shards nobody has checked.
+type link struct {
+	*grpc.ClientConn
+	forward net.Conn
+	process string
+
+	// The mutex of links guards users and idle.
+	users int
+	idle  *time.Timer
+}
+
+func (l *link) close() {
+	_ = l.Close()
+	_ = l.forward.Close() // gRPC closes it only if it has used it
+}
+
+// links holds the links that are kept. The zero value is ready for use.
+type links struct {
+	// mu guards kept, which is keyed by model.RunningGrid.Process, and closed.
+	mu     sync.Mutex
+	kept   map[string]*link
+	closed bool
+}
+
+// take returns the link to a process, or nil.
+func (s *links) take(process string) *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.kept[process]
+	if l != nil {
+		l.users++
+		l.idle.Stop()
+	}
+	return l
+}
+
+// keep offers a new link, which its first user still holds, to other users.
+func (s *links) keep(l *link) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || len(s.kept) >= maxLinks || s.kept[l.process] != nil {
+		return
+	}
+	if s.kept == nil {
+		s.kept = map[string]*link{}
+	}
+	s.kept[l.process] = l
+	l.idle = time.AfterFunc(linkIdle, func() { s.drop(l) })
+}
+
+// release ends one use of a link.
+func (s *links) release(l *link) {
+	s.mu.Lock()
+	l.users--
+	unused, kept := l.users == 0, s.kept[l.process] == l
+	if unused && kept {
+		l.idle.Reset(linkIdle)
+	}
+	s.mu.Unlock()
+	if unused && !kept {
+		l.close()
+	}
+}
+
+// drop gives a link no new users. Its last user closes it.
+func (s *links) drop(l *link) {
+	s.mu.Lock()
+	kept, unused := s.kept[l.process] == l, l.users == 0
+	if kept {
+		delete(s.kept, l.process)
+		l.idle.Stop()
+	}
+	s.mu.Unlock()
+	if kept && unused {
+		l.close()
+	}
+}
+
+// close drops all links, and keeps no new ones.
+func (s *links) close() {
+	s.mu.Lock()
+	s.closed = true
+	all := make([]*link, 0, len(s.kept))
+	for _, l := range s.kept {
+		all = append(all, l)
+	}
+	s.mu.Unlock()
+	for _, l := range all {
+		s.drop(l)
+	}
+}
+
+// openShard returns a link on which a data grid has just confirmed that a shard is open. The data
+// grid would pass a call for any other shard on, to any class of that name. The question also finds
+// a dead link before anything is sent that must not be repeated. The caller must release the link.
+func (n *Namespace) openShard(ctx context.Context, grid model.RunningGrid, shard Shard) (*link, error) {
+	if l := n.links.take(grid.Process); l != nil {
+		asking, cancel := context.WithTimeout(ctx, linkPatience)
+		err := l.probe(asking, shard)
+		cancel()
+		if err == nil {
+			return l, nil
+		}
+		n.links.drop(l)
+		n.links.release(l)
+	}
+	l, err := n.dialLink(ctx, grid)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.probe(ctx, shard); err != nil {
+		l.close()
+		return nil, err
+	}
+	n.links.keep(l)
+	return l, nil
+}
+
+func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link, error) {
+	forward, err := n.dialPod(ctx, grid.Pod, grid.Port)
+	if err != nil {
+		return nil, err
+	}
+	var used atomic.Bool
+	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		// Without a copy of the request, gRPC cannot send it again.
+		grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.ForceCodec(bytesCodec{}), grpc.MaxRetryRPCBufferSize(0)),
+		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+			if used.Swap(true) {
+				return nil, errors.New("the port-forward has ended")
+			}
+			return forward, nil
+		}))
+	if err != nil {
+		_ = forward.Close()
+		return nil, fmt.Errorf("create a client for data grid %s: %w", grid.Pod, err)
+	}
+	return &link{ClientConn: conn, forward: forward, process: grid.Process, users: 1}, nil
+}
+
+// probe returns nil if a shard is open.
+func (l *link) probe(ctx context.Context, shard Shard) error {
+	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), shard.Collection)
+	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(shard.Partition))
+	request = protowire.AppendString(protowire.AppendTag(request, 4, protowire.BytesType), probeObject)
+	var answer []byte
+	err := l.Invoke(ctx, getMethod, &request, &answer)
+	switch said := status.Convert(err); {
+	case said.Code() == codes.NotFound && said.Message() == noSuchShard:
+		return model.Errorf(model.CodeConflict, "the data grid has not opened partition %d yet; after each start, it first compiles the modules", shard.Partition)
+	case err == nil, said.Code() == codes.NotFound:
+		return nil
+	}
+	return &model.Error{Code: model.CodeClusterUnavailable, Message: "the data grid does not answer", Err: err}
+}

@@ -1,0 +1,86 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// RunningGrid finds the data grid that serves a unit. Callers ask anew for each request of a user,
+// because a pod that was replaced goes on answering for half a minute. A *model.Error says that
+// there is none.
+func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGrid, error) {
+	// Users must not use up the rate of requests that the dispatcher needs. The API limits them.
+	answer := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods").
+		Param("labelSelector", "app="+gridName(baseName(runtimeName(id)))).Throttle(nil).Do(ctx)
+	if err := answer.Error(); err != nil {
+		return model.RunningGrid{}, n.failed("list", pods, err)
+	}
+	body, _ := answer.Raw()
+	var found struct {
+		Items []pod `json:"items"`
+	}
+	if err := json.Unmarshal(body, &found); err != nil {
+		return model.RunningGrid{}, invalid("Kubernetes returned an unreadable object: %v", err)
+	}
+	serving := gridOf(found.Items)
+	if !serving.Ready {
+		return model.RunningGrid{}, model.Errorf(model.CodeConflict, "the data grid has no pod that is ready")
+	}
+	p := &found.Items[slices.IndexFunc(found.Items, func(p pod) bool { return p.Metadata.Name == serving.Pod })]
+	collections, err := p.Spec.collections()
+	return model.RunningGrid{
+		Pod: serving.Pod, Process: fmt.Sprintf("%s/%s/%d", serving.Pod, p.Metadata.UID, serving.Restarts), Port: p.Spec.gridPort(), Collections: collections,
+	}, err
+}
+
+// collectionSettings is one item of the variable ODGM_COLLECTION.
+type collectionSettings struct {
+	Name        string                  `json:"name"`
+	Partitions  uint32                  `json:"partition_count"`
+	Assignments []model.ShardAssignment `json:"shard_assignments"`
+	Invocations struct {
+		Routes map[string]struct {
+			URL       string `json:"url"`
+			Stateless bool   `json:"stateless"`
+		} `json:"fn_routes"`
+	} `json:"invocations"`
+}
+
+// collections reads the collections of a data grid from its environment.
+func (s *podSpec) collections() ([]model.GridCollection, error) {
+	var settings []collectionSettings
+	var node string
+	for i := range s.Containers {
+		if text, there := s.Containers[i].variable("ODGM_COLLECTION"); there {
+			if err := json.Unmarshal([]byte(text), &settings); err != nil {
+				return nil, invalid("the variable ODGM_COLLECTION of the data grid cannot be read: %v", err)
+			}
+			node, _ = s.Containers[i].variable("ODGM_NODE_ID")
+		}
+	}
+	if len(settings) == 0 {
+		return nil, model.Errorf(model.CodeConflict, "the data grid has no collection")
+	}
+	self, nameless := strconv.ParseUint(node, 10, 64)
+	collections := make([]model.GridCollection, len(settings))
+	for i, one := range settings {
+		c := model.GridCollection{Name: one.Name, Partitions: min(max(1, one.Partitions), model.MaxPartition+1), Methods: map[string]model.GridMethod{}}
+		for p := range c.Partitions {
+			// Without an assignment, the data grid chooses its shards itself, and only it can tell.
+			if nameless != nil || int(p) >= len(one.Assignments) || slices.Contains(one.Assignments[p].Replica, self) {
+				c.Held = append(c.Held, p)
+			}
+		}
+		for name, route := range one.Invocations.Routes {
+			c.Methods[name] = model.GridMethod{Stateless: route.Stateless, Module: strings.HasPrefix(route.URL, "wasm://")}
+		}
+		collections[i] = c
+	}
+	return collections, nil
+}

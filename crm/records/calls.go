@@ -1,0 +1,44 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// RunningGrid finds the data grid that serves a unit.
+func (r *Reader) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
+	defer cancel()
+	return askGrid(r, unit.Cluster, func(c crm.Invoker) (model.RunningGrid, error) {
+		return c.RunningGrid(ctx, cmp.Or(unit.CRMID, unit.ID))
+	})
+}
+
+// Invoke runs a method in a data grid, at most once.
+func (r *Reader) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
+	return askGrid(r, grid.Cluster, func(c crm.Invoker) (model.CallResult, error) {
+		return c.Invoke(ctx, grid, collection, call)
+	})
+}
+
+// askGrid is like askAs, but takes none of the cluster's slots: a class that hangs would hold them
+// all. The API limits these requests by deployment.
+func askGrid[T any](r *Reader, cluster string, question func(crm.Invoker) (T, error)) (none T, _ error) {
+	client, known := r.fleet.Client(cluster)
+	if !known {
+		return none, refusal(cluster, errNoClient)
+	}
+	able, is := client.(crm.Invoker)
+	if !is {
+		return none, refusal(cluster, errNoKubernetes)
+	}
+	value, err := question(able)
+	if errors.As(err, new(*crm.CallError)) {
+		err = refusal(cluster, err)
+	}
+	return value, err
+}

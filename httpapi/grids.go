@@ -1,0 +1,154 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file is the way from a deployment to the data grid that serves it.
+
+// Limits of the concurrent requests to data grids through one node. A request beyond them is refused
+// at once, so a class that hangs holds only its own slots (I8, I10).
+const gridRequestsPerDeployment, gridRequestsPerProject, gridRequestsPerNode = 8, 64, 128
+
+// gridSlots counts the running requests to data grids. The zero value is ready for use.
+type gridSlots struct {
+	// mu guards the other fields. The maps have no zero entries.
+	mu                      sync.Mutex
+	byDeployment, byProject map[string]int
+	all                     int
+}
+
+// take takes a slot. If it succeeds, leave must be called.
+func (s *gridSlots) take(project, key string) (leave func(), _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	const full = "%s already has %d calls in progress; try again, or send them to the platform's gateway"
+	switch {
+	case s.byDeployment[key] >= gridRequestsPerDeployment:
+		return nil, model.Errorf(model.CodeThrottled, full, "deployment "+key, gridRequestsPerDeployment)
+	case s.byProject[project] >= gridRequestsPerProject:
+		return nil, model.Errorf(model.CodeThrottled, full, "project "+project, gridRequestsPerProject)
+	case s.all >= gridRequestsPerNode:
+		return nil, model.Errorf(model.CodeThrottled, full, "this node", gridRequestsPerNode)
+	case s.byDeployment == nil:
+		s.byDeployment, s.byProject = map[string]int{}, map[string]int{}
+	}
+	s.byDeployment[key]++
+	s.byProject[project]++
+	s.all++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.all--
+		if s.byDeployment[key]--; s.byDeployment[key] == 0 {
+			delete(s.byDeployment, key)
+		}
+		if s.byProject[project]--; s.byProject[project] == 0 {
+			delete(s.byProject, project)
+		}
+	}, nil
+}
+
+// servingGrid is a data grid that the caller may use.
+type servingGrid struct {
+	model.RunningGrid
+	deployment model.Deployment
+	unit       model.UnitStatus
+	// leave releases the request's slot.
+	leave func()
+}
+
+// reachGrid finds the data grid of the deployment in the path, if the caller is a developer in its
+// project. cluster may be "" if there is only one. If it succeeds, leave must be called. Before a
+// collection is used, checkCollection must accept it.
+func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid, err error) {
+	var units []model.UnitStatus
+	if g.deployment, units, err = rq.developerDeployment(); err != nil {
+		return g, err
+	}
+	if g.unit, err = servingUnit(g.deployment.Key, units, cluster); err != nil {
+		return g, err
+	}
+	if g.unit.Phase != model.UnitRunning && !g.unit.Served {
+		// The dispatcher would replace this data grid without asking, with all that was written to it.
+		return g, g.explain(model.Errorf(model.CodeConflict, "the deployment does not run in cluster %s yet", g.unit.Cluster))
+	}
+	if g.leave, err = rq.s.gridSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), g.deployment.Key); err != nil {
+		rq.s.metrics.throttled.Inc()
+		return g, err
+	}
+	if g.RunningGrid, err = rq.s.deps.Kubernetes.RunningGrid(ctx, g.unit); err != nil {
+		g.leave()
+		return g, g.explain(err)
+	}
+	return g, nil
+}
+
+// servingUnit picks the unit that serves in a cluster. While one unit replaces another, that is the
+// old one, until the new one runs.
+func servingUnit(key string, units []model.UnitStatus, cluster string) (model.UnitStatus, error) {
+	rank := func(u model.UnitStatus) int {
+		switch {
+		case u.Phase == model.UnitRunning:
+			return 2
+		case u.Served:
+			return 1
+		}
+		return 0
+	}
+	best := map[string]model.UnitStatus{}
+	for _, u := range units {
+		if other, there := best[u.Cluster]; u.Phase != model.UnitDeleting && (!there || cmp.Or(rank(u)-rank(other), cmp.Compare(u.Generation, other.Generation)) > 0) {
+			best[u.Cluster] = u
+		}
+	}
+	clusters := slices.Sorted(maps.Keys(best))
+	switch unit, there := best[cluster]; {
+	case there:
+		return unit, nil
+	case len(clusters) == 0:
+		return unit, model.Errorf(model.CodeConflict, "the deployment runs in no cluster; see oprc-pm describe deployment %s", shell.Quote(key))
+	case cluster != "":
+		return unit, model.Errorf(model.CodeNotFound, "the deployment has no unit in cluster %q, only in %s", cluster, model.NameList(clusters))
+	case len(clusters) > 1:
+		return unit, model.Errorf(model.CodeInvalid, "the deployment runs in %s: choose one with --cluster (the query parameter cluster)", model.NameList(clusters))
+	}
+	return best[clusters[0]], nil
+}
+
+// explain adds the unit's state and the remedy to an error that says that a data grid is not ready.
+func (g *servingGrid) explain(err error) error {
+	known, is := errors.AsType[*model.Error](err)
+	// Errors about Kubernetes name their cluster, and have remedies of their own.
+	if !is || known.Code != model.CodeConflict || strings.Contains(known.Message, "Kubernetes") {
+		return err
+	}
+	text := known.Message
+	if why := cmp.Or(g.unit.LastError, g.unit.Message); why != "" && g.unit.Phase != model.UnitRunning {
+		text += " (" + why + ")"
+	}
+	if g.unit.Phase == model.UnitRunning {
+		return model.Errorf(model.CodeConflict, "%s; try again, or see oprc-pm logs --data-grid %s", text, shell.Quote(g.deployment.Key))
+	}
+	return model.Errorf(model.CodeConflict, "%s; to wait for it, run oprc-pm rollout status %s", text, shell.Quote(g.deployment.Key))
+}
+
+// checkPartition refuses a partition that the data grid does not hold.
+func (g *servingGrid) checkPartition(c model.GridCollection, partition uint32) error {
+	switch {
+	case partition >= c.Partitions:
+		return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", partition, c.Name, model.Counted(int(c.Partitions), "partition"))
+	case !slices.Contains(c.Held, partition):
+		return model.Errorf(model.CodeConflict, "cluster %s does not hold partition %d: choose another one with --cluster (the query parameter cluster)", g.Cluster, partition)
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// handleInvoke runs a method of a deployment. This node calls the data grid itself, without the
+// leader, and only once.
+func (s *Server) handleInvoke(rq request) error {
+	call, err := rq.readCall()
+	if err != nil {
+		return err
+	}
+	ctx := rq.deadline(model.MaxCallTime)
+	defer ctx.release()
+	g, err := rq.reachGrid(ctx, call.Cluster)
+	rq.ctx.Response.Header.DelBytes(headerIndex) // the audit log would take it for the index of a change
+	if err != nil {
+		return err
+	}
+	defer g.leave()
+	collection := g.Collections[0]
+	if err := rq.checkCollection(&g.deployment, collection.Name); err != nil {
+		return err
+	}
+	if err := rq.fitCall(&g, collection, &call); err != nil {
+		return err
+	}
+	result, err := s.deps.Kubernetes.Invoke(ctx, g.RunningGrid, collection.Name, call)
+	if err != nil {
+		return g.explain(err)
+	}
+	rq.answerPayload(result)
+	return nil
+}
+
+// readCall reads a call from the request, and names it in the audit log. The payload is the body,
+// whatever its type.
+func (rq request) readCall() (call model.Call, err error) {
+	key, err := rq.pathParam("key")
+	if err != nil {
+		return call, err
+	}
+	if call.Method, err = rq.pathParam("method"); err != nil {
+		return call, err
+	}
+	if err := rq.refuseEmpty("object", "cluster"); err != nil {
+		return call, err
+	}
+	if id, given, _ := rq.query("object"); given { // refuseEmpty has returned the error
+		if call.Object, err = model.ObjectID(id); err != nil {
+			return call, invalidField("object", "%v", err)
+		}
+	}
+	rq.isAbout(strings.TrimSpace(key + " " + call.Method + " " + call.Object))
+	if call.Cluster, err = rq.queryName("cluster"); err != nil {
+		return call, err
+	}
+	partition, _, err := rq.queryCount("partition")
+	if err != nil {
+		return call, err
+	}
+	call.Partition, call.Payload = uint32(partition), rq.ctx.Request.Body()
+	if len(call.Payload) > model.MaxCallBytes {
+		return call, model.Errorf(model.CodeTooLarge, "the payload exceeds %d bytes; send larger ones to the platform's gateway", model.MaxCallBytes)
+	}
+	return call, rq.checkSpelling()
+}
+
+// fitCall checks a call against the method that the data grid has, and fills in its defaults. The
+// data grid checks nothing itself, and reports an unknown method as a module that is not loaded.
+func (rq request) fitCall(g *servingGrid, c model.GridCollection, call *model.Call) error {
+	method, known := c.Methods[call.Method]
+	hasModule := slices.ContainsFunc(slices.Collect(maps.Values(c.Methods)), func(m model.GridMethod) bool { return m.Module })
+	switch {
+	case !known:
+		return model.Errorf(model.CodeNotFound, "the class that runs has no method %q; it has %s", call.Method, cmp.Or(strings.Join(rq.methodsOf(g, c), ", "), "none"))
+	case !method.Stateless && call.Object == "":
+		return model.Errorf(model.CodeInvalid, "method %s needs an object: name one with --object (the query parameter object); it need not exist yet", call.Method)
+	case method.Stateless && call.Object != "":
+		return model.Errorf(model.CodeInvalid, "method %s is stateless, and takes no object: leave out --object (the query parameter object)", call.Method)
+	case hasModule && !method.Module:
+		// Such a data grid looks for every method in its modules, unless the call comes by Zenoh.
+		return model.Errorf(model.CodeConflict, "method %s runs in a container, and its class also has modules, so only the platform's gateway can call it: POST %s",
+			call.Method, model.GatewayPath(c.Name, call.Method, method.Stateless))
+	}
+	if method.Stateless && call.Partition == 0 && len(c.Held) > 0 {
+		call.Partition = c.Held[0] // any shard runs it
+	}
+	if method.Module && len(call.Payload) == 0 {
+		call.Payload = []byte("null") // TypeScript classes fail on an empty payload
+	}
+	return g.checkPartition(c, call.Partition)
+}
+
+// methodsOf returns the names of a data grid's methods. It leaves out the route that the CRM adds for
+// each function, if the class has bindings.
+func (rq request) methodsOf(g *servingGrid, c model.GridCollection) []string {
+	var revision model.Revision
+	// On an error, the list only gets longer.
+	_, _ = rq.look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		revision, _, err = storage.DecodeRevision(r, g.deployment.Key, g.unit.Revision)
+		return err
+	})
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Methods)), func(name string) bool {
+		return c.Methods[name].Stateless && len(revision.Bindings) > 0 && !slices.Contains(revision.Bindings, name)
+	})
+}
+
+// answerPayload responds with the payload of a method, unchanged. It comes from our origin, so a
+// browser must never show it as a page.
+func (rq request) answerPayload(result model.CallResult) {
+	h := &rq.ctx.Response.Header
+	h.Set(model.HeaderCallStatus, string(result.Status))
+	h.Set(fasthttp.HeaderContentSecurityPolicy, "default-src 'none'; sandbox")
+	h.SetContentType("application/octet-stream")
+	if json.Valid(result.Payload) {
+		h.SetContentType(contentJSON)
+	}
+	if result.Status != model.CallOkay {
+		h.SetStatusCode(fasthttp.StatusUnprocessableEntity)
+	}
+	rq.ctx.Response.SetBodyRaw(result.Payload)
+}

@@ -1,0 +1,128 @@
+package model
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// Limits of one call. Calls through the control plane are for people and pipelines; other traffic
+// goes to the gateway.
+const (
+	MaxCallBytes = 1 << 20
+	MaxCallTime  = 30 * time.Second
+	// MaxPartition is the highest number that the data grid can tell from another.
+	MaxPartition = 1<<16 - 1
+)
+
+// HeaderCallStatus holds the CallStatus in the API's response. Only a response whose body is the
+// payload of a method has it.
+const HeaderCallStatus = "X-Oprc-Call-Status"
+
+// Call asks a deployment to run one method.
+type Call struct {
+	// Method is the name of a function binding.
+	Method string
+	// Object is the id of the object. It is empty for a stateless method.
+	Object string
+	// Cluster may be empty if the deployment runs in only one.
+	Cluster string
+	// Partition holds the object. The same id in another partition is another object.
+	Partition uint32
+	// Payload is the argument. A WebAssembly module gets null in place of an empty one.
+	Payload []byte
+}
+
+// CallStatus is how a method ended, in the platform's words.
+type CallStatus string
+
+const (
+	CallOkay           CallStatus = "OKAY"
+	CallInvalidRequest CallStatus = "INVALID_REQUEST"
+	CallAppError       CallStatus = "APP_ERROR"
+	CallSystemError    CallStatus = "SYSTEM_ERROR"
+)
+
+// CallResult is the answer of a method.
+type CallResult struct {
+	Status  CallStatus
+	Payload []byte
+}
+
+// Message returns the text of a failure. The platform's SDKs wrap it as {"error": TEXT}.
+func (r CallResult) Message() string {
+	var wrapped struct {
+		Error string `json:"error"`
+	}
+	if json.Unmarshal(r.Payload, &wrapped) == nil && wrapped.Error != "" {
+		return wrapped.Error
+	}
+	return strings.ToValidUTF8(string(bytes.TrimSpace(r.Payload)), "\uFFFD")
+}
+
+// ObjectID returns an id as the platform's gateway normalizes it. The data grid itself runs a call
+// with any id, and then writes an object that no read finds.
+func ObjectID(text string) (string, error) {
+	const longest = 160
+	foreign := func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("._:-", r)
+	}
+	if text == "" || len(text) > longest || strings.ContainsFunc(text, foreign) {
+		return "", Errorf(CodeInvalid, "the id of an object must have 1 to %d letters, digits or characters of ._:-", longest)
+	}
+	return strings.ToLower(text), nil
+}
+
+// Methods lists what can be called on a deployment.
+type Methods struct {
+	Methods []Method `json:"methods"`
+}
+
+// Method is a function binding of a deployment's class.
+type Method struct {
+	Name string `json:"name"`
+	// Stateless: a call names no object.
+	Stateless bool `json:"stateless"`
+	// GatewayPath is where the platform's gateway takes a POST for partition 0. ID stands for the
+	// object. GatewayURL is the whole URL, or empty if no gateway is configured.
+	GatewayPath string `json:"gateway_path"`
+	GatewayURL  string `json:"gateway_url,omitempty"`
+}
+
+// GatewayPath returns Method.GatewayPath for a binding.
+func GatewayPath(collection, method string, stateless bool) string {
+	object := "/objects/ID"
+	if stateless {
+		object = ""
+	}
+	return "/api/class/" + url.PathEscape(collection) + "/0" + object + "/invokes/" + url.PathEscape(method)
+}
+
+// RunningGrid is the data grid that serves a unit now, with the settings that it was started with.
+// They differ from the deployment's while a change waits.
+type RunningGrid struct {
+	Cluster string
+	// Pod and Port are its address. Process changes whenever the data grid starts again.
+	Pod, Process string
+	Port         int64
+	Collections  []GridCollection
+}
+
+// GridCollection is a collection of a running data grid.
+type GridCollection struct {
+	Name string
+	// Partitions counts the partitions in all clusters. Held lists those of this data grid, in order.
+	Partitions uint32
+	Held       []uint32
+	// Methods are its routes, by the name of the binding.
+	Methods map[string]GridMethod
+}
+
+// GridMethod is how a data grid runs a method.
+type GridMethod struct {
+	Stateless bool
+	// Module: the data grid runs it itself, from a WebAssembly module.
+	Module bool
+}
