@@ -1,11 +1,9 @@
 package httpapi
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -129,12 +127,8 @@ func unauthenticated(err error) error {
 
 // recognize returns the owner of the request's credentials, or nil if there are none.
 func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error) {
-	if shown := rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization); len(shown) > 0 {
-		scheme, token, _ := bytes.Cut(shown, []byte(" "))
-		if !strings.EqualFold(string(scheme), "Bearer") {
-			return nil, identity.ErrMalformed
-		}
-		return s.bearer(rq, r, bytes.TrimSpace(token))
+	if token, decides := rq.shownToken(); decides {
+		return s.bearer(rq, r, token)
 	}
 	if token := rq.shownCookie(); token != nil {
 		// Caches treat a response as private if the request had an Authorization header, but not if
@@ -146,6 +140,9 @@ func (s *Server) recognize(rq request, r *servedRoute) (*identity.Caller, error)
 		ctx := rq.deadline(s.live.Load().RequestTimeout)
 		defer ctx.release()
 		return s.guard.Certified(ctx, session.PeerCertificates[0])
+	}
+	if len(rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)) > 0 {
+		return nil, errBasic
 	}
 	return nil, nil
 }

@@ -160,7 +160,7 @@ func (rq request) passHeaders(to http.Header) {
 		if slices.Contains(notPassed, name) || slices.ContainsFunc(named, func(n string) bool { return strings.EqualFold(strings.TrimSpace(n), name) }) {
 			continue
 		}
-		if name == fasthttp.HeaderAuthorization && rq.isOurs(string(value)) {
+		if name == fasthttp.HeaderAuthorization && rq.isOurs(value) {
 			continue
 		}
 		to.Add(name, string(value))
@@ -173,12 +173,15 @@ func (rq request) passHeaders(to http.Header) {
 }
 
 // isOurs reports whether credentials are meant for this control plane.
-func (rq request) isOurs(credentials string) bool {
+func (rq request) isOurs(credentials []byte) bool {
 	if rq.s.cfg.Auth != config.AuthOff {
 		return true
 	}
-	_, token, _ := strings.Cut(credentials, " ")
-	_, err := identity.IDOf(strings.TrimSpace(token))
+	token, _ := splitAuthorization(credentials)
+	if token == nil {
+		_, token, _ = bytes.Cut(credentials, []byte(" ")) // a token under the wrong scheme
+	}
+	_, err := identity.IDOf(string(bytes.TrimSpace(token)))
 	return err == nil
 }
 
@@ -204,6 +207,10 @@ func (rq request) answerPassed(response *http.Response, silence *silence) error 
 		for _, value := range values {
 			out.Add(name, value)
 		}
+	}
+	if rq.s.cfg.Auth != config.AuthOff {
+		// The gateway gets no credentials, and must not make a browser ask for a Basic password.
+		out.Del(fasthttp.HeaderWWWAuthenticate)
 	}
 	// The response comes from our origin, so a browser that displays it must not give it our
 	// origin's privileges.

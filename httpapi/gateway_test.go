@@ -13,6 +13,7 @@ import (
 
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/identity"
 )
 
 // behind starts a server that passes requests on to a gateway.
@@ -171,6 +172,31 @@ func TestGatewaysOfEnvironments(t *testing.T) {
 	for path, want := range map[string]string{"env/edge/api/x?q=1": "/base/edge/api/x?q=1", "env/other/api/x": "/base/cloud/api/x", "api/x": "/base/cloud/api/x"} {
 		if got := string(a.must(a.get("/api/gateway/"+path), 200).body); got != want {
 			t.Errorf("%s: got %s, want %s", path, got, want)
+		}
+	}
+}
+
+// Fault: a token in a Basic password reached the gateway, and the gateway could make a browser ask
+// for one.
+// Expected: only other passwords and their challenges pass, and only while auth.mode is off.
+func TestGatewayGetsNoBasicToken(t *testing.T) {
+	t.Parallel()
+	token, err := identity.NewToken(identity.NewID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, mode := range []config.AuthMode{config.AuthOff, config.AuthObserve} {
+		a := behind(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("WWW-Authenticate", "Basic")
+			w.Header().Set("X-Got", r.Header.Get("Authorization"))
+			w.WriteHeader(http.StatusTeapot)
+		}, func(c *httpapi.Config) { c.Auth = mode })
+		off := mode == config.AuthOff
+		for sent, passes := range map[string]bool{basic("x", token): false, basic(token, ""): false, "Token " + token: false, basic("ann", "theirs"): off} {
+			got := a.must(a.do(call{"GET", "/api/gateway/x", "", []string{"Authorization: " + sent}}), 418)
+			if (got.header.Get("X-Got") == sent) != passes || (got.header.Get("WWW-Authenticate") != "") != off {
+				t.Errorf("auth.mode %s, %s: got %v", mode, sent, got.header)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/base64"
 	"errors"
 	"io"
 	"net"
@@ -163,6 +164,10 @@ func TestConnectionsOverTLSAreBounded(t *testing.T) {
 	}
 }
 
+func basic(user, password string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
+}
+
 // TestClientCertificateSaysWhoSomebodyIs: a certificate of the client authority identifies the
 // caller by its name. A token takes precedence, and certificates of other authorities count for
 // nothing.
@@ -194,6 +199,8 @@ func TestClientCertificateSaysWhoSomebodyIs(t *testing.T) {
 		{"ci", as("ci"), "", 200},
 		{"somebody without a role", as("other"), "", 403},
 		{"ci with a bad token", as("ci"), "Bearer nonsense", 401},
+		{"ci with the password of a proxy", as("ci"), basic("ann", "secret"), 200},
+		{"ci with a bad token as password", as("ci"), basic("ann", "oprc_nonsense"), 401},
 	} {
 		for range 2 { // the second time, the caller is already known
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://"+addr+"/api/v1/packages", http.NoBody)

@@ -179,25 +179,26 @@ func (rq request) setCookie(name, value string, lifetime time.Duration, site fas
 // shownCookie returns the token in the browser's cookie if the request comes from a console page,
 // and otherwise nil.
 func (rq request) shownCookie() []byte {
-	h := &rq.ctx.Request.Header
-	token := h.Cookie(loginCookie)
-	if len(token) == 0 {
-		return nil
-	}
-	site := string(h.PeekBytes(headerFetchSite))
-	if site == "same-origin" {
-		return token
-	}
-	from, ok := config.ParseOrigin(string(h.PeekBytes(headerOrigin)))
-	if site == "" && ok && rq.reachedAs(from) {
+	if token := rq.ctx.Request.Header.Cookie(loginCookie); len(token) > 0 && rq.isFromOwnPage() {
 		return token
 	}
 	return nil
 }
 
+// isFromOwnPage reports whether a browser says that a page of this service sent the request.
+func (rq request) isFromOwnPage() bool {
+	h := &rq.ctx.Request.Header
+	if site := h.PeekBytes(headerFetchSite); len(site) > 0 {
+		return string(site) == "same-origin"
+	}
+	from, ok := config.ParseOrigin(string(h.PeekBytes(headerOrigin)))
+	return ok && rq.reachedAs(from)
+}
+
 // hasCookie reports whether the cookie is the request's credential.
 func (rq request) hasCookie() bool {
-	return len(rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization)) == 0 && rq.shownCookie() != nil
+	_, decides := rq.shownToken()
+	return !decides && rq.shownCookie() != nil
 }
 
 // dropCookie deletes the cookie of a token that is no longer valid.

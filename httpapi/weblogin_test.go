@@ -136,6 +136,9 @@ func TestWebLogin(t *testing.T) {
 	if _, text := b.ask("GET", "/api/v1/session", "", sameOrigin); !strings.Contains(text, `"principal":"corp:id1"`) {
 		t.Errorf("the session: %s", text)
 	}
+	if _, text := b.ask("GET", "/api/v1/session", "", sameOrigin, "Authorization: "+basic("ann", "for the proxy")); !strings.Contains(text, `"signed_in":true`) {
+		t.Errorf("the session behind a proxy that passes its password on: %s", text)
+	}
 	const pkg = `{"name":"shop","classes":[{"key":"K"}]}`
 	// Other origins, even on the same site, and requests that name no origin.
 	for _, from := range []string{"Accept: */*", "Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site", "Sec-Fetch-Site: none", "Origin: https://evil.example.com", "Origin: null"} {

@@ -76,6 +76,9 @@ func ValidID(id string) bool {
 	return len(id) == idLength && !strings.ContainsFunc(id, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
 }
 
+// Resembles reports whether a text is meant as a token, ours or an issuer's, even if it is mistyped.
+func Resembles(text string) bool { return strings.HasPrefix(text, tokenPrefix) || isSigned(text) }
+
 // IDOf returns a token's id, or an error if the text is not a well-formed token.
 func IDOf(token string) (string, error) {
 	rest, ours := strings.CutPrefix(token, tokenPrefix)
