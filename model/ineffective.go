@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -11,6 +12,9 @@ import (
 // placement or on what a CRM receives. A user who sets one gets a warning.
 
 const noEffect = " is stored and has no effect"
+
+// needsKnative does not say "no effect", because a CRM chooses Knative by itself where it finds it.
+const needsKnative = " adds pods under load only in clusters with Knative; elsewhere it just limits the pods that a function starts with"
 
 // ineffective collects such fields, each once.
 type ineffective []string
@@ -26,6 +30,11 @@ func (l *ineffective) add(given bool, text string) {
 func (p *Package) Ineffective() []string {
 	var found ineffective
 	for i := range p.Classes {
+		for _, b := range p.Classes[i].FunctionBindings {
+			if b.AccessModifier == AccessInternal || b.AccessModifier == AccessPrivate {
+				found.add(true, "access_modifier "+string(b.AccessModifier)+noEffect+": anybody who reaches the gateway can call the method")
+			}
+		}
 		if s := p.Classes[i].StateSpec; s != nil {
 			found.add(len(s.KeySpecs) > 0, "state_spec.key_specs"+noEffect)
 			found.add(s.DefaultProvider != "", "state_spec.default_provider"+noEffect)
@@ -35,7 +44,9 @@ func (p *Package) Ineffective() []string {
 			}
 		}
 	}
+	bounded := slices.ContainsFunc(p.Deployments, func(d Deployment) bool { return d.usesMaxScale() })
 	for i := range p.Functions {
+		found.addFunction(p.Functions[i].ProvisionConfig, p.Functions[i].Config, bounded)
 		// The other types only repeat what provision_config implies.
 		if kind := p.Functions[i].FunctionType; kind == FunctionBuiltin || kind == FunctionMacro || kind == FunctionLogical {
 			found.add(true, "function_type "+string(kind)+noEffect)
@@ -73,9 +84,50 @@ func (c *Cluster) Ineffective() []string {
 func (l *ineffective) addDeployment(d *Deployment) {
 	l.add(d.ODGM != nil && d.ODGM.Log != nil && logsRequests(*d.ODGM.Log),
 		"odgm.log at info, debug or trace makes a data grid stop taking writes under load, for good: leave it out, or use warn")
+	l.add(d.NFRRequirements.CPUUtilizationTarget != nil, "nfr_requirements.cpu_utilization_target"+noEffect+": the platform's CRM drops it")
+	bounded := d.usesMaxScale()
+	l.add(d.Replicas != nil && !bounded && leavesRoom(d.Replicas.Least(), d.Replicas.Max), "replicas.max"+needsKnative)
+	for _, place := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
+		o := d.EnvOverrides[place]
+		l.addFunction(o.ProvisionConfig, o.Config, bounded)
+		for _, f := range o.Functions {
+			l.addFunction(f.ProvisionConfig, f.Config, bounded)
+		}
+	}
 	for i := range d.Functions {
+		l.addFunction(d.Functions[i].ProvisionConfig, d.Functions[i].Config, bounded)
 		l.add(d.Functions[i].QoSRequirement != nil, "functions.qos_requirement"+noEffect+", nfr_requirements of the deployment has one")
 	}
+}
+
+// addFunction reports the fields of a function. With bounded, max_scale is known to have a use.
+func (l *ineffective) addFunction(provision *ProvisionConfig, config map[string]string, bounded bool) {
+	if provision == nil {
+		return
+	}
+	room := leavesRoom(provision.MinScale, provision.MaxScale)
+	if provision.WasmModuleURL == nil {
+		l.add(room && !bounded, "max_scale"+needsKnative)
+		return
+	}
+	l.add(len(config) > 0, "config of a WASM function"+noEffect+": a module gets no variables")
+	l.add(room, "max_scale of a WASM function"+noEffect+": a module runs in the data grid")
+}
+
+// leavesRoom reports whether a range of replicas suggests that something scales within it.
+func leavesRoom(least, most *uint32) bool {
+	return most != nil && *most > 1 && (least == nil || *most > *least)
+}
+
+// usesMaxScale reports whether a deployment asks for Knative, or for a throughput. The planner adds
+// replicas for a throughput, up to max_scale.
+func (d *Deployment) usesMaxScale() bool {
+	for _, template := range d.EnvTemplates {
+		if slices.Contains([]string{"knative", "kn", "knsvc"}, strings.ToLower(template)) {
+			return true
+		}
+	}
+	return d.NFRRequirements.MinThroughputRPS != nil
 }
 
 // logsRequests reports whether a log filter, such as warn or warn,odgm=info, makes a data grid

@@ -13,7 +13,7 @@ classes:
     function_bindings:
       - name: send
         function_key: Outbox.send
-        access_modifier: INTERNAL
+        access_modifier: PUBLIC
 functions:
   - key: Outbox.send
     provision_config:

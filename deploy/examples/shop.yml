@@ -1,4 +1,4 @@
-# A shop: two classes in one package, with resources, scaling and state.
+# A shop: two classes in one package, with resources and state.
 # Everything that is left out has a default; `oprc-pm get package shop -o yaml`
 # shows the whole document.
 name: shop
@@ -17,7 +17,7 @@ classes:
       # name is how a caller invokes it, function_key what runs.
       - name: add
         function_key: Cart.add
-        access_modifier: PUBLIC      # PUBLIC, INTERNAL or PRIVATE; always needed
+        access_modifier: PUBLIC
         parameters: [article, count]
       - name: total
         function_key: Cart.total
@@ -36,7 +36,7 @@ classes:
       # One function may serve several classes and bindings.
       - name: price
         function_key: Cart.total
-        access_modifier: INTERNAL
+        access_modifier: PUBLIC
 
 functions:
   - key: Cart.add
@@ -50,7 +50,6 @@ functions:
       memory_request: 64Mi
       memory_limit: 128Mi
       min_scale: 1
-      max_scale: 5
     config:
       HTTP_PORT: 80
       RUST_LOG: info
@@ -65,7 +64,6 @@ functions:
       <<: *small
       cpu_limit: 2
       memory_limit: 1Gi
-      max_scale: 20
     config:
       HTTP_PORT: 80
       SEARCH_INDEX: /var/lib/catalogue
@@ -89,4 +87,3 @@ deployments:
         provision_config:
           container_image: ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
           min_scale: 2
-          max_scale: 4

@@ -17,7 +17,6 @@ functions:
     function_type: WASM
     provision_config:
       wasm_module_url: https://example.org/modules/shrink.wasm
-      memory_limit: 256Mi
 deployments:
   - key: thumbnails.Image
     class_key: Image
