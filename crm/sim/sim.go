@@ -80,7 +80,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("client certificates require TLS and the authorities that sign them"))
 	}
 	if c.Platform != nil && c.StateDir != "" {
-		errs = append(errs, errors.New("a platform keeps nothing on disk"))
+		errs = append(errs, errors.New("a cluster of a platform has no state directory of its own: see KeepPlatform"))
 	}
 	return errors.Join(errs...)
 }

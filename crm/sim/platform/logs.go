@@ -11,6 +11,7 @@ const keptLines = 1000
 
 // log adds a line to the log of a pod's container, with the time as the kubelet writes it.
 func (c *Cluster) log(p *pod, format string, args ...any) {
+	c.platform.number++ // see Changes
 	line := c.platform.time.UTC().Format(time.RFC3339Nano) + " " + fmt.Sprintf(format, args...) + "\n"
 	p.log = append(p.log[max(0, len(p.log)+1-keptLines):], line)
 }

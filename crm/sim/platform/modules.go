@@ -67,6 +67,7 @@ func (c *Cluster) loadModules(p *pod) {
 		s.shards, s.modules = map[uint32][]uint64{}, map[loadedModule]bool{}
 	}
 	if len(l.steps) > 0 {
+		p.loader = l
 		c.log(p, "Starting tokio runtime with 2 worker threads")
 		c.load(l)
 	}
@@ -77,6 +78,7 @@ func (l *loader) alive() bool { return slices.Contains(l.pod.grid, l.steps[0].sh
 
 // load does the next steps, until one has to wait for a download or a compilation.
 func (c *Cluster) load(l *loader) {
+	c.platform.number++ // see Changes
 	for ; len(l.steps) > 0 && l.alive(); l.steps = l.steps[1:] {
 		step := l.steps[0]
 		url := step.route.module

@@ -89,7 +89,9 @@ type Platform struct {
 	// time is how far the simulation has advanced, and now is the time that it is advancing to.
 	time, now time.Time
 	due       queue
-	// number is the latest value of the counter that orders events, versions and writes.
+	// scheduled is the latest value of the counter that orders events.
+	scheduled uint64
+	// number is the latest value of the counter that orders versions and writes.
 	number   uint64
 	rng      *rand.Rand
 	clusters map[string]*Cluster
@@ -143,8 +145,8 @@ func (p *Platform) real(d time.Duration) time.Duration {
 func (p *Platform) in(d time.Duration, do func()) { p.at(p.time.Add(p.real(d)), do) }
 
 func (p *Platform) at(at time.Time, do func()) {
-	p.number++
-	heap.Push(&p.due, event{at: at, number: p.number, do: do})
+	p.scheduled++
+	heap.Push(&p.due, event{at: at, number: p.scheduled, do: do})
 }
 
 // maxRepeats limits how many missed runs of a recurring event are made up after a long idle time.

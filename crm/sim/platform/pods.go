@@ -31,6 +31,8 @@ type pod struct {
 	orphan bool
 	// grid is what a data grid's pod holds, while it runs.
 	grid []*share
+	// loader opens its shards, if it has modules.
+	loader *loader
 	// early: the class was not available yet when the pod was told to stop.
 	early bool
 	// claim is the volume that it was given. old marks a data grid without disk support.

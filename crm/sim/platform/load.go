@@ -1,0 +1,190 @@
+package platform
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Load gives a platform without clusters the state that Save encoded. The platform continues as if
+// it had never stopped: no pod restarts, and what was due meanwhile happens. Its clusters have no
+// faults until they Join.
+func (p *Platform) Load(data []byte) error {
+	var all saved
+	if err := json.Unmarshal(data, &all); err != nil {
+		return err
+	}
+	if all.Format != savedFormat {
+		return fmt.Errorf("it has format %d, and this release reads format %d", all.Format, savedFormat)
+	}
+	for name := range all.Clusters {
+		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" })
+	}
+	p.enter()
+	defer p.mu.Unlock()
+	if all.Time.Before(p.time) { // the clock may have been set back
+		p.time = all.Time
+	}
+	p.number, p.ended = all.Number, all.Ended
+	maps.Copy(p.lost, all.Lost)
+	for _, m := range all.Members {
+		p.members[member{m.Collection, m.Node}] = true
+	}
+	for name, one := range all.Clusters {
+		if err := p.clusters[name].loadCluster(one); err != nil {
+			return fmt.Errorf("cluster %s: %w", name, err)
+		}
+	}
+	for _, shares := range p.grids {
+		slices.SortFunc(shares, func(a, b *share) int {
+			return cmp.Or(a.began.Compare(b.began), cmp.Compare(a.pod.number, b.pod.number))
+		})
+		for _, s := range shares {
+			p.copyLater(s)
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) loadCluster(all savedCluster) error {
+	var errs []error
+	maps.Copy(c.blind, all.Blind)
+	for _, one := range all.Runtimes {
+		r := &classRuntime{
+			resource: one.load(classRuntimes), unit: one.Unit, deleted: one.Deleted, looked: one.Looked,
+			phase: one.Phase, observed: one.Observed, available: one.Available, functions: one.Functions,
+		}
+		errs = append(errs, r.read(r.body))
+		c.runtimes[r.name] = r
+		if !one.Look.IsZero() {
+			c.lookAt(r, one.Look)
+		}
+	}
+	for _, one := range all.Deployments {
+		d := &deployment{
+			resource: one.load(deployments), sets: map[string]*replicaSet{}, pods: map[string]*pod{},
+			revision: one.Revision, class: one.Class, failure: one.Failure,
+		}
+		errs = append(errs, d.read(d.body))
+		for _, set := range one.Sets {
+			loaded, err := loadSet(set, d)
+			d.sets[set.Hash], errs = loaded, append(errs, err)
+		}
+		c.deployments[d.name] = d
+		index(c.owned, d.class, d.name, d)
+		c.platform.in(0, func() { c.roll(d) })
+	}
+	for _, one := range all.Claims {
+		v := &claim{resource: one.load(claims), deleted: one.Deleted, folders: map[string]*folder{}}
+		for name, f := range one.Folders {
+			v.folders[name] = &folder{collection: f.Collection, objects: loadObjects(f.Objects), locked: f.Locked}
+		}
+		c.claims[v.name] = v
+	}
+	for _, one := range all.Pods {
+		errs = append(errs, c.loadPod(one))
+	}
+	return errors.Join(errs...)
+}
+
+func (s savedResource) load(k kind) resource {
+	return resource{kind: k, name: s.Name, uid: s.UID, body: s.Body, owners: s.Owners, created: s.Created, version: s.Version, generation: s.Generation}
+}
+
+func loadSet(one savedSet, owner *deployment) (*replicaSet, error) {
+	set := &replicaSet{resource: one.load(replicaSets), hash: one.Hash, owner: owner, revision: one.Revision}
+	err := decode(at(set.body, "spec", "template", "spec"), &set.spec)
+	if err == nil && len(set.spec.Containers) == 0 {
+		err = fmt.Errorf("replica set %s has no container", set.name)
+	}
+	return set, err
+}
+
+func (c *Cluster) loadPod(one savedPod) (err error) {
+	p := &pod{
+		resource: one.load(pods), claim: c.claims[one.Claim], number: one.Number,
+		image: one.Image, waiting: one.Waiting, message: one.Message, crashed: one.Crashed, restarts: one.Restarts,
+		started: one.Started, answers: one.Answers, ready: one.Ready, deleted: one.Deleted, ends: one.Ends,
+		orphan: one.Orphan, early: one.Early, old: one.Old, forced: one.Forced, log: one.Log, lastLog: one.LastLog,
+	}
+	// A Deployment that is gone leaves only its name.
+	owner := cmp.Or(c.deployments[one.Deployment], &deployment{resource: resource{kind: deployments, name: one.Deployment}})
+	if p.set = owner.sets[one.Set.Hash]; p.set == nil || p.set.uid != one.Set.UID {
+		if p.set, err = loadSet(one.Set, owner); err != nil {
+			return err
+		}
+	} else if p.deleted.IsZero() && !p.orphan {
+		owner.pods[p.name] = p
+	}
+	c.pods[p.name] = p
+	index(c.callable, text(p.labels(), "app"), p.name, p)
+	for _, held := range one.Grid {
+		c.loadShare(p, held)
+	}
+	c.resume(p)
+	return c.resumeLoader(p, one.Steps)
+}
+
+// resumeLoader lets a data grid go on opening its shards. It repeats the step that it was at.
+func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
+	if len(steps) == 0 {
+		return nil
+	}
+	l := &loader{pod: p, since: c.platform.time}
+	for _, s := range steps {
+		if s.Share < 0 || s.Share >= len(p.grid) {
+			return fmt.Errorf("pod %s opens a shard of a collection that it lacks", p.name)
+		}
+		l.steps = append(l.steps, loadStep{p.grid[s.Share], s.Partition, s.Shard, route{binding: s.Binding, url: s.URL, module: s.Module}})
+	}
+	p.loader = l
+	c.platform.in(0, func() { c.load(l) })
+	return nil
+}
+
+func (c *Cluster) loadShare(p *pod, one savedShare) {
+	s := &share{
+		collection: one.Collection, cluster: c, pod: p, shards: one.Shards, copies: one.Copies, joined: one.Joined,
+		objects: loadObjects(one.Objects), number: one.Number, sent: map[*share][2]uint64{}, began: one.Began,
+		modules: map[loadedModule]bool{},
+	}
+	for shard, urls := range one.Modules {
+		for _, url := range urls {
+			s.modules[loadedModule{shard, url}] = true
+		}
+	}
+	if p.claim != nil && len(one.Folders) > 0 {
+		s.folders = map[uint32]*folder{}
+		for partition, name := range one.Folders {
+			s.folders[partition] = p.claim.folders[name]
+		}
+	}
+	p.grid = append(p.grid, s)
+	c.platform.grids[s.Name] = append(c.platform.grids[s.Name], s)
+	c.platform.objects += len(s.objects)
+}
+
+func loadObjects(all map[string]savedObject) map[string]object {
+	objects := make(map[string]object, len(all))
+	for id, o := range all {
+		objects[id] = object{data: o.Data, writes: o.Writes, last: o.Last, deleted: o.Deleted, fromDisk: o.FromDisk}
+	}
+	return objects
+}
+
+// resume schedules the next step of a loaded pod: it ends, starts or becomes available.
+func (c *Cluster) resume(p *pod) {
+	platform, owner := c.platform, p.set.owner
+	switch {
+	case !p.deleted.IsZero():
+		platform.at(p.ends, func() { c.podEnded(p) })
+	case p.started.IsZero():
+		platform.in(platform.cfg.Delays.Start, func() { c.startContainer(p) })
+	case !c.isAvailable(p):
+		platform.at(p.ready.Add(platform.real(time.Duration(owner.spec.MinReadySeconds)*time.Second)), func() { c.roll(owner) })
+	}
+}

@@ -1,0 +1,225 @@
+package platform
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// savedFormat numbers the layout of the types below. A new member needs no new number.
+const savedFormat = 1
+
+// saved is a platform as Save encodes it. It holds no scheduled events, because they follow from
+// the objects: see Load.
+type saved struct {
+	Format   int
+	Time     time.Time
+	Number   uint64
+	Clusters map[string]savedCluster
+	Members  []savedMember
+	Lost     map[string]Losses
+	Ended    []EndedGrid
+}
+
+type savedMember struct {
+	Collection string
+	Node       uint64
+}
+
+type savedCluster struct {
+	Runtimes    []savedRuntime
+	Deployments []savedDeployment
+	Claims      []savedClaim
+	Pods        []savedPod
+	Blind       map[string]bool
+}
+
+type savedResource struct {
+	Name, UID           string
+	Body                tree
+	Owners              owners
+	Created             time.Time
+	Version, Generation uint64
+}
+
+type savedRuntime struct {
+	savedResource
+	Unit                  model.DeploymentUnit
+	Deleted, Look, Looked time.Time
+	Phase                 string
+	Observed              uint64
+	Available             bool
+	Functions             []FunctionStatus
+}
+
+type savedDeployment struct {
+	savedResource
+	Sets           []savedSet
+	Revision       int
+	Class, Failure string
+}
+
+type savedSet struct {
+	savedResource
+	Hash     string
+	Revision int
+}
+
+type savedClaim struct {
+	savedResource
+	Deleted time.Time
+	Folders map[string]savedFolder
+}
+
+type savedFolder struct {
+	Collection string
+	Objects    map[string]savedObject
+	Locked     bool
+}
+
+type savedPod struct {
+	savedResource
+	// Set is repeated here, because a pod may outlive its ReplicaSet and its Deployment.
+	Set                                    savedSet
+	Deployment, Claim                      string
+	Number                                 uint64
+	Image, Waiting, Message, Crashed       string
+	Restarts                               int
+	Started, Answers, Ready, Deleted, Ends time.Time
+	Orphan, Early, Old, Forced             bool
+	Log, LastLog                           []string
+	Grid                                   []savedShare
+	// Steps are what its loader has still to do.
+	Steps []savedStep
+}
+
+type savedStep struct {
+	// Share is an index into the pod's Grid.
+	Share                int
+	Partition            uint32
+	Shard                uint64
+	Binding, URL, Module string
+}
+
+type savedShare struct {
+	Collection     collection
+	Shards         map[uint32][]uint64
+	Copies, Joined bool
+	Objects        map[string]savedObject
+	Number         uint64
+	Began          time.Time
+	// Folders names the folder of each partition in the pod's claim.
+	Folders map[uint32]string
+	// Modules holds the URLs that each shard has compiled.
+	Modules map[uint64][]string
+}
+
+type savedObject struct {
+	Data              []byte
+	Writes            int
+	Last              uint64
+	Deleted, FromDisk bool
+}
+
+// Changes returns a number that grows whenever a resource, a log, a shard or an object changes.
+func (p *Platform) Changes() uint64 {
+	p.enter()
+	defer p.mu.Unlock()
+	return p.number
+}
+
+// Save encodes the clusters with all their resources, logs and objects, for Load. It leaves out
+// pods that have ended.
+func (p *Platform) Save() ([]byte, error) {
+	p.enter()
+	defer p.mu.Unlock()
+	all := saved{Format: savedFormat, Time: p.time, Number: p.number, Clusters: map[string]savedCluster{}, Lost: p.lost, Ended: p.ended}
+	for m := range p.members {
+		all.Members = append(all.Members, savedMember{m.collection, m.node})
+	}
+	for name, c := range p.clusters {
+		all.Clusters[name] = c.save()
+	}
+	return json.Marshal(all)
+}
+
+func (c *Cluster) save() savedCluster {
+	all := savedCluster{Blind: c.blind}
+	for _, r := range c.runtimes {
+		all.Runtimes = append(all.Runtimes, savedRuntime{
+			savedResource: r.save(), Unit: r.unit, Deleted: r.deleted, Look: r.look, Looked: r.looked,
+			Phase: r.phase, Observed: r.observed, Available: r.available, Functions: r.functions,
+		})
+	}
+	for _, d := range c.deployments {
+		one := savedDeployment{savedResource: d.save(), Revision: d.revision, Class: d.class, Failure: d.failure}
+		for _, set := range d.sets {
+			one.Sets = append(one.Sets, saveSet(set))
+		}
+		all.Deployments = append(all.Deployments, one)
+	}
+	for _, v := range c.claims {
+		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Folders: map[string]savedFolder{}}
+		for name, f := range v.folders {
+			one.Folders[name] = savedFolder{f.collection, saveObjects(f.objects), f.locked}
+		}
+		all.Claims = append(all.Claims, one)
+	}
+	for _, p := range c.pods {
+		if !p.ended {
+			all.Pods = append(all.Pods, savePod(p))
+		}
+	}
+	return all
+}
+
+func (r *resource) save() savedResource {
+	return savedResource{r.name, r.uid, r.body, r.owners, r.created, r.version, r.generation}
+}
+
+func saveSet(set *replicaSet) savedSet { return savedSet{set.save(), set.hash, set.revision} }
+
+func savePod(p *pod) savedPod {
+	one := savedPod{
+		savedResource: p.save(), Set: saveSet(p.set), Deployment: p.set.owner.name, Number: p.number,
+		Image: p.image, Waiting: p.waiting, Message: p.message, Crashed: p.crashed, Restarts: p.restarts,
+		Started: p.started, Answers: p.answers, Ready: p.ready, Deleted: p.deleted, Ends: p.ends,
+		Orphan: p.orphan, Early: p.early, Old: p.old, Forced: p.forced, Log: p.log, LastLog: p.lastLog,
+	}
+	folders := map[*folder]string{}
+	if p.claim != nil {
+		one.Claim = p.claim.name
+		for name, f := range p.claim.folders {
+			folders[f] = name
+		}
+	}
+	for _, s := range p.grid {
+		held := savedShare{
+			Collection: s.collection, Shards: s.shards, Copies: s.copies, Joined: s.joined,
+			Objects: saveObjects(s.objects), Number: s.number, Began: s.began, Folders: map[uint32]string{}, Modules: map[uint64][]string{},
+		}
+		for m := range s.modules {
+			held.Modules[m.shard] = append(held.Modules[m.shard], m.url)
+		}
+		for partition, f := range s.folders {
+			held.Folders[partition] = folders[f]
+		}
+		one.Grid = append(one.Grid, held)
+	}
+	if l := p.loader; l != nil && len(l.steps) > 0 && l.alive() {
+		for _, s := range l.steps {
+			one.Steps = append(one.Steps, savedStep{slices.Index(p.grid, s.share), s.partition, s.shard, s.route.binding, s.route.url, s.route.module})
+		}
+	}
+	return one
+}
+
+func saveObjects(objects map[string]object) map[string]savedObject {
+	all := make(map[string]savedObject, len(objects))
+	for id, o := range objects {
+		all[id] = savedObject{o.data, o.writes, o.last, o.deleted, o.fromDisk}
+	}
+	return all
+}

@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// keepInterval is how often a changed platform is saved. A killed process loses the changes of at
+// most this long.
+const keepInterval = 100 * time.Millisecond
+
+// KeepPlatform loads a platform without clusters from dir, if one was saved there, and saves it
+// there whenever it has changed. stop saves it a last time. Only one process can use dir.
+func KeepPlatform(p *Platform, dir string, logger *slog.Logger) (stop func() error, err error) {
+	unlock, err := lockDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(dir, "platform.json")
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = p.Load(data)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, errors.Join(fmt.Errorf("load %s: %w; remove it to start with empty clusters", path, err), unlock())
+	}
+	save := func() error {
+		data, err := p.Save()
+		if err != nil {
+			return fmt.Errorf("encode the simulated platform: %w", err)
+		}
+		return replaceFile(path, data)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var saving sync.WaitGroup
+	saving.Go(func() { runSaves(ctx, p, save, logger) })
+	return func() error {
+		cancel()
+		saving.Wait()
+		return errors.Join(save(), unlock())
+	}, nil
+}
+
+// runSaves calls save after changes of p, until ctx is done.
+func runSaves(ctx context.Context, p *Platform, save func() error, logger *slog.Logger) {
+	var saved uint64
+	timer := time.NewTimer(keepInterval)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			return
+		}
+		began := time.Now()
+		if changes := p.Changes(); changes != saved {
+			saved = changes // after a failure, the next change tries again
+			if err := save(); err != nil {
+				logger.Error("the simulated platform was not saved", "err", err)
+			}
+		}
+		// Saving blocks all calls, so a large platform is saved less often.
+		timer.Reset(max(keepInterval, 4*time.Since(began)))
+	}
+}
+
+// lockDir creates a directory and locks it. The kernel releases the lock if the process dies.
+func lockDir(path string) (unlock func() error, err error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, fmt.Errorf("make state directory: %w", err)
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("open state directory: %w", err)
+	}
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, errors.Join(fmt.Errorf("%s is in use by another process: stop that one, or choose another directory", path), dir.Close())
+	} else if err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), dir.Close())
+	}
+	return func() error { return errors.Join(syscall.Flock(int(dir.Fd()), syscall.LOCK_UN), dir.Close()) }, nil
+}
