@@ -42,7 +42,7 @@ build: ## build bin/oprc-pm, a static binary
 
 .PHONY: run
 run: build ## one node with two simulated clusters and the example, until ^C
-	@$(BIN) dev --data-dir data/dev --apply $(EXAMPLE)
+	@$(BIN) dev --as platform --apply $(EXAMPLE)
 
 .PHONY: cluster
 cluster: build ## three nodes and two simulated clusters on loopback, until ^C

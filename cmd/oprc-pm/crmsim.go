@@ -37,8 +37,8 @@ type simOptions struct {
 	platform       sim.PlatformConfig
 }
 
-// asPlatform is the value of --as that simulates the real platform.
-const asPlatform = "field"
+// isPlatform reports whether a value of --as simulates the real platform. "field" is its older name.
+func isPlatform(as string) bool { return as == "platform" || as == "field" }
 
 func (p *program) crmSimCommand() *cobra.Command {
 	o := simOptions{cfg: sim.Config{Version: version()}}
@@ -47,7 +47,7 @@ func (p *program) crmSimCommand() *cobra.Command {
 		Short: "Run a simulated cluster: a CRM that runs nothing",
 		Long: `Run a simulated Class Runtime Manager. It implements the HTTP API of a real CRM, and with
 --grpc-listen also the gRPC API for the same units. It stores units but runs nothing.
-With --state-dir the units survive a restart.
+With --state-dir the units and their objects survive a restart.
 
 You can inject faults with PUT /sim/faults, PUT /sim/schedule and other endpoints under
 /sim/. They are served on the HTTP port, and at --control-listen, which no fault affects.
@@ -55,8 +55,8 @@ You can inject faults with PUT /sim/faults, PUT /sim/schedule and other endpoint
 With --count it simulates many clusters on one port, named NAME-0001 and so on. The base
 URL of each has the form http://HOST:PORT/c/NAME-0001.
 
-With --as=field it imitates the real platform. The CRM speaks only gRPC, and units
-hold objects in memory and can lose them. --listen is then the cluster's Kubernetes API
+With --as platform (or field) it imitates the real platform. The CRM speaks only gRPC, and
+units hold objects in memory and can lose them. --listen is then the cluster's Kubernetes API
 server, and also serves /sim/objects and /sim/losses. With --count the clusters form one
 platform, and each has its own gRPC port, counting up from --grpc-listen. Volumes are
 simulated too; the fault "volumes" is one of old-release, old-data-grid, old-role,
@@ -65,7 +65,7 @@ no-default-class, never-binds, lost-machine, no-growth, openshift.`,
   oprc-pm crm-sim --name oaas-2 --listen 127.0.0.1:8082 --grpc-listen 127.0.0.1:8083
   oprc-pm crm-sim --name slow --listen 127.0.0.1:8084 --latency 500ms --error-rate 0.2
   curl -X PUT 127.0.0.1:8081/sim/faults -d '{"calls":["deploy"],"hang_reply":true}'
-  oprc-pm crm-sim --as field --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig
+  oprc-pm crm-sim --as platform --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig
   curl -X PUT 127.0.0.1:8081/c/edge-0001/sim/objects/shop.Cart/o1 -d red`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.crmSim(cmd.Context(), o) },
@@ -91,27 +91,31 @@ no-default-class, never-binds, lost-machine, no-growth, openshift.`,
 	flags.StringVar(&o.tlsCert, "tls-cert", "", "`FILE` with the server certificate")
 	flags.StringVar(&o.tlsKey, "tls-key", "", "`FILE` with the key of the server certificate")
 	flags.StringVar(&o.clientCA, "client-ca", "", "`FILE` with the CAs for client certificates; callers must then present one")
-	flags.StringVar(&o.as, "as", "", "field: behave like the real platform, which can lose objects; empty: an ideal CRM")
-	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` to write a kubeconfig to, with --as field")
-	flags.DurationVar(&o.platform.Second, "second", time.Second, "real duration of one simulated second, with --as field")
-	flags.BoolVar(&o.platform.FSMOff, "no-fsm", false, "the CRM runs without its state machine, with --as field")
-	flags.BoolVar(&o.platform.Surplus, "surplus", false, "new classes may begin with two data grids, with --as field")
+	flags.StringVar(&o.as, "as", "", "platform: behave like the real platform, which can lose objects; empty: an ideal CRM")
+	flags.StringVar(&o.kubeconfig, "kubeconfig", "", "`FILE` to write a kubeconfig to, with --as platform")
+	flags.DurationVar(&o.platform.Second, "second", time.Second, "real duration of one simulated second, with --as platform")
+	flags.BoolVar(&o.platform.FSMOff, "no-fsm", false, "the CRM runs without its state machine, with --as platform")
+	flags.BoolVar(&o.platform.Surplus, "surplus", false, "new classes may begin with two data grids, with --as platform")
 	flags.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
 }
 
-func (p *program) crmSim(ctx context.Context, o simOptions) error {
+func (p *program) crmSim(ctx context.Context, o simOptions) (err error) {
 	if err := o.secure(); err != nil {
 		return err
 	}
 	if err := o.choose(); err != nil {
 		return err
 	}
+	var platformDir string
+	if o.cfg.Platform != nil { // its clusters share one state
+		platformDir, o.cfg.StateDir = o.cfg.StateDir, ""
+	}
 	if err := o.cfg.Validate(); err != nil {
 		return usagef("%v", err)
 	}
-	if o.count > 0 && o.as != asPlatform && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
+	if o.count > 0 && !isPlatform(o.as) && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
 		return usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
 	}
 	logger, err := node.NewLog(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
@@ -124,7 +128,14 @@ func (p *program) crmSim(ctx context.Context, o simOptions) error {
 			return fmt.Errorf("make state directory: %w", err)
 		}
 	}
-	if o.count > 0 && o.as == asPlatform {
+	if platformDir != "" {
+		save, failed := sim.KeepPlatform(o.cfg.Platform, platformDir, logger.Logger)
+		if failed != nil {
+			return failed
+		}
+		defer func() { err = errors.Join(err, save()) }()
+	}
+	if o.count > 0 && isPlatform(o.as) {
 		return o.runPlatform(ctx)
 	}
 	endpoints, err := o.open(ctx)
@@ -156,11 +167,11 @@ func (o *simOptions) choose() error {
 	case o.as == "" && o.kubeconfig == "":
 		return nil
 	case o.as == "":
-		return usagef("--kubeconfig needs --as field")
-	case o.as != asPlatform:
-		return usagef("--as must be field, or left out")
+		return usagef("--kubeconfig needs --as platform")
+	case !isPlatform(o.as):
+		return usagef("--as must be platform, or left out")
 	case o.grpcListen == "" || o.listen == "":
-		return usagef("--as field needs --grpc-listen, for its CRM, and --listen")
+		return usagef("--as platform needs --grpc-listen, for its CRM, and --listen")
 	case o.count > 0 && o.controlAt != "":
 		return usagef("--count can't be combined with --control-listen")
 	}

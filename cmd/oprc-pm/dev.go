@@ -45,6 +45,7 @@ const (
 
 // devOptions are the flags of dev.
 type devOptions struct {
+	as       string
 	dataDir  string
 	httpAddr string
 	apply    []string
@@ -63,17 +64,31 @@ func (p *program) devCommand() *cobra.Command {
 state is kept in the data directory, so the next run continues with it. You can stop and
 restart each cluster while the node runs; the node prints the commands once it is up.
 
+With --as platform the clusters simulate the real platform and its Kubernetes: they have
+pods, logs, volumes and objects, and answer calls. They run no code. Without it they only
+accept units. A data directory belongs to the kind that made it.
+
 The program has a built-in example. --example applies it. --print-example prints it, so
 that you can edit and apply it.`,
-		Example: `  oprc-pm dev --example
+		Example: `  oprc-pm dev --as platform --example
   oprc-pm dev --print-example > echo.yml
   oprc-pm dev --apply deploy/examples/echo.yml
   oprc-pm dev --data-dir data/other --http-addr 127.0.0.1:9090`,
 		Args: usageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return p.dev(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.printExample {
+				p.printf("%s", examples.Echo)
+				return nil
+			}
+			if err := o.chooseKind(cmd.Flags().Changed("data-dir")); err != nil {
+				return err
+			}
+			return p.dev(cmd.Context(), o)
+		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.dataDir, "data-dir", "data/dev", "`DIR` that holds all state")
+	flags.StringVar(&o.as, "as", "", "platform: the clusters behave like the real platform; empty: ideal CRMs")
+	flags.StringVar(&o.dataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
 	flags.StringVar(&o.httpAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")
 	flags.BoolVar(&o.example, "example", false, "apply the built-in example once the node is ready")
@@ -84,10 +99,6 @@ that you can edit and apply it.`,
 }
 
 func (p *program) dev(ctx context.Context, o devOptions) error {
-	if o.printExample {
-		p.printf("%s", examples.Echo)
-		return nil
-	}
 	if o.example {
 		if slices.Contains(o.apply, "-") {
 			return usagef("--example and --apply - exclude each other")
@@ -105,6 +116,9 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
 		p.printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
 	}
+	if o.dataDir == platformDataDir && !datadir.Used(cfg.Cluster.DataDir) && hasFolder(idealDataDir, idealFolder) {
+		p.printf("The node starts empty, in %s. Your earlier state stays in %s, and `%s dev` continues with it.\n", o.dataDir, idealDataDir, invoked())
+	}
 	logger, err := node.NewLog(p.err, cfg.Observability)
 	if err != nil {
 		return err
@@ -112,17 +126,17 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	if err := os.MkdirAll(o.dataDir, 0o700); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	sims, err := startSims(ctx, o.dataDir, o.httpAddr, logger.Logger)
+	start := startSims
+	if isPlatform(o.as) {
+		start = startPlatform
+	}
+	sims, err := start(ctx, o.dataDir, o.httpAddr, logger.Logger)
 	if err != nil {
 		return err
 	}
 	// Stopped last, so that the node's final calls still get responses.
 	defer sims.stop()
-	for name, url := range sims.urls {
-		cluster := config.DefaultCRMCluster()
-		cluster.BaseURL = url
-		cfg.CRM.Clusters[name] = cluster
-	}
+	sims.configure(&cfg)
 	if err := cfg.Validate(); err != nil {
 		return usagef("the configuration is invalid:\n%w", err)
 	}
@@ -273,34 +287,47 @@ func (p *program) printUnits(ctx context.Context, c *client.Client, applied []ap
 // are the addresses for fault injection, which work even while a CRM refuses all calls.
 type simulators struct {
 	urls, controls map[string]string
+	// Only a simulated platform has a kubeconfig, and state to save at the end.
+	kubeconfig string
+	save       func() error
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	logger *slog.Logger
 }
 
-// startSims starts the clusters of a node whose API is at httpAddr.
-func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*simulators, error) {
+// newSimulators returns simulators without clusters, and the context in which those run.
+func newSimulators(ctx context.Context, logger *slog.Logger) (context.Context, *simulators) {
 	// They outlive ctx, whose cancellation stops the node.
 	run, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s := &simulators{urls: map[string]string{}, controls: map[string]string{}, cancel: cancel, logger: logger}
+	return run, &simulators{urls: map[string]string{}, controls: map[string]string{}, cancel: cancel, logger: logger}
+}
+
+// startSims starts the clusters of a node whose API is at httpAddr.
+func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*simulators, error) {
+	run, s := newSimulators(ctx, logger)
 	for i, name := range devClusters {
-		stateDir := filepath.Join(dataDir, "clusters", name)
+		stateDir := filepath.Join(dataDir, idealFolder, name)
 		endpoints, err := s.open(ctx, stateDir, controlAddr(httpAddr, i))
 		if err != nil {
 			s.stop()
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
 		s.urls[name] = "http://" + endpoints.HTTP.Addr().String()
-		s.controls[name] = "http://" + endpoints.Control.Addr().String()
 		simulated := sim.New(sim.Config{Name: name, Version: version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger})
-		s.wg.Go(func() {
-			if err := simulated.Serve(run, endpoints); err != nil && !errors.Is(err, context.Canceled) {
-				logger.Error("simulated cluster stopped", "cluster", name, "err", err)
-			}
-		})
+		s.serve(run, name, simulated, endpoints)
 	}
 	return s, nil
+}
+
+// serve serves a cluster until stop.
+func (s *simulators) serve(run context.Context, name string, simulated *sim.Sim, endpoints sim.Endpoints) {
+	s.controls[name] = "http://" + endpoints.Control.Addr().String()
+	s.wg.Go(func() {
+		if err := simulated.Serve(run, endpoints); err != nil && !errors.Is(err, context.Canceled) {
+			s.logger.Error("simulated cluster stopped", "cluster", name, "err", err)
+		}
+	})
 }
 
 // controlAddr returns a cluster's address for fault injection. It is the same in each run: 8181 and
@@ -335,4 +362,10 @@ func (s *simulators) open(ctx context.Context, stateDir, controlAddr string) (si
 func (s *simulators) stop() {
 	s.cancel()
 	s.wg.Wait()
+	if s.save == nil {
+		return
+	}
+	if err := s.save(); err != nil {
+		s.logger.Error("the simulated platform was not saved", "err", err)
+	}
 }

@@ -43,7 +43,7 @@ var harmlessWhenEmpty = map[string][]string{
 		"create cluster --auth", "create cluster --protocol", "create cluster --server-name", "login --context", "login --issuer",
 	},
 	"shapes a simulation or a measurement": {
-		"crm-sim --as", "crm-sim --state-dir", "crm-sim --unimplemented", "bench --answers", "bench --cpuprofile", "bench --dir",
+		"dev --as", "crm-sim --as", "crm-sim --state-dir", "crm-sim --unimplemented", "bench --answers", "bench --cpuprofile", "bench --dir",
 		"bench --etcd-binary", "bench --only", "bench --server-arg", "bench --smoke", "bench --tag", "bench --target", "bench --via",
 		"bench --vs", "bench --workload",
 	},

@@ -28,7 +28,7 @@ func refusal(cluster string, err error) error {
 	failure := Failure(cluster, err)
 	switch class := crm.ClassOf(err); {
 	case errors.Is(err, errNoKubernetes):
-		return model.Errorf(model.CodeConflict, "there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s (the simulated clusters of oprc-pm dev have none)", cluster)
+		return model.Errorf(model.CodeConflict, "there is no access to the Kubernetes of cluster %[1]s, see oprc-pm clusters access %[1]s (the simulated clusters of oprc-pm dev have it only with --as platform)", cluster)
 	case class == crm.ClassTerminal, class == crm.ClassPending:
 		return model.Errorf(model.CodeConflict, "cluster %s: %s", cluster, failure.Message)
 	}

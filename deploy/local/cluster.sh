@@ -17,8 +17,8 @@ data=${DATA_DIR:-data}
 port=${HTTP_PORT:-8080}
 binary=bin/oprc-pm
 
-# By default 8080-8082, 7000-7002, 7946-7948; the simulated clusters are at 8181
-# and 8182.
+# By default 8080-8082, 7000-7002, 7946-7948; the simulated clusters have their
+# CRMs at 8181 and 8182, and share 8180 for their Kubernetes.
 http_addr() { echo "127.0.0.1:$((port + $1 - 1))"; }
 cluster_addr() { echo "127.0.0.1:$((port - 1080 + $1 - 1))"; }
 gossip_addr() { echo "127.0.0.1:$((port - 134 + $1 - 1))"; }
@@ -51,13 +51,21 @@ fi
 
 # Process ids by number. (macOS has bash 3.2, which knows no names as indices.)
 nodes=()
-crms=()
+simulator=
+
+# The simulator numbers its clusters: oaas-1 calls itself oaas-0001.
+cluster_json() {
+  printf '"oaas-%s":{"url":"http://%s","cluster_name":"oaas-000%s","kubernetes":{"enabled":true,"kubeconfig":"%s","context":"oaas-000%s"}}' \
+    "$1" "$(crm_addr "$1")" "$1" "$data/cluster-crm/kubeconfig" "$1"
+}
 
 start_node() {
   local n=$1 dir=$data/cluster-$1
   mkdir -p "$dir"
   rm -f "$dir/ready.json" "$dir/start"
-  CRM_CLUSTERS_JSON="{\"oaas-1\":{\"url\":\"http://$(crm_addr 1)\"},\"oaas-2\":{\"url\":\"http://$(crm_addr 2)\"}}" \
+  # A module has one URL at all nodes, so data grids download it from the first.
+  CRM_CLUSTERS_JSON="{$(cluster_json 1),$(cluster_json 2)}" \
+    OPRC_ARTIFACT_BASE_URL="http://$(http_addr 1)/api/v1/artifacts" \
     "$binary" server --node-name "node-$n" --data-dir "$dir" --bootstrap-expect 3 \
     --http-addr "$(http_addr "$n")" --cluster-addr "$(cluster_addr "$n")" --gossip-addr "$(gossip_addr "$n")" \
     --join "$(gossip_addr 1),$(gossip_addr 2),$(gossip_addr 3)" \
@@ -66,12 +74,17 @@ start_node() {
   echo $! >"$dir/pid"
 }
 
-start_crm() {
-  local n=$1 dir=$data/cluster-crm/oaas-$1
+# One process runs both clusters, because their data grids exchange objects.
+start_simulator() {
+  local dir=$data/cluster-crm
   mkdir -p "$dir"
-  "$binary" crm-sim --name "oaas-$n" --listen "$(crm_addr "$n")" --state-dir "$dir" \
-    --time-to-running 1s --in-place >>"$data/cluster-crm/oaas-$n.log" 2>&1 &
-  crms[n]=$!
+  rm -f "$dir/ready.json"
+  "$binary" crm-sim --as platform --name oaas --count 2 --second 100ms \
+    --listen "$(crm_addr 0)" --grpc-listen "$(crm_addr 1)" --state-dir "$dir" \
+    --kubeconfig "$dir/kubeconfig" --ready-file "$dir/ready.json" >>"$dir/log" 2>&1 &
+  simulator=$!
+  # The nodes need its kubeconfig.
+  while [ ! -e "$dir/ready.json" ] && kill -0 "$simulator" 2>/dev/null; do sleep 0.05; done
 }
 
 # Only what was started here is ended, by its id; the clusters after the nodes.
@@ -79,15 +92,15 @@ finish() {
   trap '' INT TERM
   for n in 1 2 3; do kill -TERM "${nodes[n]:-}" 2>/dev/null || true; done
   for n in 1 2 3; do wait "${nodes[n]:-}" 2>/dev/null || true; done
-  for n in 1 2; do kill -TERM "${crms[n]:-}" 2>/dev/null || true; done
-  for n in 1 2; do wait "${crms[n]:-}" 2>/dev/null || true; done
+  kill -TERM "$simulator" 2>/dev/null || true
+  wait "$simulator" 2>/dev/null || true
   echo "stopped"
 }
 trap finish EXIT
 trap 'exit 0' INT # the way to stop it
 trap 'exit 143' TERM
 
-for n in 1 2; do start_crm "$n"; done
+start_simulator
 for n in 1 2 3; do start_node "$n"; done
 
 # What ended at once says why in the last lines of its log: a port that is taken, mostly.
@@ -101,7 +114,7 @@ check_child() {
 check_children() {
   local n failed=
   for n in 1 2 3; do check_child "node-$n" "${nodes[n]}" "$data/cluster-$n/log" || failed=1; done
-  for n in 1 2; do check_child "oaas-$n" "${crms[n]}" "$data/cluster-crm/oaas-$n.log" || failed=1; done
+  check_child "the simulator" "$simulator" "$data/cluster-crm/log" || failed=1
   if [ -n "$failed" ]; then
     echo "HTTP_PORT=PORT gives all of them other ports; $port is the first now" >&2
     exit 1

@@ -22,8 +22,8 @@ import (
 
 const top = "../.."
 
-// Distances of ports from the first node's. deploy/local/cluster.sh has the first nine.
-var portsFrom = []int{0, 1, 2, -1080, -1079, -1078, -134, -133, -132, 101, 102, etcdPort, etcdPeerPort, etcdNodePort, etcdNodePort + 1, etcdNodePort + 2}
+// Distances of ports from the first node's. deploy/local/cluster.sh has the first twelve.
+var portsFrom = []int{0, 1, 2, -1080, -1079, -1078, -134, -133, -132, 100, 101, 102, etcdPort, etcdPeerPort, etcdNodePort, etcdNodePort + 1, etcdNodePort + 2}
 
 const etcdPort, etcdPeerPort, etcdNodePort = 110, 111, 112
 
