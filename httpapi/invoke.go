@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -35,11 +36,34 @@ func (s *Server) handleInvoke(rq request) error {
 	if err := rq.fitCall(&g, collection, &call); err != nil {
 		return err
 	}
+	if err := rq.keepFromResending(); err != nil {
+		return err
+	}
 	result, err := s.deps.Kubernetes.Invoke(ctx, g.RunningGrid, collection.Name, call)
 	if err != nil {
 		return g.explain(err)
 	}
 	rq.answerPayload(result)
+	return nil
+}
+
+// keepFromResending sends a browser an interim response. If a connection ends before the first byte
+// of a response, a browser sends even a POST again, and a page can't prevent that. A proxy gets no
+// interim response: it answers by itself if this node dies, and some take it for the final one.
+func (rq request) keepFromResending() error {
+	h := &rq.ctx.Request.Header
+	has := func(name string) bool { return len(h.Peek(name)) > 0 }
+	if !has(fasthttp.HeaderOrigin) || !h.IsHTTP11() || slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, has) {
+		return nil
+	}
+	conn := rq.ctx.Conn()
+	err := conn.SetWriteDeadline(time.Now().Add(rq.s.cfg.WriteTimeout))
+	if err == nil {
+		_, err = conn.Write([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
+	}
+	if err != nil {
+		return &model.Error{Code: model.CodeUnavailable, Message: "the connection ended before the method was called", Err: err}
+	}
 	return nil
 }
 
