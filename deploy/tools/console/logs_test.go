@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,7 +12,10 @@ import (
 )
 
 // talkingPods write one more line for each request. The second answer reports a gap.
-type talkingPods struct{ httpapi.Kubernetes }
+type talkingPods struct {
+	httpapi.Kubernetes
+	calls *atomic.Int32
+}
 
 func (talkingPods) Logs(_ context.Context, _ []model.UnitStatus, q model.LogQuery) (model.Logs, error) {
 	text := fmt.Sprintf("<b>line %d</b>, data grid: %t", len(q.After), q.DataGrid)

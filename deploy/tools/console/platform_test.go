@@ -35,6 +35,8 @@ type platform struct {
 	lost string
 	// running is the backup that is being made.
 	running atomic.Pointer[model.RunningBackup]
+	// calls counts the methods that ran.
+	calls atomic.Int32
 }
 
 func newPlatform(t testing.TB, change func(*httpapi.Config)) *platform {
@@ -52,7 +54,7 @@ func newPlatformWith(t testing.TB, change func(*httpapi.Config), believed *issue
 	}
 	server := httpapi.New(cfg, httpapi.Deps{
 		Store: p.store, Clusters: knownClusters{p}, Admin: threeServers{platform: p}, Snapshots: dailyBackups{platform: p}, PlanInput: p.planInput,
-		NewMachine: func() storage.Machine { return fsm.NewMachine() }, Version: "1.2.3", NodeName: "node-1", Issuers: believed, Kubernetes: talkingPods{},
+		NewMachine: func() storage.Machine { return fsm.NewMachine() }, Version: "1.2.3", NodeName: "node-1", Issuers: believed, Kubernetes: talkingPods{calls: &p.calls},
 		Trends: p.trends,
 	})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

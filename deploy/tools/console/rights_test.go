@@ -64,6 +64,8 @@ func TestReader(t *testing.T) {
 			text = "You need the developer role" // in place of what to do there
 		case "logs":
 			text = "You need the developer role to read logs"
+		case "invoke":
+			text = "You need the developer role to call methods"
 		}
 		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
 		if open := eval[[]string](b, changing); len(open) > 0 {

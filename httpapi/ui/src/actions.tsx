@@ -16,7 +16,7 @@ export function useLack(kind: Kind): string {
 /** A button that changes something. Users without permission see it disabled, with the missing role. */
 export function Act({ kind, onClick, busy, about, children }: {
   kind: Kind;
-  onClick: () => void;
+  onClick: (click: MouseEvent) => void;
   busy?: boolean;
   /** Distinguishes buttons of the same name for screen readers. */
   about?: string;

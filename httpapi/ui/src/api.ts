@@ -47,6 +47,9 @@ export function keepToken(text: string): void {
   if (text) loginWanted.set("");
 }
 
+/** The header that marks the answer of a method. If the method failed, the request still did not. */
+export const callStatus = "X-Oprc-Call-Status";
+
 /** Sends a request; a failure throws an ApiError. */
 export async function send(path: string, init: RequestInit = {}, shown = token()): Promise<Response> {
   const headers = new Headers(init.headers);
@@ -58,7 +61,7 @@ export async function send(path: string, init: RequestInit = {}, shown = token()
     if (init.signal?.aborted) throw error;
     throw new ApiError("The server does not answer.", 0);
   }
-  if (response.ok) return response;
+  if (response.ok || response.headers.has(callStatus)) return response;
   const requestId = response.headers.get("X-Request-Id") ?? "";
   let message = `The server answered ${response.status} ${response.statusText}`.trim() + ".";
   let problems: Problem[] = [];

@@ -4,6 +4,7 @@ import { ApiError, deploymentPath, read, send, words } from "./api";
 import { Ways } from "./cells";
 import { EventTable } from "./events";
 import { Revisions, RollBack } from "./history";
+import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
@@ -37,6 +38,7 @@ const tabs = [
   ["history", "History"],
   ["events", "Events"],
   ["logs", "Logs"],
+  ["invoke", "Invoke"],
   ["yaml", "YAML"],
 ] as const;
 
@@ -67,6 +69,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
     );
   if (!details) return error ? <Failure error={error} retry={changed} /> : <Loading />;
   const { document, summary, units } = details;
+  const homes = [...new Set(units.map((u) => u.cluster))];
   return (
     <>
       <div class="title">
@@ -101,7 +104,8 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
       {tab === "events" && <DeploymentEvents name={name} version={version} />}
-      {tab === "logs" && <Logs name={name} clusters={[...new Set(units.map((u) => u.cluster))]} />}
+      {tab === "logs" && <Logs name={name} clusters={homes} />}
+      {tab === "invoke" && <Invoke document={document} clusters={homes} />}
       {tab === "yaml" && <Yaml name={name} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
     </>

@@ -39,6 +39,7 @@ export interface Deployment {
   conditions?: Condition[];
   volume_claim?: string;
   status?: { object_places?: number };
+  odgm?: { partition_count?: number | null };
   rollout?: { paused?: boolean };
   rollout_status?: { phase: string; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
