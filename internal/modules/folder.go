@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 const (
@@ -92,14 +93,7 @@ func (f Folder) Put(id string, module io.Reader) (size int64, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("store a module: %w", err)
 	}
-	got, size, err := Hash(io.TeeReader(io.LimitReader(module, MaxSize+1), file))
-	switch {
-	case err != nil:
-	case size > MaxSize:
-		err = ErrTooLarge
-	case got != id:
-		err = &MismatchError{Got: got, Want: id}
-	default:
+	if size, err = copyChecked(file, id, module); err == nil {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {
@@ -109,6 +103,20 @@ func (f Folder) Put(id string, module io.Reader) (size int64, err error) {
 		return 0, errors.Join(fmt.Errorf("store a module: %w", err), os.Remove(file.Name()))
 	}
 	return size, syncDir(f.dir)
+}
+
+// copyChecked copies a module, and fails if it is not the one with the id.
+func copyChecked(to io.Writer, id string, module io.Reader) (int64, error) {
+	got, size, err := Hash(io.TeeReader(io.LimitReader(module, MaxSize+1), to))
+	switch {
+	case err != nil:
+		return 0, err
+	case size > MaxSize:
+		return 0, ErrTooLarge
+	case got != id:
+		return 0, &MismatchError{Got: got, Want: id}
+	}
+	return size, nil
 }
 
 // Keep is Put for a module that is in memory already. It returns the id.
@@ -135,6 +143,20 @@ func (f Folder) Sizes() (map[string]int64, error) {
 		}
 	}
 	return sizes, nil
+}
+
+// tidy removes the unfinished files that a crash left behind. It spares recent ones, which may
+// still be written, even by another process.
+func (f Folder) tidy() {
+	entries, _ := os.ReadDir(f.dir) // the next call tries again
+	for _, entry := range entries {
+		if !strings.HasPrefix(entry.Name(), unfinished) {
+			continue
+		}
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > time.Hour {
+			_ = os.Remove(filepath.Join(f.dir, entry.Name()))
+		}
+	}
 }
 
 // makeDir creates a directory and its parents, so that they survive a power loss.

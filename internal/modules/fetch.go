@@ -1,0 +1,176 @@
+package modules
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// lookupRest is how long a slot rests after a lookup that failed. With the number of slots, it
+	// limits how often requests for unknown ids reach the other nodes.
+	lookupRest = 100 * time.Millisecond
+	// briefWait is how long a request waits for a slot that anybody can occupy.
+	briefWait = 250 * time.Millisecond
+)
+
+var errBusy = model.Errorf(model.CodeUnavailable, "this node is busy asking other nodes for modules; try again")
+
+// notKeptError means that another node has a module, and this node could not store it.
+type notKeptError struct{ error }
+
+func (e notKeptError) Unwrap() error { return e.error }
+
+// Open returns a module and its size. If this node lacks it, Open fetches it from another node,
+// which needs no quorum. Errors: ErrMissing if no node has it, unavailable if a node was silent.
+func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, error) {
+	file, size, err := s.OpenHere(id)
+	if err == nil {
+		return file, size, nil
+	}
+	if err = s.fetch(ctx, id, err); errors.As(err, new(notKeptError)) {
+		return s.relay(ctx, id)
+	}
+	if err == nil {
+		file, size, err = s.OpenHere(id)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	return file, size, nil
+}
+
+// fetch copies a module from another node. lack is the error of OpenHere. Callers that want the
+// same module share one transfer.
+func (s *Store) fetch(ctx context.Context, id string, lack error) error {
+	if s.Alone() {
+		return lack
+	}
+	_, err, _ := s.fetches.Do(id, func() (any, error) {
+		lookups, wait := s.otherLookups, briefWait
+		if s.named.has(id) {
+			lookups, wait = s.namedLookups, patience
+		}
+		if !lookups.take(ctx, wait) {
+			return nil, errBusy
+		}
+		err := s.ask(ctx, id, func(module io.ReadCloser, size int64) error {
+			defer module.Close()
+			source := &watchedReader{Reader: module}
+			_, err := s.putHere(id, size, source)
+			if err != nil && source.err == nil && !errors.As(err, new(*MismatchError)) {
+				return notKeptError{err}
+			}
+			return err
+		})
+		if err != nil {
+			time.AfterFunc(lookupRest, lookups.give)
+			return nil, err
+		}
+		lookups.give()
+		if errors.Is(lack, ErrDamaged) {
+			s.deps.Logger.Warn("a damaged module was replaced with the copy of another node", "module", id)
+		}
+		return nil, nil
+	})
+	return err
+}
+
+// watchedReader tells the failure of a reader from that of the disk.
+type watchedReader struct {
+	io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (w *watchedReader) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	if !errors.Is(err, io.EOF) {
+		w.err = err
+	}
+	return n, err
+}
+
+// relay passes on another node's copy, so that a full disk here keeps no unit from starting.
+func (s *Store) relay(ctx context.Context, id string) (module io.ReadCloser, size int64, err error) {
+	if !s.relays.take(ctx, briefWait) {
+		return nil, 0, errBusy
+	}
+	err = s.ask(ctx, id, func(found io.ReadCloser, n int64) error {
+		module, size = closing{found, sync.OnceFunc(s.relays.give)}, n
+		return nil
+	})
+	if err != nil {
+		s.relays.give()
+	}
+	return module, size, err
+}
+
+// closing is a stream that calls a function when it is closed.
+type closing struct {
+	io.ReadCloser
+	after func()
+}
+
+// Close implements io.Closer.
+func (c closing) Close() error {
+	defer c.after()
+	return c.ReadCloser.Close()
+}
+
+// ask asks all other nodes for a module at once. It gives their copies to use, in the order of
+// their answers, until use succeeds or returns a notKeptError. use must close the copy.
+func (s *Store) ask(ctx context.Context, id string, use func(module io.ReadCloser, size int64) error) error {
+	type result struct {
+		peer   int
+		module io.ReadCloser
+		size   int64
+		err    error
+	}
+	peers, _ := s.deps.Peers()
+	results, cancels := make(chan result), make([]func(), len(peers))
+	for i, p := range peers {
+		ctx, cancel := context.WithCancel(ctx)
+		cancels[i] = cancel
+		go func() { // joined below
+			module, size, err := p.open(ctx, id)
+			results <- result{i, module, size, err}
+		}()
+	}
+	var silent []error
+	outcome, settled := ErrMissing, false
+	for range peers {
+		r := <-results
+		switch {
+		case r.err != nil:
+			cancels[r.peer]()
+		case settled:
+			r.module.Close()
+		default:
+			r.err = use(closing{r.module, cancels[r.peer]}, r.size)
+			if settled = r.err == nil || errors.As(r.err, new(notKeptError)); settled {
+				outcome = r.err
+				for i, cancel := range cancels {
+					if i != r.peer {
+						cancel()
+					}
+				}
+			}
+		}
+		if r.err != nil && !errors.Is(r.err, ErrMissing) {
+			silent = append(silent, peers[r.peer].named(r.err))
+		}
+	}
+	if settled || len(silent) == 0 {
+		return outcome
+	}
+	// Anybody may read the message, so it names no node or address.
+	return &model.Error{
+		Code: model.CodeUnavailable, Err: errors.New(list(silent)),
+		Message: "this node lacks the module, and a node that may have it did not answer; try again",
+	}
+}

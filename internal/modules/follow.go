@@ -1,0 +1,186 @@
+package modules
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+const (
+	// scanInterval is how often all documents are read. Between scans only changed packages and
+	// deployments are, so the cost of a write does not grow with the fleet. Scripts and revisions
+	// wait for the scan: a majority has their modules, or a package named them before.
+	scanInterval = 10 * time.Minute
+	// checkInterval is how often the hash of a module that nobody reads is verified.
+	checkInterval = 24 * time.Hour
+	// retryMin and retryMax bound the pause before a missing module is asked for again.
+	retryMin, retryMax = time.Second, time.Minute
+)
+
+// Run fetches the modules that stored documents name, until ctx is done. It needs no quorum.
+func (s *Store) Run(ctx context.Context, store storage.Store) {
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	fetching.Go(func() { s.runFetches(ctx) })
+	for {
+		s.cfg.Folder.tidy()
+		// A restore or a snapshot also ends the watch, and the next scan sees what it brought.
+		err := s.follow(ctx, store)
+		s.deps.Logger.Debug("the documents are scanned for modules again", "cause", err)
+		if !wait.For(ctx, retryMin) {
+			return
+		}
+	}
+}
+
+// follow scans all documents, and then watches them until the next scan is due.
+func (s *Store) follow(ctx context.Context, store storage.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, scanInterval)
+	defer cancel()
+	// The watch comes first, so that no change falls between the two.
+	watcher, err := store.Watch(ctx, storage.WatchOptions{Kinds: []storage.Kind{storage.KindPackage, storage.KindDeployment}})
+	if err != nil {
+		return err
+	}
+	defer watcher.Close()
+	var ids []string
+	if _, err := store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) (err error) {
+		ids, err = Named(r)
+		return err
+	}); err != nil {
+		return err
+	}
+	present, _ := s.Sizes() // if the folder cannot be read, each check says why
+	s.named.replace(ids, present)
+	for {
+		events, _, err := watcher.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, event := range events {
+			for _, id := range inURLs(event.Document) {
+				s.named.add(id)
+			}
+		}
+	}
+}
+
+// runFetches checks each named module when it is due, and fetches it if it is missing or damaged.
+func (s *Store) runFetches(ctx context.Context) {
+	pauses := map[string]time.Duration{} // of the modules that could not be fetched
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		id, due := s.named.next()
+		if timer.Reset(time.Until(due)); time.Now().Before(due) {
+			select {
+			case <-timer.C:
+			case <-s.named.changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		file, _, err := s.OpenHere(id)
+		if err == nil {
+			err = file.Close()
+		} else {
+			err = s.fetch(ctx, id, err)
+		}
+		if err == nil {
+			delete(pauses, id)
+			s.named.schedule(id, checkInterval)
+			continue
+		}
+		before := pauses[id]
+		pauses[id] = min(max(2*before, retryMin), retryMax)
+		s.named.schedule(id, pauses[id])
+		if before < retryMax && pauses[id] == retryMax { // once, and not while nodes merely start
+			s.deps.Logger.Warn("this node lacks a module that a document names, and keeps asking for it", "module", id, "err", err)
+		}
+	}
+}
+
+// namedSet holds the modules that stored documents name.
+type namedSet struct {
+	// changed signals that a module became due.
+	changed chan struct{}
+
+	mu sync.Mutex // guards due
+	// due is when each module is checked next; the zero time means now.
+	due map[string]time.Time
+}
+
+func (n *namedSet) has(id string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	_, named := n.due[id]
+	return named
+}
+
+// replace sets all named modules. Those that are new or not present become due.
+func (n *namedSet) replace(ids []string, present map[string]int64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	due := make(map[string]time.Time, len(ids))
+	for _, id := range ids {
+		due[id] = time.Time{}
+		if _, ok := present[id]; ok {
+			due[id] = n.due[id]
+		}
+	}
+	n.due = due
+	n.signal()
+}
+
+// add notes a module. A new one becomes due.
+func (n *namedSet) add(id string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, named := n.due[id]; !named {
+		n.due[id] = time.Time{}
+		n.signal()
+	}
+}
+
+// check makes a module due, if it is named and no check is near. Two nodes with damaged
+// copies would otherwise keep waking each other.
+func (n *namedSet) check(id string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if time.Until(n.due[id]) > retryMax {
+		n.due[id] = time.Time{}
+		n.signal()
+	}
+}
+
+// schedule sets the next check of a module, if it is still named.
+func (n *namedSet) schedule(id string, after time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, named := n.due[id]; named {
+		n.due[id] = time.Now().Add(after)
+	}
+}
+
+// next returns the module that is due first. If there is none, the time is far away.
+func (n *namedSet) next() (id string, due time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	due = time.Now().Add(checkInterval)
+	for other, at := range n.due {
+		if at.Before(due) {
+			id, due = other, at
+		}
+	}
+	return id, due
+}
+
+func (n *namedSet) signal() {
+	select {
+	case n.changed <- struct{}{}:
+	default:
+	}
+}
