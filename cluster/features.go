@@ -37,12 +37,16 @@ const (
 // newFields is the release that added the document fields with the tag since:"0.7".
 var newFields = release{name: "0.7", level: 15, maxKind: 34}
 
+// copiesModules is the release whose nodes copy modules to a majority.
+var copiesModules = release{name: "0.8", level: 16, maxKind: 34}
+
 // releases is append-only. A new kind of command belongs to the last row, while that is unreleased.
 var releases = []release{
 	{name: "0.1", level: untoldFeatures, maxKind: 14},
 	{name: "0.2", level: 2, maxKind: 17},
 	{name: "0.6", level: vouchingFeatures, maxKind: 34},
 	newFields,
+	copiesModules,
 }
 
 // ownFeatures is the level of this program.

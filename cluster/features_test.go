@@ -134,3 +134,29 @@ func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
 		return nil
 	})
 }
+
+// The other nodes know that a node of release 0.7 copies no modules, until it is upgraded.
+func TestPeersKnowWhoCopiesModules(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
+		if i == 2 {
+			c.Features = 15
+		}
+	}))
+	peers, voter := c.Node(0).Peers()
+	if !voter || len(peers) != 2 {
+		t.Fatalf("got %+v, %t, want two peers of a voter", peers, voter)
+	}
+	for _, p := range peers {
+		if p.Older != strings.HasPrefix(p.Name, "node-2") {
+			t.Errorf("got %+v", p)
+		}
+	}
+	if err := c.Node(0).KnowModules(); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") {
+		t.Errorf("got %v, want failed_precondition with node-2", err)
+	}
+	c.Stop(2)
+	c.Config(2).Features = 0
+	c.Start(2)
+	testcluster.Wait(t, "the upgrade to be known", c.Node(0).KnowModules)
+}

@@ -36,6 +36,8 @@ type Deps struct {
 	Warnings func() []string
 	// Inspect serves inspection requests for this node, see Node.Inspect; nil disables them.
 	Inspect func(ctx context.Context, question []byte) ([]byte, error)
+	// Modules serves a connection that another node opened with DialModules; nil closes them all.
+	Modules func(ctx context.Context, c net.Conn)
 	// Tracer creates the spans of commands from traced requests; nil disables them.
 	Tracer *tracing.Tracer
 	// DiskFault is for tests: a disk that fails or stalls.
@@ -59,7 +61,10 @@ type Node struct {
 	diskLook  func(path string) (DiskSpace, error)
 	warn      func() []string
 	inspected func(ctx context.Context, question []byte) ([]byte, error)
+	modules   func(ctx context.Context, c net.Conn)
 	tracer    *tracing.Tracer
+	// moduleDials maps a server id to a channel with one token for each dial in progress.
+	moduleDials sync.Map
 
 	dir *datadir.Dir
 	id  *identity
@@ -169,7 +174,7 @@ func New(cfg Config, deps Deps) *Node {
 		base:      deps.Logger.With("node", cfg.NodeName),
 		network:   deps.Network,
 		metrics:   newNodeMetrics(deps.Metrics),
-		diskFault: deps.DiskFault, diskLook: deps.DiskSpace, warn: deps.Warnings, inspected: deps.Inspect, tracer: deps.Tracer,
+		diskFault: deps.DiskFault, diskLook: deps.DiskSpace, warn: deps.Warnings, inspected: deps.Inspect, modules: deps.Modules, tracer: deps.Tracer,
 		leader:   newLeadership(),
 		observed: make(chan raft.Observation, 16),
 		done:     make(chan struct{}),
@@ -360,6 +365,7 @@ func (n *Node) openNetwork() (err error) {
 		protocolRaft:    n.stream.serve,
 		protocolRPC:     n.server.serve,
 		protocolInspect: n.serveInspect,
+		protocolModules: n.serveModules,
 	}
 	return nil
 }

@@ -44,6 +44,8 @@ const (
 	protocolPresent protocol = 4
 	// protocolInspect carries one inspection request and its response.
 	protocolInspect protocol = 5
+	// protocolModules carries one call about a module.
+	protocolModules protocol = 6
 )
 
 func (p protocol) String() string {
@@ -58,6 +60,8 @@ func (p protocol) String() string {
 		return "present"
 	case protocolInspect:
 		return "inspect"
+	case protocolModules:
+		return "modules"
 	}
 	return fmt.Sprintf("protocol %d", uint8(p))
 }

@@ -2,85 +2,33 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net/http"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/modules"
-	"github.com/oprc/oprc-pm/internal/scripts"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // A module is named by its hash, so anyone who knows the name may download it: units, which have no
-// token, fetch it when they start. Each node keeps the modules that it received. If it lacks one,
-// it fetches it from the other nodes and keeps it too. The list of modules comes from the scripts,
-// which all nodes have, and from the node's own files.
+// token, fetch it when they start. Package modules stores it, and copies it between the nodes. The
+// list of modules comes from the scripts, which all nodes have, and from the node's own files.
 
 const (
 	artifactPath = "/api/v1/artifacts/"
 	contentWASM  = "application/wasm"
-	// peerPatience is the timeout for fetching a module from one node.
-	peerPatience = 30 * time.Second
 )
 
-// scripting is what a node needs for scripts.
-type scripting struct {
-	compiler *scripts.Compiler
-	modules  modules.Folder
-	// base is the base URL from which units download modules.
-	base  string
-	peers *http.Client
-}
-
-// newScripting returns nil if no compiler is configured.
-func newScripting(cfg Config) *scripting {
-	if cfg.Scripts.CompilerURL == "" {
-		return nil
-	}
-	return &scripting{
-		compiler: scripts.NewCompiler(cfg.Scripts.CompilerURL, cfg.Scripts.CompilerTimeout, cfg.Scripts.CompilerMaxRetries),
-		modules:  modules.Below(cfg.Scripts.ArtifactDir), base: strings.TrimRight(cfg.Scripts.ArtifactBaseURL, "/"),
-		peers: &http.Client{Timeout: peerPatience, Transport: &http.Transport{MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Minute}},
-	}
-}
-
-func (s *scripting) close() {
-	if s != nil {
-		s.compiler.Close()
-		s.peers.CloseIdleConnections()
-	}
-}
-
-// read returns a module, or nil if this node lacks it.
-func (s *scripting) read(id string) ([]byte, error) {
-	file, _, err := s.modules.Open(id)
-	if errors.Is(err, modules.ErrMissing) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	module, err := io.ReadAll(file)
-	return module, errors.Join(err, file.Close())
-}
-
-func (s *scripting) urlOf(module string) string { return s.base + "/" + module }
-
-// scripting returns the support for scripts, or an error that explains why it is unavailable.
-func (rq request) scripting() (*scripting, error) {
-	if rq.s.scripts == nil {
-		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
-	}
-	return rq.s.scripts, nil
+// urlOf returns the URL from which units download a module.
+func (s *Server) urlOf(module string) string {
+	return strings.TrimRight(s.cfg.Scripts.ArtifactBaseURL, "/") + "/" + module
 }
 
 // artifactAnswer is a module in a list.
@@ -92,28 +40,30 @@ type artifactAnswer struct {
 	SourcePackage  string     `json:"source_package,omitempty"`
 	SourceFunction string     `json:"source_function,omitempty"`
 	BuiltAt        *time.Time `json:"built_at,omitempty"`
+	// Unused is true if no stored document names the module. Only lists say so.
+	Unused bool `json:"unused,omitempty"`
 }
 
 // handleListArtifacts returns the modules, sorted by id.
 func (s *Server) handleListArtifacts(rq request) error {
-	scripting, err := rq.scripting()
-	if err != nil {
-		return err
-	}
 	opts, err := rq.readOptions()
 	if err != nil {
 		return err
 	}
+	tenant := s.isTenant(callerOf(rq.ctx))
 	var all []model.Script
+	var named []string
 	if _, err := rq.view(opts, func(r storage.Reader) (err error) {
-		all, err = storage.ListScripts(r, "")
+		if all, err = storage.ListScripts(r, ""); err == nil && !tenant {
+			named, err = modules.Named(r)
+		}
 		return err
 	}); err != nil {
 		return err
 	}
 	sizes := map[string]int64{}
-	if !s.isTenant(callerOf(rq.ctx)) { // the remaining modules have no known owner
-		if sizes, err = scripting.modules.Sizes(); err != nil {
+	if !tenant { // the remaining modules have no known owner
+		if sizes, err = s.deps.Modules.Sizes(); err != nil {
 			return err
 		}
 	}
@@ -121,14 +71,15 @@ func (s *Server) handleListArtifacts(rq request) error {
 	for _, script := range all {
 		for _, build := range script.Builds {
 			list = append(list, artifactAnswer{
-				ID: build.Module, Size: build.Size, URL: scripting.urlOf(build.Module),
+				ID: build.Module, Size: build.Size, URL: s.urlOf(build.Module),
 				HasSource: true, SourcePackage: script.PackageName, SourceFunction: script.ClassKey, BuiltAt: &build.BuiltAt,
 			})
 			delete(sizes, build.Module)
 		}
 	}
 	for id, size := range sizes {
-		list = append(list, artifactAnswer{ID: id, Size: size, URL: scripting.urlOf(id)})
+		_, used := slices.BinarySearch(named, id)
+		list = append(list, artifactAnswer{ID: id, Size: size, URL: s.urlOf(id), Unused: !used})
 	}
 	slices.SortFunc(list, func(a, b artifactAnswer) int {
 		return cmp.Or(strings.Compare(a.ID, b.ID), strings.Compare(a.SourcePackage, b.SourcePackage), strings.Compare(a.SourceFunction, b.SourceFunction))
@@ -146,12 +97,8 @@ func (rq request) moduleID() (string, error) {
 	return strings.ToLower(id), err
 }
 
-// handleGetArtifact returns a module. With ?here=true it does not ask other nodes.
+// handleGetArtifact streams a module. With ?here=true it does not ask other nodes.
 func (s *Server) handleGetArtifact(rq request) error {
-	scripting, err := rq.scripting()
-	if err != nil {
-		return err
-	}
 	id, err := rq.moduleID()
 	if err != nil {
 		return err
@@ -160,112 +107,87 @@ func (s *Server) handleGetArtifact(rq request) error {
 	if err != nil {
 		return err
 	}
-	module, err := scripting.read(id)
-	if err == nil && module == nil && !here {
-		module, err = s.fetchModule(id)
+	body := &download{conn: rq.ctx.Conn(), patience: s.cfg.WriteTimeout, end: time.Now().Add(transferTimeout)}
+	var size int64
+	if here {
+		body.ReadCloser, size, err = s.deps.Modules.OpenHere(id)
+	} else {
+		body.ReadCloser, size, err = s.deps.Modules.Open(s.base, id)
 	}
-	switch {
-	case err != nil:
-		return err
-	case module == nil:
+	if errors.Is(err, modules.ErrMissing) {
 		return model.Errorf(model.CodeNotFound, "module %s does not exist", id)
 	}
+	if err != nil {
+		return err
+	}
+	conns.LimitSendBuffer(body.conn)
 	rq.ctx.SetContentType(contentWASM)
 	rq.ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "public, max-age=31536000, immutable")
-	rq.ctx.Response.SetBodyRaw(module)
+	rq.ctx.Response.SetBodyStream(body, int(size))
 	return nil
 }
 
-// fetchModule fetches a module from another node and keeps it. It returns nil if no node has it.
-func (s *Server) fetchModule(id string) ([]byte, error) {
-	if s.deps.Members == nil {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(s.base, peerPatience)
-	defer cancel()
-	members, err := s.deps.Members(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list members: %w", err)
-	}
-	for _, member := range members {
-		if member.Name == s.deps.NodeName {
-			continue
-		}
-		module, err := s.askForModule(ctx, member, id)
-		if err != nil {
-			s.deps.Logger.Debug("ask a node for a module", "node", member.Name, "module", id, "err", err)
-			continue
-		}
-		if _, err := s.scripts.modules.Keep(module); err != nil {
-			s.deps.Logger.Warn("cannot store a module", "module", id, "err", err)
-		}
-		return module, nil
-	}
-	return nil, nil
+// download is a response body in which each piece has its own write deadline, so that only a
+// client that stalls is dropped.
+type download struct {
+	io.ReadCloser
+	conn     net.Conn
+	patience time.Duration
+	end      time.Time
 }
 
-// askForModule fetches a module from a node. It uses the peer port if there is one, because nodes
-// may have no access to each other's API.
-func (s *Server) askForModule(ctx context.Context, member storage.Member, id string) ([]byte, error) {
-	if s.deps.Inspect != nil {
-		module, err := s.deps.Inspect(ctx, member.ID, diagnosis.Question{About: diagnosis.AboutModule, Module: id})
-		if err == nil && modules.IDOf(module) == id {
-			return module, nil
-		}
-	}
-	return s.scripts.fetchFrom(ctx, member.HTTPAddr, id)
+// Read implements io.Reader.
+func (d *download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	d.conn.SetWriteDeadline(within(d.patience, d.end))
+	return n, err
 }
 
-// Module returns a locally stored module, for other nodes.
-func (s *Server) Module(id string) ([]byte, error) {
-	if s.scripts == nil {
-		return nil, model.Errorf(model.CodeFailedPrecondition, "this node has no compiler configured")
-	}
-	module, err := s.scripts.read(id)
-	if err == nil && module == nil {
-		err = model.Errorf(model.CodeNotFound, "module %s is not here", id)
-	}
-	return module, err
+// artifactStatus tells a client what to put into a document, and whether to upload first.
+type artifactStatus struct {
+	ID     string `json:"id"`
+	URL    string `json:"url"`
+	Stored bool   `json:"stored"`
 }
 
-func (s *scripting) fetchFrom(ctx context.Context, addr, id string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+artifactPath+id+"?here=true", nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := s.peers.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	module, err := io.ReadAll(io.LimitReader(response.Body, modules.MaxSize+1))
-	switch {
-	case err != nil:
-		return nil, err
-	case response.StatusCode != http.StatusOK:
-		return nil, fmt.Errorf("the node returned status %d", response.StatusCode)
-	case modules.IDOf(module) != id:
-		return nil, fmt.Errorf("the node's response is not module %s", id)
-	}
-	return module, nil
-}
-
-// handlePutArtifact stores a module that was built elsewhere, under its hash.
-func (s *Server) handlePutArtifact(rq request) error {
-	scripting, err := rq.scripting()
-	if err != nil {
-		return err
-	}
+// handleGetArtifactStatus returns a module's URL, and whether a majority of the nodes has it.
+func (s *Server) handleGetArtifactStatus(rq request) error {
 	id, err := rq.moduleID()
 	if err != nil {
 		return err
 	}
-	module := rq.ctx.PostBody()
-	if actual := modules.IDOf(module); actual != id {
-		return invalidField("id", "the body has the SHA-256 %s, and the path says %s", actual, id)
-	}
-	if _, err := scripting.modules.Keep(module); err != nil {
+	if err := s.started(); err != nil { // until then the node does not know all others
 		return err
 	}
-	return rq.answerValue(artifactAnswer{ID: id, Size: int64(len(module)), URL: scripting.urlOf(id)})
+	if s.deps.CheckModuleURLs != nil {
+		if err := s.deps.CheckModuleURLs(); err != nil {
+			return err
+		}
+	}
+	ctx := rq.deadline(s.live.Load().RequestTimeout)
+	defer ctx.release()
+	return rq.answerValue(artifactStatus{ID: id, URL: s.urlOf(id), Stored: s.deps.Modules.Stored(ctx, id)})
+}
+
+// handlePutArtifact stores a module that was built elsewhere, under its hash.
+func (s *Server) handlePutArtifact(rq request) error {
+	id, err := rq.moduleID()
+	if err != nil {
+		return err
+	}
+	if err := s.started(); err != nil {
+		return err
+	}
+	body, size := rq.uploadBody()
+	size, err = s.deps.Modules.Put(s.base, id, size, body)
+	var other *modules.MismatchError
+	switch {
+	case errors.As(err, &other):
+		return invalidField("id", "the body has the SHA-256 %s, and the path says %s", other.Got, id)
+	case errors.Is(err, modules.ErrTooLarge):
+		return model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes", modules.MaxSize)
+	case err != nil:
+		return err
+	}
+	return rq.answerValue(artifactAnswer{ID: id, Size: size, URL: s.urlOf(id)})
 }

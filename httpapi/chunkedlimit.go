@@ -19,6 +19,9 @@ type chunkedLimits struct {
 
 // headerReceived returns the limits of a request whose body is about to be read.
 func (s *Server) headerReceived(header *fasthttp.RequestHeader) fasthttp.RequestConfig {
+	if s.isUpload(header) {
+		detachUpload(header)
+	}
 	limits := s.limitsOf(header)
 	if header.ContentLength() == -1 {
 		key, byHeader := weak.Make(header), &s.chunked.byHeader

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/storage"
 )
 
@@ -151,13 +150,11 @@ func TestTooLargeNamesTheLimitOfTheRoute(t *testing.T) {
 	a := start(t, options{config: func(c *httpapi.Config) {
 		c.MaxBodyBytes, c.MaxRestoreBytes = 2000, 3000
 		c.Gateway.URL, c.Gateway.MaxPayloadBytes = behind.URL, 4000
-		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = c.Gateway.URL, t.TempDir()
 	}})
 	for _, route := range []struct {
 		line  string
 		limit int
 	}{
-		{"PUT " + artifacts + "/" + strings.Repeat("0", 64), modules.MaxSize},
 		{"POST /api/v1/cluster/snapshot", 3000},
 		{"POST /api/gateway/x", 4000},
 		{"POST " + pkgs, 2000},

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/audit"
 	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"
@@ -101,6 +102,12 @@ type Deps struct {
 	// Inspect asks the node with the given id or name a question about itself; "" means this node.
 	// If nil, inspection is not available.
 	Inspect func(ctx context.Context, node string, question diagnosis.Question) ([]byte, error)
+	// Modules stores modules. If nil, the server stores them in Config.Scripts.ArtifactDir, as a node
+	// that is alone.
+	Modules *modules.Store
+	// CheckModuleURLs returns an error if documents should not name modules by this node's URLs yet.
+	// If nil, they always may.
+	CheckModuleURLs func() error
 	// Trends counts this node's requests and writes for the figures of the last hour. If nil, there
 	// are no figures.
 	Trends *trend.Recorder

@@ -36,7 +36,7 @@ var leastRoles = map[model.Role][]string{
 		"listDeploymentEvents", "listUnits", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",
 		"getRecord", "listClassRuntimes", "getClassRuntime", "getDeploymentStatus", "getTopology", "listEvents", "listClusters",
 		"getCluster", "listClusterUnits", "listClusterEvents", "getClusterHealth", "listEnvs", "listEnvHealth", "getEnvHealth",
-		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getScript",
+		"listRuntimeStates", "getRuntimeState", "watch", "listMembers", "getSummary", "getSession", "listProjects", "getControlPlaneHealth", "metrics", "listAuditHashes", "listWebhooks", "getFromGateway", "listArtifacts", "getArtifactStatus", "getScript",
 	},
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
@@ -281,11 +281,13 @@ func TestRevocationHoldsEverywhere(t *testing.T) {
 		grant := model.Grant{Principal: model.TokenPrincipal(stripped), Role: model.RoleAdmin, Project: model.AllProjects}
 		return storage.DeleteAccess{Seen: seen, Keys: []string{storage.TokenRecord(revoked.ID), storage.GrantRecord(grant.ID())}}
 	})
-	for _, r := range routes {
+	for i, r := range routes {
 		if leastRole(t, r.name) == public {
 			continue
 		}
-		if got := g.ask(r, "Bearer "+one, nearby).Response.StatusCode(); got != 401 {
+		// There are more routes than one address may send bad tokens.
+		from := &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(i)), Port: 1}
+		if got := g.ask(r, "Bearer "+one, from).Response.StatusCode(); got != 401 {
 			t.Errorf("%s with a revoked token: status %d", r.name, got)
 		}
 		if got := g.ask(r, "Bearer "+two, nearby).Response.StatusCode(); got != 403 && got != 404 {

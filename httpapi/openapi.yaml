@@ -2438,7 +2438,7 @@ paths:
     get:
       operationId: listArtifacts
       tags: [scripts]
-      summary: "List the modules that were built of scripts"
+      summary: "List the modules that were built of scripts, and the others on this node"
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
@@ -2458,6 +2458,7 @@ paths:
       operationId: getArtifact
       tags: [scripts]
       summary: "Get a module by its SHA-256; nobody needs a token for that"
+      description: A node that lacks the module asks the others. The answer is 503, not 404, if one of them was silent.
       parameters:
         - $ref: '#/components/parameters/module'
         - $ref: '#/components/parameters/here'
@@ -2473,6 +2474,7 @@ paths:
       operationId: putArtifact
       tags: [scripts]
       summary: "Store a module that was built elsewhere"
+      description: Answers once a majority of the nodes has the module, which may have 64 MiB. The answer is 507 if there is no room for it.
       parameters:
         - $ref: '#/components/parameters/module'
       requestBody:
@@ -2487,6 +2489,28 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Artifact'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/artifacts/{id}/status:
+    get:
+      operationId: getArtifactStatus
+      tags: [scripts]
+      summary: "Get the URL of a module, and whether it must still be uploaded"
+      description: The answer is 412 while a node of release 0.7 runs, or if there are several nodes and `scripts.artifact_base_url` is not set.
+      parameters:
+        - $ref: '#/components/parameters/module'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, url, stored]
+                properties:
+                  id: {type: string}
+                  url: {type: string, description: the wasm_module_url for documents}
+                  stored: {type: boolean, description: a majority of the nodes has the module}
         default:
           $ref: '#/components/responses/Error'
   /api/v1/scripts/compile:
@@ -5090,6 +5114,7 @@ components:
         source_package: {type: string}
         source_function: {type: string, description: the key of the class}
         built_at: {type: string, format: date-time}
+        unused: {type: boolean, description: in a list; no stored document names it}
     ScriptRequest:
       type: object
       required: [source]

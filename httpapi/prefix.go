@@ -31,6 +31,13 @@ func newPublicAddress(setting string) publicAddress {
 // of a host named readyz.
 func (s *Server) cutPrefix(ctx *fasthttp.RequestCtx) {
 	sent := ctx.Request.Header.RequestURI()
+	if path := s.ownPath(sent); len(path) != len(sent) {
+		ctx.Request.SetRequestURI(string(path))
+	}
+}
+
+// ownPath returns what cutPrefix makes of a request's target.
+func (s *Server) ownPath(sent []byte) []byte {
 	path := oneSlash(sent)
 	if rest, found := bytes.CutPrefix(path, []byte(s.public.prefix)); found && s.public.prefix != "" {
 		switch {
@@ -40,9 +47,7 @@ func (s *Server) cutPrefix(ctx *fasthttp.RequestCtx) {
 			path = oneSlash(rest)
 		}
 	}
-	if len(path) != len(sent) {
-		ctx.Request.SetRequestURI(string(path))
-	}
+	return path
 }
 
 // oneSlash reduces the leading slashes of a path to one.

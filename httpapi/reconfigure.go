@@ -7,6 +7,7 @@ package httpapi
 func (s *Server) Reconfigure(cfg Config) {
 	s.live.Store(&cfg)
 	s.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
+	s.modulePort.conns.Bound(cfg.MaxConns, cfg.MaxConnsPerIP)
 	s.watches.bound(cfg.MaxWatchers)
 	s.trustProxies(cfg.TrustedProxies)
 }

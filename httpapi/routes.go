@@ -165,7 +165,8 @@ var routes = []route{
 
 	{get, "/api/v1/artifacts", "listArtifacts", (*Server).handleListArtifacts, access.Packages, access.Read, access.Many, forTenants},
 	{get, artifactPath + "{id}", "getArtifact", (*Server).handleGetArtifact, access.Public, access.Read, access.Everywhere, 0},
-	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Everywhere, relayed},
+	{put, artifactPath + "{id}", "putArtifact", (*Server).handlePutArtifact, access.Packages, access.Write, access.Many, forTenants | relayed},
+	{get, artifactPath + "{id}/status", "getArtifactStatus", (*Server).handleGetArtifactStatus, access.Packages, access.Read, access.Many, forTenants | relayed},
 	{post, "/api/v1/scripts/compile", "compileScript", (*Server).handleCompileScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
 	{post, "/api/v1/scripts/build", "buildScript", (*Server).handleBuildScript, access.Packages, access.Write, access.Many, forTenants | relayed},
 	{post, "/api/v1/scripts/test", "testScript", (*Server).handleTestScript, access.Packages, access.Write, access.Many, forTenants | relayed | takesDryRun},
@@ -227,6 +228,9 @@ func (s *Server) newRouter() fasthttp.RequestHandler {
 		}
 		served := serve(rt, newRouteMetrics(s.deps.Metrics, rt.name))
 		hot.add(served)
+		if rt.name == "getArtifact" {
+			s.modulePort.open(s, served)
+		}
 		handle := s.wrap(served)
 		r.Handle(rt.method, rt.path, handle)
 		if rt.method == get {

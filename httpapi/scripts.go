@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/scripts"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -21,6 +23,31 @@ import (
 
 // maxSource limits the size of a source, because every node holds it in memory.
 const maxSource = 1 << 20
+
+// scripting is what a node needs for scripts.
+type scripting struct{ compiler *scripts.Compiler }
+
+// newScripting returns nil if no compiler is configured.
+func newScripting(cfg Config) *scripting {
+	if cfg.Scripts.CompilerURL == "" {
+		return nil
+	}
+	return &scripting{scripts.NewCompiler(cfg.Scripts.CompilerURL, cfg.Scripts.CompilerTimeout, cfg.Scripts.CompilerMaxRetries)}
+}
+
+func (s *scripting) close() {
+	if s != nil {
+		s.compiler.Close()
+	}
+}
+
+// scripting returns the support for scripts, or an error that explains why it is unavailable.
+func (rq request) scripting() (*scripting, error) {
+	if rq.s.scripts == nil {
+		return nil, model.Errorf(model.CodeUnavailable, "this node has no compiler configured: set scripts.compiler_url (OPRC_COMPILER_URL)")
+	}
+	return rq.s.scripts, nil
+}
 
 // scriptRequest has the fields of all script requests.
 type scriptRequest struct {
@@ -143,19 +170,20 @@ func (s *Server) handleBuildScript(rq request) error {
 	if done || err != nil {
 		return err
 	}
-	id, err := rq.keepScript(scripting, in, module)
+	id, err := rq.keepScript(in, module)
 	if err != nil {
 		return err
 	}
 	stored := true
 	return rq.answerScript(scriptAnswer{
-		Success: true, ArtifactID: id, ArtifactURL: scripting.urlOf(id), WASMSize: len(module), SourceStored: &stored, Message: "Script built successfully",
+		Success: true, ArtifactID: id, ArtifactURL: s.urlOf(id), WASMSize: len(module), SourceStored: &stored, Message: "Script built successfully",
 	})
 }
 
 // keepScript stores a module, and its source with a record of the build.
-func (rq request) keepScript(s *scripting, in scriptRequest, module []byte) (id string, err error) {
-	if id, err = s.modules.Keep(module); err != nil {
+func (rq request) keepScript(in scriptRequest, module []byte) (id string, err error) {
+	id = modules.IDOf(module)
+	if _, err := rq.s.deps.Modules.Put(rq.s.base, id, int64(len(module)), bytes.NewReader(module)); err != nil {
 		return "", err
 	}
 	script := model.Script{PackageName: in.PackageName, ClassKey: in.ClassKey, Language: in.Language, Source: in.Source}
@@ -310,11 +338,11 @@ func (s *Server) handleDeployScript(rq request) error {
 	if done || err != nil {
 		return err
 	}
-	id, err := rq.keepScript(scripting, in, module)
+	id, err := rq.keepScript(in, module)
 	if err != nil {
 		return err
 	}
-	url := scripting.urlOf(id)
+	url := s.urlOf(id)
 	var p model.Package
 	if _, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
 		document, err := r.Get(storage.PackageKey(in.PackageName))

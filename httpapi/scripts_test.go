@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -9,10 +8,8 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // scripted starts a server with a compiler that makes of each source a module that says so.
@@ -45,8 +42,7 @@ type scriptAnswer struct {
 
 const artifacts = "/api/v1/artifacts"
 
-// TestScriptsAndTheirModules: each build is remembered with its source, and a node gets from
-// others what it lacks.
+// TestScriptsAndTheirModules: each build is remembered with its source.
 func TestScriptsAndTheirModules(t *testing.T) {
 	t.Parallel()
 	first := scripted(t)
@@ -76,37 +72,10 @@ func TestScriptsAndTheirModules(t *testing.T) {
 			t.Errorf("%+v", module)
 		}
 	}
-
-	second := scripted(t, func(d *httpapi.Deps) {
-		d.Members = func(context.Context) ([]storage.Member, error) {
-			return []storage.Member{{Name: "gone", HTTPAddr: "127.0.0.1:1"}, {Name: "first", HTTPAddr: first.addr}}, nil
-		}
-	})
-	path := artifacts + "/" + one.ArtifactID
-	second.must(second.get(path+"?here=true"), 404)
-	got := second.must(second.get(path), 200)
+	got := first.must(first.get(artifacts+"/"+one.ArtifactID), 200)
 	if !strings.HasPrefix(string(got.body), "module of ") || got.header.Get("Content-Type") != "application/wasm" || !strings.Contains(got.header.Get("Cache-Control"), "immutable") {
-		t.Errorf("the other node gives %q, %v", got.body, got.header)
+		t.Errorf("the module is %q, %v", got.body, got.header)
 	}
-	second.must(second.get(path+"?here=true"), 200)
-	second.must(second.get(artifacts+"/"+modules.IDOf(nil)), 404)
-	second.must(second.get(artifacts+"/x"), 400)
-
-	third := scripted(t, func(d *httpapi.Deps) {
-		d.Members = func(context.Context) ([]storage.Member, error) {
-			return []storage.Member{{Name: "closed", ID: "id"}}, nil
-		}
-		d.Inspect = func(_ context.Context, node string, question diagnosis.Question) ([]byte, error) {
-			if node != "id" || question.About != diagnosis.AboutModule {
-				t.Errorf("%s is asked %+v", node, question)
-			}
-			return first.server.Module(question.Module)
-		}
-	})
-	if got := third.must(third.get(path), 200); !strings.HasPrefix(string(got.body), "module of ") {
-		t.Errorf("over the nodes' own port comes %q", got.body)
-	}
-	third.must(third.get(artifacts+"/"+modules.IDOf(nil)), 404)
 }
 
 // TestDeployScript changes its own class and function, and nothing else of the package.
@@ -149,7 +118,5 @@ func TestBadScripts(t *testing.T) {
 		t.Errorf("there are modules: %s", got)
 	}
 	none := start(t, options{})
-	for _, path := range []string{artifacts, artifacts + "/x", "/api/v1/scripts/p/C"} {
-		none.must(none.get(path), 503)
-	}
+	none.must(none.get("/api/v1/scripts/p/C"), 503)
 }

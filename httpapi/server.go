@@ -18,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/trend"
 )
 
@@ -51,6 +52,9 @@ type Server struct {
 	shares   *shares
 	decoding *decodeQueues
 	chunked  *chunkedLimits
+	// uploading has the connections that an upload has taken over as its keys.
+	uploading  sync.Map
+	modulePort modulePort
 	// proxies are the networks of server.trusted_proxies.
 	proxies atomic.Pointer[[]netip.Prefix]
 
@@ -104,6 +108,9 @@ func New(cfg Config, deps Deps) *Server {
 	if deps.Issuers == nil {
 		deps.Issuers = issuers.New(nil, deps.Logger)
 	}
+	if deps.Modules == nil {
+		deps.Modules = modules.New(modules.Config{Folder: modules.Below(cfg.Scripts.ArtifactDir), MaxBytes: int64(cfg.Scripts.ArtifactMaxBytes)}, modules.Deps{})
+	}
 	s := &Server{cfg: cfg, deps: deps, origins: newOriginPolicy(cfg.CORSAllowOrigin), public: newPublicAddress(cfg.PublicURL), shares: newShares()}
 	s.base, s.stop = context.WithCancelCause(context.Background())
 	s.watches = newWatchHub()
@@ -119,7 +126,7 @@ func New(cfg Config, deps Deps) *Server {
 	s.starting, _ = deps.Store.(starter)
 	fasthttp.SetBodySizePoolLimit(keptBodyBytes, keptBodyBytes) // applies to the whole process; there is no other way to set it
 	s.http = &fasthttp.Server{
-		Handler:                      s.newRouter(),
+		Handler:                      s.withUploads(s.newRouter()),
 		ErrorHandler:                 s.handleMalformed,
 		Logger:                       &libraryLogger{deps.Logger},
 		MaxRequestBodySize:           cfg.MaxBodyBytes,
@@ -173,21 +180,20 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.shutdown.Do(func() {
 		s.SetDraining()
 		s.conns.CloseListeners()
+		s.modulePort.conns.CloseListeners()
 		// Streams and waits never finish by themselves, so stop them first. Plain requests have
 		// their own deadlines and are left to finish.
 		s.watches.close()
 		s.linger(ctx)
-		err := s.http.ShutdownWithContext(ctx)
-		if errors.Is(err, net.ErrClosed) {
-			err = nil // the listener is already closed, as intended
-		}
+		err := s.finishRequests(ctx)
 		s.stop(errShutdown)
 		defer s.gateway.close()
 		defer s.scripts.close()
 		if err != nil {
 			s.conns.CloseAll()
+			s.modulePort.conns.CloseAll()
 			forced, cancel := context.WithTimeout(context.WithoutCancel(ctx), forcedClose)
-			err = fmt.Errorf("drain http requests: %w", errors.Join(err, s.http.ShutdownWithContext(forced)))
+			err = fmt.Errorf("drain http requests: %w", errors.Join(err, s.finishRequests(forced)))
 			cancel()
 		}
 		if werr := s.watches.wait(ctx); werr != nil {
@@ -196,6 +202,29 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.shutdownErr = err
 	})
 	return s.shutdownErr
+}
+
+// finishRequests closes idle connections, and waits for the others until ctx is done.
+func (s *Server) finishRequests(ctx context.Context) error {
+	for _, server := range []*fasthttp.Server{s.http, s.modulePort.http} {
+		// The listeners are already closed, as intended.
+		if err := server.ShutdownWithContext(ctx); err != nil && !errors.Is(err, net.ErrClosed) {
+			return err
+		}
+	}
+	uploads := false
+	for range s.uploading.Range { // the library no longer counts these connections
+		uploads = true
+	}
+	if !uploads {
+		return nil
+	}
+	select {
+	case <-s.conns.Gone():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // linger lets active clients close their own connections: each client's next response tells it to
@@ -217,8 +246,11 @@ func (s *Server) noteConn(c net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateNew:
 		s.conns.Add(c)
 	case fasthttp.StateHijacked:
-		s.conns.Remove(c)
+		if _, upload := s.uploading.Load(c); !upload {
+			s.conns.Remove(c)
+		}
 	case fasthttp.StateClosed:
+		s.uploading.Delete(c)
 		s.conns.Remove(c)
 		s.watches.abandon(c)
 	}

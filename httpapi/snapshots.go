@@ -14,7 +14,6 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
@@ -56,9 +55,6 @@ func (s *Server) limitsOf(header *fasthttp.RequestHeader) fasthttp.RequestConfig
 	path, _, _ := bytes.Cut(header.RequestURI(), []byte("?"))
 	if bytes.HasPrefix(path, []byte(gatewayPath)) && s.gateway != nil {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.gateway.MaxPayloadBytes}
-	}
-	if bytes.HasPrefix(path, []byte(artifactPath)) && s.scripts != nil && header.IsPut() {
-		return fasthttp.RequestConfig{MaxRequestBodySize: modules.MaxSize}
 	}
 	if string(path) != snapshotPath || !header.IsPost() {
 		return fasthttp.RequestConfig{MaxRequestBodySize: s.live.Load().MaxBodyBytes}

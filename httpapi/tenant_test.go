@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/testetcd"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -111,7 +112,27 @@ func about(r route, word string) string {
 	if strings.Contains(r.path, "{id}") {
 		name = word + "-u"
 	}
+	if strings.HasPrefix(r.path, artifactPath) {
+		name = modules.IDOf([]byte(word))
+	}
 	return strings.NewReplacer("{name}", name, "{key}", name, "{id}", name, "{revision}", "1").Replace(r.path)
+}
+
+// TestDevelopersOfAProjectUploadModules covers the roles in one project.
+//
+// Fault: A developer has no role for all projects.
+// Expected: The developer may upload a module, and a viewer may not.
+func TestDevelopersOfAProjectUploadModules(t *testing.T) {
+	t.Parallel()
+	w := newTenants(t, func(d *Deps) {
+		d.Modules = modules.New(modules.Config{Folder: modules.At(t.TempDir()), MaxBytes: 100}, modules.Deps{})
+	})
+	path := artifactPath + modules.IDOf([]byte("module"))
+	w.do(w.viewer[ownWord], "PUT", path, "module", 403)
+	w.do(w.developer[ownWord], "PUT", path, "module", 200)
+	if got := w.do(w.developer[foreignWord], "GET", "/api/v1/artifacts", "", 200); got != "[]\n" {
+		t.Errorf("another project sees %s", got)
+	}
 }
 
 // TestTenantsSeeTheirProjectsOnly calls every read route on a tenant's own objects and on another

@@ -38,6 +38,9 @@ func released(t *testing.T, name string) []string {
 	return strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
 }
 
+// lifted matches the recorded refusals of requests that are served now: modules need no compiler.
+var lifted = regexp.MustCompile(`^GET /api/v1/artifacts(/\{id\})? 503\.`)
+
 // keep fails the test for each line of a list that today's lines lack.
 func keep(t *testing.T, name string, today map[string]bool) {
 	t.Helper()
@@ -57,7 +60,7 @@ func keep(t *testing.T, name string, today map[string]bool) {
 		t.Errorf("only %d lines are in %s", len(lines), releasedFile(name))
 	}
 	for _, line := range lines {
-		if !today[line] {
+		if !today[line] && !lifted.MatchString(line) {
 			t.Errorf("%s: a release had it, and it is gone: %s", name, line)
 		}
 	}

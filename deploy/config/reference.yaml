@@ -61,9 +61,10 @@ server:
   max_body_bytes: 8388608
   # A request whose request line and headers together exceed this size is refused with 431.
   max_header_bytes: 16384
-  # This timeout applies to reading a whole request, counted from its first byte.
+  # This timeout applies to reading a whole request, counted from its first byte. The upload of
+  # a module may take longer, and may pause for this long.
   read_timeout: 30s
-  # This timeout applies to writing a response, or one part of a long list.
+  # This timeout applies to writing a response, or one part of a long list or a module.
   write_timeout: 30s
   # An idle connection is closed after this long. Set it longer than the idle timeout of your
   # load balancers (60s to 10m), or they will send requests on closed connections.
@@ -527,7 +528,7 @@ gateway:
 # This section configures classes that are written as scripts (docs/takeover.md).
 scripts:
   # This is the platform's compiler, for example http://compiler:3000. If empty, the paths for
-  # scripts and artifacts return 503.
+  # scripts return 503.
   # OPRC_COMPILER_URL.
   compiler_url: ""
   # This timeout applies to each call to the compiler.
@@ -536,12 +537,18 @@ scripts:
   # If the compiler does not respond, a build is retried this many times.
   # OPRC_COMPILER_MAX_RETRIES.
   compiler_max_retries: 2
-  # Modules are stored in this directory, which should outlive the node. Each node has its own,
-  # and fetches missing modules from the other nodes.
+  # Each node stores modules in wasm-modules below this directory, which should outlive the node.
+  # If empty, the node uses cluster.data_dir, and also finds the modules below /data/wasm-modules.
   # OPRC_ARTIFACT_DIR; Protects.
-  artifact_dir: /data/wasm-modules
-  # Units download modules from this URL, for example http://oprc-pm:8080/api/v1/artifacts. If
-  # empty, they download them from this node.
+  artifact_dir: ""
+  # A node refuses further modules when its modules take this much space, or when its disk would
+  # become short of space (see the section disk). Nothing is removed by itself.
+  artifact_max_bytes: 10737418240
+  # If set, this plain HTTP port serves GET /api/v1/artifacts/ID and nothing else, for data grids.
+  # It has connection limits of its own, as high as those of the API.
+  artifact_addr: ""
+  # Units download modules from this URL, for example http://oprc-pm:8082/api/v1/artifacts. If
+  # empty, they download them from this node's server.http_addr. Several nodes need one URL.
   # OPRC_ARTIFACT_BASE_URL.
   artifact_base_url: ""
 

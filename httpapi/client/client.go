@@ -57,6 +57,7 @@ type Client struct {
 	Projects      Projects
 	Grants        Grants
 	Tokens        Tokens
+	Modules       Modules
 	Backups       Backups
 	Webhooks      Webhooks
 	Nodes         Nodes
@@ -87,7 +88,7 @@ func New(cfg Config) (*Client, error) {
 	c := &Client{core: made}
 	c.Packages, c.Deployments, c.Clusters, c.Records = Packages{c}, Deployments{c}, Clusters{c}, Records{c}
 	c.RuntimeStates, c.Projects, c.Grants, c.Tokens = RuntimeStates{c}, Projects{c}, Grants{c}, Tokens{c}
-	c.Backups, c.Webhooks, c.Nodes = Backups{c}, Webhooks{c}, Nodes{c}
+	c.Modules, c.Backups, c.Webhooks, c.Nodes = Modules{c}, Backups{c}, Webhooks{c}, Nodes{c}
 	return c, nil
 }
 

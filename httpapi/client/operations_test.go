@@ -216,6 +216,10 @@ var operations = map[string]calls{
 		return only(c.Projects.Move(ctx, "x", []string{"p"}, client.IdempotencyKey("k")))
 	},
 		func(ctx context.Context, c pm) error { return only(c.Projects.PlanMove(ctx, "x", []string{"p"})) }},
+	"getArtifactStatus": {func(ctx context.Context, c pm) error { return only(c.Modules.Status(ctx, "x")) }},
+	"getArtifact":       {func(ctx context.Context, c pm) error { return only(c.Modules.Download(ctx, "x", io.Discard)) }},
+	"putArtifact":       {func(ctx context.Context, c pm) error { return c.Modules.Upload(ctx, "x", strings.NewReader("m")) }},
+
 	"listWebhooks": {func(ctx context.Context, c pm) error { return drain(c.Webhooks.List(ctx)) }},
 	"testWebhook":  {func(ctx context.Context, c pm) error { return only(c.Webhooks.Test(ctx, "x")) }},
 	"listGrants":   {func(ctx context.Context, c pm) error { return drain(c.Grants.List(ctx, fresh...)) }},
@@ -248,7 +252,7 @@ var sameAs = map[string]string{
 	"listClassRuntimes": "listRecords", "getClassRuntime": "getRecord",
 	"ui": "", "console": "", "beginLogin": "", "finishLogin": "",
 	"getFromGateway": "", "postToGateway": "", "putToGateway": "", "deleteAtGateway": "",
-	"listArtifacts": "", "getArtifact": "", "putArtifact": "", "compileScript": "", "buildScript": "", "testScript": "", "deployScript": "", "getScript": "",
+	"listArtifacts": "", "compileScript": "", "buildScript": "", "testScript": "", "deployScript": "", "getScript": "",
 }
 
 // unsaid are parameters that nobody needs here, and why.
@@ -258,6 +262,7 @@ var unsaid = map[string]string{
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",
 	"Idempotency-Key":        "every write has one",
+	"here":                   "only nodes ask each other so",
 	"listDeployments status": "is condition", "watch view": "documents come whole",
 	"createPackage dry_run": "putPackage tells it", "updatePackage dry_run": "likewise",
 }

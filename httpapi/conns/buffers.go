@@ -12,6 +12,17 @@ func WriteBuffers(conn net.Conn, v *net.Buffers) error {
 	return err
 }
 
+// sendBufferBytes allows about 4 MB/s at a round trip of 100 ms.
+const sendBufferBytes = 256 << 10
+
+// LimitSendBuffer makes a write deadline measure the client's progress. The kernel may otherwise
+// buffer megabytes, and block the next write until a slow client has read a third of them.
+func LimitSendBuffer(conn net.Conn) {
+	if c := Of(conn); c != nil && tcpOf(c.Conn) != nil {
+		_ = tcpOf(c.Conn).SetWriteBuffer(sendBufferBytes) // fails on a connection that is already closed
+	}
+}
+
 // lazyAddr is the local address of a Conn. It is the way to find a wrapped connection, because
 // wrappers forward only the methods of net.Conn.
 type lazyAddr struct {

@@ -17,19 +17,26 @@ type Gateway struct {
 	MaxPayloadBytes int `yaml:"max_payload_bytes" default:"52428800" must:">=1024" unit:"bytes" env:"GATEWAY_MAX_PAYLOAD_BYTES"`
 }
 
-// Scripts configures how the source code of classes is compiled into modules that units run.
+// Scripts configures how the source code of classes is compiled, and how the modules that units
+// run are stored and served.
 type Scripts struct {
 	// This is the platform's compiler, for example http://compiler:3000. If empty, the paths for
-	// scripts and artifacts return 503.
+	// scripts return 503.
 	CompilerURL string `yaml:"compiler_url" default:"" must:"public" env:"OPRC_COMPILER_URL"`
 	// This timeout applies to each call to the compiler.
 	CompilerTimeout time.Duration `yaml:"compiler_timeout" default:"2m" must:">0" env:"OPRC_COMPILER_TIMEOUT"`
 	// If the compiler does not respond, a build is retried this many times.
 	CompilerMaxRetries int `yaml:"compiler_max_retries" default:"2" must:">=0 <=10" env:"OPRC_COMPILER_MAX_RETRIES"`
-	// Modules are stored in this directory, which should outlive the node. Each node has its own,
-	// and fetches missing modules from the other nodes.
-	ArtifactDir string `yaml:"artifact_dir" default:"/data/wasm-modules" env:"OPRC_ARTIFACT_DIR" protects:"true"`
-	// Units download modules from this URL, for example http://oprc-pm:8080/api/v1/artifacts. If
-	// empty, they download them from this node.
+	// Each node stores modules in wasm-modules below this directory, which should outlive the node.
+	// If empty, the node uses cluster.data_dir, and also finds the modules below /data/wasm-modules.
+	ArtifactDir string `yaml:"artifact_dir" default:"" env:"OPRC_ARTIFACT_DIR" protects:"true"`
+	// A node refuses further modules when its modules take this much space, or when its disk would
+	// become short of space (see the section disk). Nothing is removed by itself.
+	ArtifactMaxBytes int `yaml:"artifact_max_bytes" default:"10737418240" must:">0" unit:"bytes"`
+	// If set, this plain HTTP port serves GET /api/v1/artifacts/ID and nothing else, for data grids.
+	// It has connection limits of its own, as high as those of the API.
+	ArtifactAddr string `yaml:"artifact_addr" default:"" must:"optional"`
+	// Units download modules from this URL, for example http://oprc-pm:8082/api/v1/artifacts. If
+	// empty, they download them from this node's server.http_addr. Several nodes need one URL.
 	ArtifactBaseURL string `yaml:"artifact_base_url" default:"" must:"public" env:"OPRC_ARTIFACT_BASE_URL"`
 }

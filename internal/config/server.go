@@ -58,9 +58,10 @@ type API struct {
 	MaxBodyBytes int `yaml:"max_body_bytes" default:"8388608" must:">=1024" unit:"bytes" reread:"true"`
 	// A request whose request line and headers together exceed this size is refused with 431.
 	MaxHeaderBytes int `yaml:"max_header_bytes" default:"16384" must:">=1024" unit:"bytes"`
-	// This timeout applies to reading a whole request, counted from its first byte.
+	// This timeout applies to reading a whole request, counted from its first byte. The upload of
+	// a module may take longer, and may pause for this long.
 	ReadTimeout time.Duration `yaml:"read_timeout" default:"30s" must:">0"`
-	// This timeout applies to writing a response, or one part of a long list.
+	// This timeout applies to writing a response, or one part of a long list or a module.
 	WriteTimeout time.Duration `yaml:"write_timeout" default:"30s" must:">0"`
 	// An idle connection is closed after this long. Set it longer than the idle timeout of your
 	// load balancers (60s to 10m), or they will send requests on closed connections.

@@ -7,6 +7,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -19,8 +20,10 @@ type backend struct {
 	// understood refuses a command that some node could not decode. It is nil if there are no other
 	// nodes.
 	understood func(storage.Command) error
-	// knowNewFields does the same for new document fields.
-	knowNewFields func() error
+	// knowNewFields and knowModules do the same for new document fields, and for shipped modules.
+	knowNewFields, knowModules func() error
+	// peers is modules.Deps.Peers.
+	peers func() ([]modules.Peer, bool)
 	// admin manages the servers; it is nil if the driver has none. left is closed when this node
 	// has left the cluster and must stop.
 	admin httpapi.ClusterAdmin
@@ -64,7 +67,8 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	return &backend{
 		store:      node,
 		members:    node.Members,
-		understood: node.Understood, knowNewFields: node.KnowNewFields,
+		understood: node.Understood, knowNewFields: node.KnowNewFields, knowModules: node.KnowModules,
+		peers:   func() ([]modules.Peer, bool) { return raftPeers(node) },
 		admin:   node,
 		left:    node.Left(),
 		inspect: node.Inspect,
@@ -100,6 +104,7 @@ func memoryBackend(cfg config.Config, httpAddr, version string) *backend {
 				Digest: st.Digest, DigestIndex: st.DigestIndex,
 			}}, nil
 		},
+		peers:    func() ([]modules.Peer, bool) { return nil, true },
 		handOver: func(context.Context) error { return nil },
 		close:    func(context.Context) error { return store.Close() },
 		fault:    func() error { return nil },

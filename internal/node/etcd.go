@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
@@ -33,7 +34,8 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	return &backend{
 		store:      store,
 		members:    peers.members,
-		understood: store.Understood, knowNewFields: store.KnowNewFields,
+		understood: store.Understood, knowNewFields: store.KnowNewFields, knowModules: store.KnowModules,
+		peers:    func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
 		handOver: store.Resign,
 		close: func(context.Context) error {
 			peers.client.CloseIdleConnections()

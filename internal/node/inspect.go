@@ -68,7 +68,7 @@ func (s *Service) answer(ctx context.Context, question diagnosis.Question) ([]by
 		}
 		return json.Marshal(result)
 	case diagnosis.AboutModule:
-		return s.api.Module(question.Module)
+		return s.moduleForOlder(question.Module)
 	case diagnosis.AboutTrends:
 		return json.Marshal(s.trends.Minutes())
 	case diagnosis.AboutReport:

@@ -44,15 +44,19 @@ func (s *Service) Run(ctx context.Context, ready func() error) error {
 
 // Addresses are where others reach a node. An address is empty if the node has no such port.
 type Addresses struct {
-	HTTPAddr    string `json:"http_addr"`
-	HTTPSAddr   string `json:"https_addr,omitempty"`
-	ClusterAddr string `json:"cluster_addr"`
-	GossipAddr  string `json:"gossip_addr"`
+	HTTPAddr     string `json:"http_addr"`
+	HTTPSAddr    string `json:"https_addr,omitempty"`
+	ClusterAddr  string `json:"cluster_addr"`
+	GossipAddr   string `json:"gossip_addr"`
+	ArtifactAddr string `json:"artifact_addr,omitempty"`
 }
 
 // Addresses returns the node's addresses, with the ports that it actually got.
 func (s *Service) Addresses() Addresses {
-	return Addresses{HTTPAddr: s.advertised, HTTPSAddr: s.secure.addr(), ClusterAddr: s.backend.clusterAddr, GossipAddr: s.backend.gossipAddr}
+	return Addresses{
+		HTTPAddr: s.advertised, HTTPSAddr: s.secure.addr(), ClusterAddr: s.backend.clusterAddr, GossipAddr: s.backend.gossipAddr,
+		ArtifactAddr: s.modulePort.addr(),
+	}
 }
 
 // Settings returns the settings in effect.

@@ -24,6 +24,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/backups"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/internal/webhooks"
@@ -68,6 +69,8 @@ type Service struct {
 	trends       *trend.Recorder
 	api          *httpapi.Server
 	secure       *secureAPI
+	modules      *modules.Store
+	modulePort   modulePort
 	// probes is the port for metrics and probes; nil: there is none.
 	probes *probesPort
 	// audit records who did what; it is nil if auditing is off.
@@ -125,17 +128,27 @@ func Start(ctx context.Context, cfg config.Config, deps Deps) (_ *Service, err e
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
+	modulePort, err := openModulePort(ctx, cfg, logger)
+	if err != nil {
+		return nil, errors.Join(err, listener.Close(), secure.close())
+	}
+	defer func() {
+		if err != nil {
+			modulePort.close()
+		}
+	}()
 	s := &Service{
 		cfg: cfg, logger: logger, deps: deps, begun: time.Now(), secure: secure, probes: probes, apiAddr: listener.Addr(), advertised: advertisedHTTP(cfg, listener.Addr()),
-		work: func() {}, faults: make(chan error, 2), stopping: make(chan struct{}),
+		modulePort: modulePort, work: func() {}, faults: make(chan error, 2), stopping: make(chan struct{}),
 	}
 	s.live.Store(&cfg)
+	s.modules = s.newModules()
 	s.writeMetrics = func(w io.Writer) { writeMetrics(w, set) }
 	if s.tracer, err = newTracer(cfg, deps.Build.Version, logger, set); err != nil {
 		return nil, errors.Join(err, listener.Close(), secure.close())
 	}
 	if s.backend, err = openBackend(ctx, cfg, s.advertised, deps.Build.Version, cluster.Deps{
-		Logger: logger, Metrics: set, Warnings: s.warnings, Inspect: s.inspected, Tracer: s.tracer,
+		Logger: logger, Metrics: set, Warnings: s.warnings, Inspect: s.inspected, Modules: s.modules.Serve, Tracer: s.tracer,
 	}); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the node: %w", err), listener.Close(), secure.close(), closeTracer(s.tracer))
 	}
@@ -187,7 +200,8 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			return named
 		},
 		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowNewFields: s.backend.knowNewFields,
-		NewMachine:   func() storage.Machine { return fsm.NewMachine() },
+		NewMachine: func() storage.Machine { return fsm.NewMachine() },
+		Modules:    s.modules, CheckModuleURLs: s.checkModuleURLs,
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,
 		Version: s.deps.Build.Version, NodeName: s.cfg.Cluster.NodeName, Audit: s.audit, Tracer: s.tracer, Issuers: believed,
 	})
@@ -219,6 +233,13 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			s.Fail(err)
 		}
 	})
+	if s.modulePort.Listener != nil {
+		s.serving.Go(func() {
+			if err := s.api.ServeModules(s.modulePort.Listener); err != nil {
+				s.Fail(err)
+			}
+		})
+	}
 	if s.secure != nil {
 		s.serving.Go(func() {
 			if err := s.api.Serve(s.secure); err != nil {
@@ -271,6 +292,7 @@ func (s *Service) startOrchestration(work context.Context, inv *inventory.Invent
 		}
 	})
 	s.working.Go(func() { orchestrator.Follow(work) })
+	s.working.Go(func() { s.modules.Run(work, s.backend.store) })
 	s.working.Go(func() { s.sampleTrends(work, inv) })
 	s.working.Go(func() {
 		if err := s.backend.store.Lead(work, s.lead(orchestrator)); err != nil && work.Err() == nil {

@@ -57,6 +57,8 @@ type Node struct {
 	// NewFields is true if the node plans with the fields tagged since:"0.7". The store fills it
 	// in.
 	NewFields bool `json:"new_fields,omitempty"`
+	// Modules is true if the node serves modules without a compiler. The store fills it in.
+	Modules bool `json:"modules,omitempty"`
 }
 
 // Deps holds the dependencies of a store.

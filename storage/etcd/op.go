@@ -163,6 +163,11 @@ func (s *Store) KnowNewFields() error {
 	return s.noneLacks(func(n Node) bool { return !n.NewFields }, "it would plan without this field")
 }
 
+// KnowModules returns an error that names the running nodes that may not serve modules.
+func (s *Store) KnowModules() error {
+	return s.noneLacks(func(n Node) bool { return !n.Modules }, "it may not serve the module")
+}
+
 // noneLacks returns an error that names the running nodes for which lacks is true.
 func (s *Store) noneLacks(lacks func(Node) bool, why string) error {
 	var behind []string

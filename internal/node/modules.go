@@ -1,0 +1,190 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/cluster"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage/etcd"
+)
+
+// earlierArtifactDir is the default of scripts.artifact_dir up to release 0.7.
+const earlierArtifactDir = "/data/wasm-modules"
+
+// modulesConfig returns where a node stores modules. earlierDir is earlierArtifactDir.
+func modulesConfig(c config.Config, earlierDir string) modules.Config {
+	cfg := modules.Config{Folder: modules.Below(c.Scripts.ArtifactDir), MaxBytes: int64(c.Scripts.ArtifactMaxBytes)}
+	if c.Scripts.ArtifactDir != "" {
+		return cfg
+	}
+	folder, earlier := modules.Below(c.Cluster.DataDir), modules.Below(earlierDir)
+	// Only Raft needs a data directory that lasts. Other nodes may have their volume at the earlier
+	// default.
+	if _, err := os.Stat(earlierDir); err == nil && c.Storage.Type != config.StorageRaft {
+		folder, earlier = earlier, folder
+	}
+	cfg.Folder, cfg.Earlier = folder, []modules.Folder{earlier}
+	return cfg
+}
+
+// newModules returns the node's modules. It may be called before the backend is open.
+func (s *Service) newModules() *modules.Store {
+	return modules.New(modulesConfig(s.cfg, earlierArtifactDir), modules.Deps{
+		Peers:  func() ([]modules.Peer, bool) { return s.backend.peers() },
+		Spare:  func(dir string) (int64, error) { return cluster.SpareOn(dir, s.live.Load().Disk) },
+		Logger: s.logger.With("component", "modules"),
+	})
+}
+
+// checkModuleURLs returns an error if documents should not name modules by this node's URLs yet.
+func (s *Service) checkModuleURLs() error {
+	if s.backend.knowModules != nil {
+		if err := s.backend.knowModules(); err != nil {
+			return err
+		}
+	}
+	if s.cfg.Scripts.ArtifactBaseURL == "" && !s.modules.Alone() {
+		return model.Errorf(model.CodeFailedPrecondition, "each node would give the module another URL, and a changed URL ends the data grid: "+
+			"set scripts.artifact_base_url on all nodes, to an address at which data grids reach them")
+	}
+	return nil
+}
+
+// raftPeers returns the other servers of a Raft node.
+func raftPeers(node *cluster.Node) ([]modules.Peer, bool) {
+	servers, voter := node.Peers()
+	peers := make([]modules.Peer, len(servers))
+	for i, server := range servers {
+		peers[i] = modules.Peer{Name: server.Name, Voter: server.Voter}
+		if server.Older {
+			peers[i].Download = func(ctx context.Context, id string) (io.ReadCloser, int64, error) {
+				return downloadFromOlder(ctx, node, server, id)
+			}
+		} else {
+			peers[i].Dial = func(ctx context.Context) (net.Conn, error) { return node.DialModules(ctx, server.ID) }
+		}
+	}
+	return peers, voter
+}
+
+// etcdModulePeers returns the other nodes over an etcd. They have no votes and no port for each
+// other, so a module is stored once this node has it.
+func etcdModulePeers(store *etcd.Store) (peers []modules.Peer, voter bool) {
+	nodes, _ := store.Nodes()
+	own := store.Status().NodeID
+	for _, node := range nodes {
+		if node.ID != own {
+			peers = append(peers, modules.Peer{Name: node.Name, Download: func(ctx context.Context, id string) (io.ReadCloser, int64, error) {
+				return download(ctx, node.HTTPAddr, id)
+			}})
+		}
+	}
+	return peers, true
+}
+
+// downloadTimeout limits the fetch of a module from a node that cannot be dialed for modules.
+const downloadTimeout = 30 * time.Second
+
+// downloadFromOlder fetches a module from a node of release 0.7 or earlier. It prefers the peer
+// port, where the module comes in one piece, because nodes may have no access to each other's API.
+func downloadFromOlder(ctx context.Context, node *cluster.Node, server cluster.Peer, id string) (io.ReadCloser, int64, error) {
+	question, err := json.Marshal(diagnosis.Question{About: diagnosis.AboutModule, Module: id})
+	if err != nil {
+		return nil, 0, err
+	}
+	asking, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	module, err := node.Inspect(asking, server.ID, question)
+	switch {
+	case err == nil:
+		return io.NopCloser(bytes.NewReader(module)), int64(len(module)), nil
+	case model.CodeOf(err) == model.CodeNotFound, withoutCompiler(err.Error()):
+		return nil, 0, modules.ErrMissing
+	case model.CodeOf(err) == model.CodeFailedPrecondition: // it does not know the question
+		return download(ctx, server.HTTPAddr, id)
+	}
+	return nil, 0, err
+}
+
+// withoutCompiler recognizes the answer of an older node that has no compiler, and so no modules.
+func withoutCompiler(answer string) bool { return strings.Contains(answer, "no compiler") }
+
+// download fetches a module from the API of another node.
+func download(ctx context.Context, addr, id string) (io.ReadCloser, int64, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/api/v1/artifacts/"+id+"?here=true", nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	client := &http.Client{Timeout: downloadTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, 0, err
+	}
+	if response.StatusCode == http.StatusOK {
+		return response.Body, response.ContentLength, nil
+	}
+	defer response.Body.Close()
+	answer, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // the status says enough without it
+	if response.StatusCode == http.StatusNotFound || withoutCompiler(string(answer)) {
+		return nil, 0, modules.ErrMissing
+	}
+	return nil, 0, fmt.Errorf("the node returned status %d", response.StatusCode)
+}
+
+// moduleForOlder returns this node's copy of a module in one piece, as nodes of release 0.7 ask
+// for it.
+func (s *Service) moduleForOlder(id string) ([]byte, error) {
+	file, size, err := s.modules.OpenHere(id)
+	if errors.Is(err, modules.ErrMissing) {
+		return nil, model.Errorf(model.CodeNotFound, "module %s is not here", id)
+	}
+	if err != nil {
+		return nil, err
+	}
+	module := make([]byte, size)
+	_, err = io.ReadFull(file, module)
+	return module, errors.Join(err, file.Close())
+}
+
+// modulePort is the listener of scripts.artifact_addr. Its Listener is nil if that is not set.
+type modulePort struct{ net.Listener }
+
+func openModulePort(ctx context.Context, c config.Config, logger *slog.Logger) (modulePort, error) {
+	if c.Scripts.ArtifactAddr == "" {
+		return modulePort{}, nil
+	}
+	listener, err := awaitPort(ctx, c, logger, func() (net.Listener, error) { return ListenTCP(ctx, c.Scripts.ArtifactAddr) })
+	if err != nil {
+		return modulePort{}, fmt.Errorf("open the port for modules: %w", config.ListenError("scripts.artifact_addr", err))
+	}
+	return modulePort{listener}, nil
+}
+
+// addr returns the listening address, or "".
+func (p modulePort) addr() string {
+	if p.Listener == nil {
+		return ""
+	}
+	return p.Addr().String()
+}
+
+// close releases the port if the node fails to start.
+func (p modulePort) close() {
+	if p.Listener != nil {
+		_ = p.Close() // nothing was served
+	}
+}
