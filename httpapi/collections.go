@@ -34,6 +34,13 @@ func (rq request) collectionProblem(project, name string) (problem string, err e
 	defer ctx.release()
 	// The request's own view would hide other projects from a tenant.
 	_, err = rq.s.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+		several := false
+		if err := storage.ScanPrefix(r, []byte(storage.AccessPrefix+storage.ProjectRecord("")), func(_, _ []byte) (bool, error) {
+			several = true
+			return false, nil
+		}); err != nil || !several {
+			return err // there is only the default project
+		}
 		return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(_, document []byte) (bool, error) {
 			theirs := cmp.Or(storage.ProjectOf(document), model.DefaultProject)
 			if theirs == cmp.Or(project, model.DefaultProject) || !bytes.Contains(document, end) {
@@ -52,4 +59,37 @@ func (rq request) collectionProblem(project, name string) (problem string, err e
 		})
 	})
 	return problem, err
+}
+
+var collectionsMark = []byte(`"collections":["`)
+
+// warnCollections warns about the collections that checkCollection would refuse. Each name costs a
+// scan, so it checks only some, and only those that users chose. On an error, only the warning is lost.
+func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) {
+	checked := 0
+	for _, put := range stored {
+		if checked >= maxWarnings || !bytes.Contains(put.Document, collectionsMark) {
+			continue
+		}
+		d, err := model.ParseDeployment(slices.Concat([]byte("{"), put.Document, []byte("}")))
+		if err != nil || d.ODGM == nil {
+			continue
+		}
+		project, _ := rq.projects(put) // in a dry run, the package may not exist yet
+		if _, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
+			pkg, err := r.Get(storage.PackageKey(put.Package))
+			if pkg != nil {
+				project = storage.ProjectOf(pkg)
+			}
+			return err
+		}); err != nil {
+			return
+		}
+		for _, name := range d.ODGM.Collections[:min(len(d.ODGM.Collections), maxWarnings-checked)] {
+			checked++
+			if problem, _ := rq.collectionProblem(project, name); problem != "" {
+				rq.warn(problem + "; oprc-pm invoke refuses such a collection")
+			}
+		}
+	}
 }

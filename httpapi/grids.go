@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/oprc/oprc-pm/internal/shell"
@@ -80,7 +79,7 @@ func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid,
 	}
 	if g.unit.Phase != model.UnitRunning && !g.unit.Served {
 		// The dispatcher would replace this data grid without asking, with all that was written to it.
-		return g, g.explain(model.Errorf(model.CodeConflict, "the deployment does not run in cluster %s yet", g.unit.Cluster))
+		return g, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
 	}
 	if g.leave, err = rq.s.gridSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), g.deployment.Key); err != nil {
 		rq.s.metrics.throttled.Inc()
@@ -128,8 +127,7 @@ func servingUnit(key string, units []model.UnitStatus, cluster string) (model.Un
 // explain adds the unit's state and the remedy to an error that says that a data grid is not ready.
 func (g *servingGrid) explain(err error) error {
 	known, is := errors.AsType[*model.Error](err)
-	// Errors about Kubernetes name their cluster, and have remedies of their own.
-	if !is || known.Code != model.CodeConflict || strings.Contains(known.Message, "Kubernetes") {
+	if !is || !errors.Is(err, model.ErrGridNotReady) {
 		return err
 	}
 	text := known.Message

@@ -10,8 +10,9 @@ import (
 
 // warnTargets warns about targets that match no cluster or environment. Such a deployment is still
 // stored, because the cluster may be added later, but a user who made a typo should be told. index
-// is the log index of a write of these deployments.
+// is the log index of a write of these deployments. It also warns about their collections.
 func (rq request) warnTargets(index uint64, stored ...storage.PutDeployment) {
+	rq.warnCollections(index, stored)
 	var targets []string
 	for _, d := range stored {
 		targets = append(targets, d.Environments...)

@@ -3,6 +3,8 @@ package model
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/url"
 	"strings"
 	"time"
@@ -109,6 +111,14 @@ type RunningGrid struct {
 	Port         int64
 	Collections  []GridCollection
 }
+
+// GridNotReady is the error of a data grid that takes no calls now.
+func GridNotReady(format string, args ...any) error {
+	return &Error{Code: CodeConflict, Message: fmt.Sprintf(format, args...), Err: ErrGridNotReady}
+}
+
+// ErrGridNotReady matches the errors of GridNotReady.
+var ErrGridNotReady = errors.New("the data grid is not ready")
 
 // GridCollection is a collection of a running data grid.
 type GridCollection struct {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -48,6 +49,9 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	d.section("Units", t)
+	if err := d.methodsSection(ctx, dep.Key); err != nil {
+		return err
+	}
 	if err := d.eventsSection(ctx, model.EventAboutDeployment, dep.Key); err != nil {
 		return err
 	}
@@ -143,6 +147,27 @@ func (d *description) placementSection(dep model.Deployment, planned client.Plan
 	if planned.Shortfall != "" && !strings.Contains(planned.Message, planned.Shortfall) {
 		d.p.printf("  %s\n", cell(planned.Shortfall))
 	}
+}
+
+// methodsSection lists the methods of a deployment, and where the platform's gateway takes them.
+func (d *description) methodsSection(ctx context.Context, key string) error {
+	methods, err := d.c.Methods(ctx, key)
+	if code := model.CodeOf(err); code == model.CodeInvalid || code == model.CodeNotFound || err == nil && len(methods) == 0 {
+		return nil // release 0.7 has no such view
+	}
+	if err != nil {
+		return err
+	}
+	t := table{header: []string{"NAME", "STATELESS", "POST TO THE GATEWAY"}}
+	for _, m := range methods {
+		stateless := "no"
+		if m.Stateless {
+			stateless = "yes"
+		}
+		t.rows = append(t.rows, []string{cell(m.Name), stateless, cell(cmp.Or(m.GatewayURL, m.GatewayPath))})
+	}
+	d.section("Methods", t)
+	return nil
 }
 
 // Limits for the queries that describe sends to clusters about pending units.

@@ -17,11 +17,11 @@ import (
 // which include their subcommands; nil stands for all commands that have the flag.
 var neverEmpty = map[string][]string{
 	// These limit a deletion or a right.
-	"cluster":   {"delete"},
+	"cluster":   {"delete", "invoke"},
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {
-		"access grant", "access revoke", "apply", "delete", "gitops", "import", "objects", "rollout pause", "rollout restart",
+		"access grant", "access revoke", "apply", "delete", "gitops", "import", "invoke", "objects", "rollout pause", "rollout restart",
 		"rollout resume", "rollout undo", "takeover", "token create",
 	},
 	"token-file": nil,
@@ -37,6 +37,10 @@ var neverEmpty = map[string][]string{
 	"dir":        {"tls"},
 	"kubeconfig": {"cluster", "gitops", "tls"},
 	"node":       {"cluster"},
+	"object":     {"invoke"},
+
+	// Without a payload, a method would run with its defaults.
+	"data": {"invoke"},
 }
 
 // emptyArgumentsAllowed lists the commands whose arguments select nothing: a display name, and the

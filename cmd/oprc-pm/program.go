@@ -132,7 +132,7 @@ func (p *program) rootCommand() *cobra.Command {
 	}
 	add("node", p.serverCommand(), p.devCommand(), p.gitopsCommand(), p.crmSimCommand(), p.checkCommand())
 	add("client", p.applyCommand(), p.getCommand(), p.describeCommand(), p.treeCommand(), p.diffCommand(), p.planCommand(), p.rehearseCommand(),
-		p.createCommand(), p.deleteCommand(), p.clustersCommand(), p.rolloutCommand(), p.logsCommand(), p.objectsCommand(), p.exportCommand(), p.importCommand(),
+		p.createCommand(), p.deleteCommand(), p.clustersCommand(), p.rolloutCommand(), p.logsCommand(), p.invokeCommand(), p.objectsCommand(), p.exportCommand(), p.importCommand(),
 		p.cordonCommand(), p.uncordonCommand(), p.drainCommand(), p.clusterCommand(), p.accessCommand(), p.tokenCommand(),
 		p.loginCommand(), p.logoutCommand(), p.contextCommand(), p.projectCommand(), p.webhookCommand())
 	add("other", p.tlsCommand(), p.takeoverCommand(), p.auditCommand(), p.debugCommand(), p.benchCommand(), p.versionCommand(), p.completionCommand())

@@ -29,13 +29,10 @@ const (
 	linkPatience = 2 * time.Second
 )
 
-// getMethod takes a collection (1), a partition (2) and the id of an object (4). Unlike statsMethod
-// it costs the same in a shard of any size, and the data grid never passes it on.
-const (
-	getMethod   = "/oprc.DataService/Get"
-	probeObject = "oprc-pm.probe"
-	noSuchShard = "not found shard"
-)
+// probeMethod reads one entry, by collection (1), partition (2), key (5) and id of the object (6). It
+// fails with NotFound only if the shard is not open. Unlike statsMethod it costs the same in a shard
+// of any size, and the data grid never passes it on.
+const probeMethod, probeName = "/oprc.DataService/GetValue", "oprc-pm.probe"
 
 // link is one connection to one process of a data grid. It never reconnects, because a new
 // connection could reach a new process, whose shards nobody has checked.
@@ -182,14 +179,15 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 func (l *link) probe(ctx context.Context, shard Shard) error {
 	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), shard.Collection)
 	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(shard.Partition))
-	request = protowire.AppendString(protowire.AppendTag(request, 4, protowire.BytesType), probeObject)
+	request = protowire.AppendString(protowire.AppendTag(request, 5, protowire.BytesType), probeName)
+	request = protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), probeName)
 	var answer []byte
-	err := l.Invoke(ctx, getMethod, &request, &answer)
-	switch said := status.Convert(err); {
-	case said.Code() == codes.NotFound && said.Message() == noSuchShard:
-		return model.Errorf(model.CodeConflict, "the data grid has not opened partition %d yet; after each start, it first compiles the modules", shard.Partition)
-	case err == nil, said.Code() == codes.NotFound:
+	err := l.Invoke(ctx, probeMethod, &request, &answer)
+	switch {
+	case err == nil:
 		return nil
+	case status.Code(err) == codes.NotFound:
+		return model.GridNotReady("the data grid has not opened partition %d yet; after each start, it first compiles the modules", shard.Partition)
 	}
 	return &model.Error{Code: model.CodeClusterUnavailable, Message: "the data grid does not answer", Err: err}
 }

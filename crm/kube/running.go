@@ -30,7 +30,7 @@ func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGr
 	}
 	serving := gridOf(found.Items)
 	if !serving.Ready {
-		return model.RunningGrid{}, model.Errorf(model.CodeConflict, "the data grid has no pod that is ready")
+		return model.RunningGrid{}, model.GridNotReady("the data grid has no pod that is ready")
 	}
 	p := &found.Items[slices.IndexFunc(found.Items, func(p pod) bool { return p.Metadata.Name == serving.Pod })]
 	collections, err := p.Spec.collections()

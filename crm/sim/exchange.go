@@ -27,10 +27,13 @@ const (
 	callKubeDelete  = "kube-delete"
 	callKubeForward = "kube-forward"
 	callKubeReview  = "kube-review"
+
+	// callInvoke runs a method in a data grid, through a port-forward.
+	callInvoke = "invoke"
 )
 
 var callNames = []string{callHealth, callDeploy, callStatus, callRecord, callRecords, callDelete, callCheck, callTopology, callFigures,
-	callKubeGet, callKubeList, callKubeCreate, callKubePatch, callKubeDelete, callKubeForward, callKubeReview}
+	callKubeGet, callKubeList, callKubeCreate, callKubePatch, callKubeDelete, callKubeForward, callKubeReview, callInvoke}
 
 // Protocols of a call.
 const (

@@ -71,6 +71,10 @@ type UnitFault struct {
 	Message   string `json:"message,omitempty"`
 	// TimeToRunning overrides the cluster's value if it is not 0.
 	TimeToRunning Duration `json:"time_to_running,omitempty"`
+	// MethodsThrow, if not empty, is the error with which the unit's methods fail on a platform.
+	MethodsThrow string `json:"methods_throw,omitempty"`
+	// MethodsHang: its methods run, but answer only when the fault is lifted.
+	MethodsHang bool `json:"methods_hang,omitempty"`
 }
 
 // Validate returns all problems, joined.

@@ -22,7 +22,7 @@ import (
 const forwardProtocol = "portforward.k8s.io"
 
 // serveForward forwards the port of a pod. Only the gRPC port of a data grid is open; it answers
-// queries about objects.
+// queries about objects, and calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
 	s, pod := simOf(r), r.PathValue("name")
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
@@ -59,14 +59,14 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
-		s.serveGrid(pod, stream)
+		s.serveGrid(pod, x.shown, stream)
 	case <-conn.CloseChan():
 	}
 }
 
 // serveGrid responds like a data grid until the stream closes.
-func (s *Sim) serveGrid(pod string, stream httpstream.Stream) {
-	cluster := s.platform
+func (s *Sim) serveGrid(pod string, caller shown, stream httpstream.Stream) {
+	cluster, listener := s.platform, newOneConn(stream)
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
 		if err := call.RecvMsg(&request); err != nil {
@@ -86,10 +86,16 @@ func (s *Sim) serveGrid(pod string, stream httpstream.Stream) {
 			return call.SendMsg(&answer)
 		case "/oprc.DataService/ListObjects":
 			return listObjects(cluster, pod, request, call)
+		case "/oprc.OprcFunction/InvokeFn", "/oprc.OprcFunction/InvokeObj":
+			err := s.serveCall(pod, caller, request, call)
+			if errors.Is(err, errCut) && call.Context().Err() == nil {
+				_ = listener.Close()
+				<-call.Context().Done()
+			}
+			return err
 		}
 		return status.Error(codes.Unimplemented, "the simulated data grid does not do this")
 	}))
-	listener := newOneConn(stream)
 	_ = server.Serve(listener) // it returns when the listener closes
 	server.Stop()
 }

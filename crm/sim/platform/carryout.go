@@ -143,7 +143,10 @@ type collection struct {
 
 // route is where a data grid finds the function of a binding. module is the URL of its
 // WebAssembly module, or "" for a container.
-type route struct{ binding, url, module string }
+type route struct {
+	binding, url, module string
+	stateless            bool
+}
 
 // routes are encoded in slice order. CRMs write them in random order, and a different order changes
 // the pod's environment.
@@ -157,7 +160,7 @@ func (r routes) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		fmt.Fprintf(&b, `%q:{"url":%q`, route.binding, route.url)
+		fmt.Fprintf(&b, `%q:{"url":%q,"stateless":%t`, route.binding, route.url, route.stateless)
 		if route.module != "" {
 			fmt.Fprintf(&b, `,"wasm_module_url":%q`, route.module)
 		}
@@ -170,14 +173,15 @@ func (r routes) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *routes) UnmarshalJSON(data []byte) error {
 	var byBinding map[string]struct {
-		URL    string
-		Module string `json:"wasm_module_url"`
+		URL       string
+		Stateless bool
+		Module    string `json:"wasm_module_url"`
 	}
 	if err := json.Unmarshal(data, &byBinding); err != nil {
 		return err
 	}
 	for binding, to := range byBinding {
-		*r = append(*r, route{binding, to.URL, to.Module})
+		*r = append(*r, route{binding, to.URL, to.Module, to.Stateless})
 	}
 	return nil
 }
@@ -244,6 +248,7 @@ func (c *Cluster) routes(r *classRuntime) routes {
 		urls[f.FunctionKey] = url
 		byBinding[f.FunctionKey[strings.LastIndexByte(f.FunctionKey, '.')+1:]] = url
 	}
+	stateful := map[string]bool{}
 	if r.spec.ODGM.Invocations != nil {
 		for binding, wished := range r.spec.ODGM.Invocations.Routes {
 			url := wished.URL
@@ -252,12 +257,12 @@ func (c *Cluster) routes(r *classRuntime) routes {
 			} else {
 				url = serviceURL(serviceOf(url), c.name)
 			}
-			byBinding[binding] = url
+			byBinding[binding], stateful[binding] = url, !wished.Stateless
 		}
 	}
 	list := make(routes, 0, len(byBinding))
 	for binding, url := range byBinding {
-		list = append(list, route{binding, url, modules[url]})
+		list = append(list, route{binding, url, modules[url], !stateful[binding]})
 	}
 	slices.SortFunc(list, func(a, b route) int { return cmp.Compare(a.binding, b.binding) })
 	c.platform.rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// failureColumns limits the message of a method that failed.
+const failureColumns = 2000
+
+func (p *program) invokeCommand() *cobra.Command {
+	var call model.Call
+	var data string
+	cmd := p.clientFlags(&cobra.Command{
+		Use:   "invoke DEPLOYMENT METHOD",
+		Short: "Call a method of a class, and print its answer",
+		Long: `Call a method of a deployed class, and print the payload of its answer: unchanged
+into a pipe or file, and with control characters escaped on a terminal. If the
+method fails, the command prints its message and exits with 1.
+
+The object need not exist yet. Its id is turned into lower case, as the
+platform's gateway does. --partition is the number in the gateway's path,
+/api/class/COLLECTION/PARTITION/objects/ID. Nothing derives it from the id, so
+the same id in another partition is another object. The call goes to the
+deployment's first collection. describe deployment lists the methods.
+
+A call is never repeated. If its answer is lost, the command exits with 5 and
+says that the method may have run. The payload may have 1 MiB, and the method
+has 30 s in addition to --timeout. Send regular traffic to the gateway.
+
+You need the developer role in the deployment's project, and the control plane
+needs access to Kubernetes (see clusters access).`,
+		Example: `  oprc-pm invoke counter increment --object c1 --data 5
+  oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
+  echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge`,
+		Args: usageArgs(cobra.ExactArgs(2)),
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			if len(args) > 0 {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			return p.completeNames(client.Deployments)(cmd, args, begun)
+		},
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			call.Method = args[1]
+			if call.Object != "" {
+				if call.Object, err = model.ObjectID(call.Object); err != nil {
+					return usagef("--object: %v", err)
+				}
+			}
+			if call.Payload, err = p.readPayload(data); err != nil {
+				return usagef("--data: %v", err)
+			}
+			return p.invoke(cmd.Context(), args[0], call)
+		},
+	})
+	cmd.Flags().StringVar(&call.Object, "object", "", "`ID` of the object; a stateless method takes none")
+	cmd.Flags().StringVar(&data, "data", "", "the payload: `TEXT`, @FILE, or @- for standard input; without one, a WebAssembly module gets null")
+	cmd.Flags().StringVar(&call.Cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
+	cmd.Flags().Uint32Var(&call.Partition, "partition", 0, "`NUMBER` of the partition that holds the object (default 0)")
+	return cmd
+}
+
+// readPayload returns the payload that the value of --data stands for.
+func (p *program) readPayload(data string) ([]byte, error) {
+	var from io.Reader = strings.NewReader(data)
+	if path, named := strings.CutPrefix(data, "@"); path == "-" && named {
+		from = p.in
+	} else if named {
+		file, err := os.Open(filepath.Clean(path))
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = file.Close() }() // the file is only read
+		from = file
+	}
+	payload, err := io.ReadAll(io.LimitReader(from, model.MaxCallBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(payload) > model.MaxCallBytes:
+		return nil, fmt.Errorf("the payload exceeds %d bytes; send larger ones to the platform's gateway", model.MaxCallBytes)
+	case len(payload) == 0 && data != "":
+		// The command before the pipe may have failed, and the method would run with its defaults.
+		return nil, fmt.Errorf("%s is empty; to send no payload, leave --data out", data)
+	}
+	return payload, nil
+}
+
+func (p *program) invoke(ctx context.Context, key string, call model.Call) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var result model.CallResult
+	response, err := c.Do(ctx, client.InvokeRequest(key, call))
+	if err == nil {
+		result, err = response.CallResult()
+	}
+	if err != nil {
+		return fmt.Errorf("invoke %s of deployment/%s: %w", call.Method, key, err)
+	}
+	if !p.writesToDevice() {
+		_, _ = p.out.Write(result.Payload) // standardOutput records write errors
+	} else if result.Status == model.CallOkay {
+		p.showPayload(result.Payload)
+	}
+	if result.Status != model.CallOkay {
+		text := strings.TrimSuffix(string(result.Status)+": "+shorten(result.Message(), failureColumns), ": ")
+		return &exitError{exitFailure, fmt.Errorf("method %s of deployment/%s failed with %s", call.Method, key, text)}
+	}
+	return nil
+}
+
+// showPayload prints a payload for a terminal.
+func (p *program) showPayload(payload []byte) {
+	if !utf8.Valid(payload) {
+		p.errorf("note: the answer is %d bytes of binary data, which a terminal cannot show; add > FILE to keep an answer\n", len(payload))
+	} else if len(payload) > 0 {
+		p.printf("%s\n", bytes.TrimSuffix(payload, []byte("\n")))
+	}
+}
+
+// writesToDevice reports whether standard output may be a terminal. Unlike terminal, it does not
+// depend on TERM, because a terminal obeys control characters whatever that variable says.
+func (p *program) writesToDevice() bool {
+	output, ok := p.out.(*standardOutput)
+	if !ok {
+		return false
+	}
+	file, ok := output.w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/httpapi/client"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const callableShop = `name: shop
+classes:
+  - {key: Counter, function_bindings: [{name: increment, function_key: module}, {name: ping, function_key: module, stateless: true}]}
+  - {key: Box, function_bindings: [{name: put, function_key: image}]}
+  - {key: Mixed, function_bindings: [{name: put, function_key: image}, {name: get, function_key: module}]}
+functions:
+  - {key: module, function_type: WASM, provision_config: {wasm_module_url: "oci://registry.example/counter:1"}}
+  - {key: image, provision_config: {container_image: "box:1"}}
+deployments:
+  - {key: counter, class_key: Counter, target_envs: [edge]}
+  - {key: box, class_key: Box, target_envs: [edge]}
+  - {key: mixed, class_key: Mixed, target_envs: [edge]}`
+
+// startCallable returns a node whose simulated platform runs callableShop.
+func startCallable(t *testing.T) (server string, edge *sim.Server) {
+	t.Helper()
+	edge = sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
+	secrets := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
+		t.Fatal(err)
+	}
+	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/" })
+	server = "http://" + node.Addresses().HTTPAddr
+	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	cli(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	return server, edge
+}
+
+func TestInvoke(t *testing.T) {
+	t.Parallel()
+	server, edge := startCallable(t)
+	run := func(code int, stdin, line string) string {
+		t.Helper()
+		r := cli(t, server, stdin, strings.Fields(line)...).want(t, code)
+		return r.out + r.err
+	}
+	contains(t, run(exitOK, "", "invoke counter increment --object c1 --data 5"), `"simulated":"the simulator runs no code"`, `"calls":1,"data":5`)
+	contains(t, run(exitOK, "", "invoke deployment/counter increment --object C1"), `"object":"c1","calls":2,"data":null`)
+	contains(t, run(exitOK, "", "invoke counter ping --data @"+tempFile(t, "data", "[1]")), `"method":"ping","data":[1]`)
+	contains(t, run(exitOK, "\x00\xff", "invoke box put --object b --data @- --cluster edge"), `"data_base64":"AP8="`, `"image":"box:1"`)
+	contains(t, run(exitOK, "", "invoke box put --object b"), `"calls":2,"cluster"`)
+	contains(t, run(exitOK, "", "describe deployment counter"),
+		"http://127.0.0.1:1/api/class/shop.Counter/0/objects/ID/invokes/increment", "http://127.0.0.1:1/api/class/shop.Counter/0/invokes/ping")
+
+	before := edge.Counts()["invoke"]
+	contains(t, run(exitNotFound, "", "invoke counter incr --object c1"), `no method "incr"; it has increment, ping`+"\n")
+	contains(t, run(exitNotFound, "", "invoke none increment"), "does not exist")
+	contains(t, run(exitUsage, "", "invoke counter increment"), "needs an object", "--object")
+	contains(t, run(exitUsage, "", "invoke counter ping --object c1"), "is stateless")
+	contains(t, run(exitUsage, "", "invoke counter increment --object c/1"), "--object: the id of an object")
+	contains(t, run(exitUsage, "", "invoke counter increment --object c1 --partition 65536"), "has 1 partition")
+	contains(t, run(exitUsage, "", "invoke counter increment --object c1 --data @-"), "@- is empty")
+	contains(t, run(exitUsage, strings.Repeat("x", model.MaxCallBytes+1), "invoke counter ping --data @-"), "exceeds")
+	contains(t, run(exitConflict, "", "invoke mixed put --object m"), "only the platform's gateway can call it")
+	if got := edge.Counts()["invoke"]; got != before {
+		t.Errorf("%d calls were refused and still executed", got-before)
+	}
+
+	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "too\x1b[2J much"}}})
+	r := cli(t, server, "", "invoke", "counter", "ping").want(t, exitFailure)
+	contains(t, r.err, "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
+	contains(t, r.out, `{"error":"too\u001b[2J much`)
+	edge.SetFaults(sim.Faults{Calls: []string{"invoke"}, DropReply: true})
+	contains(t, run(exitUnavailable, "", "invoke counter ping"), "the method may have run")
+
+	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "ImagePullBackOff"}}})
+	run(exitOK, strings.NewReplacer("name: shop", "name: late", "key: counter", "key: c2", "key: box", "key: b2", "key: mixed", "key: m2").Replace(callableShop), "apply -f -")
+	waitFor(t, "a unit that does not run is explained", func() error {
+		return lacks(run(exitConflict, "", "invoke b2 put --object b"), "oprc-pm rollout status b2")
+	})
+}
+
+func TestInvokeWithoutKubernetes(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	cli(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	contains(t, cli(t, server, "", "invoke", "counter", "ping").want(t, exitConflict).err, "oprc-pm clusters access oaas-1")
+}
+
+// Fault: the methods of one class never answer, and their callers take all slots of the deployment.
+// Expected: further calls of that class are refused. Other classes, logs and changes go on.
+func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
+	t.Parallel()
+	server, edge := startCallable(t)
+	c, err := client.New(client.Config{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{Class: "shop.Counter", MethodsHang: true}}})
+	const slots = 8
+	var hanging sync.WaitGroup
+	defer hanging.Wait()
+	defer edge.SetFaults(sim.Faults{})
+	for range slots {
+		hanging.Go(func() {
+			// If anything below had waited for these calls, they would have ended with their time limit.
+			if _, err := c.Deployments.Invoke(t.Context(), "counter", model.Call{Method: "ping"}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	waitFor(t, "the calls hang", func() error { return lacks(fmt.Sprint(edge.Counts()["invoke"]), fmt.Sprint(slots)) })
+	response, err := http.Post(server+"/api/v1/deployments/counter/invoke/ping", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	if response.StatusCode != http.StatusTooManyRequests {
+		t.Errorf("got %s for one call more, want 429", response.Status)
+	}
+	cli(t, server, "", "invoke", "box", "put", "--object", "b").want(t, exitOK)
+	cli(t, server, "", "logs", "counter", "--data-grid").want(t, exitOK)
+	cli(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+}
+
+func TestPayloadsAreUnchangedInAPipeAndSafeOnATerminal(t *testing.T) {
+	t.Parallel()
+	echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(model.HeaderCallStatus, string(model.CallOkay))
+		_, _ = io.Copy(w, r.Body)
+	}))
+	defer echo.Close()
+	for payload, want := range map[string]string{"5": "5\n", "a\x1b[2J\n": `a\u001b[2J` + "\n", "\xff\x1b[2J": "5 bytes of binary data"} {
+		equal(t, cli(t, echo.URL, payload, "invoke", "d", "m", "--data", "@-").want(t, exitOK).out, payload)
+		var shown strings.Builder
+		(&program{out: &shown, err: &shown}).showPayload([]byte(payload))
+		contains(t, shown.String(), want)
+	}
+}
