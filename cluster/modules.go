@@ -17,7 +17,7 @@ import (
 // maxModuleDials limits the unanswered dials to one server.
 const maxModuleDials = 64
 
-// Peer is another server in the Raft configuration.
+// Peer is another server.
 type Peer struct {
 	ID, Name string
 	Voter    bool
@@ -27,9 +27,16 @@ type Peer struct {
 	Older bool
 }
 
-// Peers returns the other servers, and whether this node is a voter. It makes no call.
+// Peers returns the other servers, and whether this node is a voter. It makes no call. Until this
+// node has a Raft configuration, they are the nodes that gossip knows, and nobody votes.
 func (n *Node) Peers() (others []Peer, voter bool) {
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+	servers := n.raft.GetConfiguration().Configuration().Servers
+	if len(servers) == 0 { // an emptied node gets its configuration only from a leader
+		for id := range n.gossip.alive() {
+			servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Nonvoter})
+		}
+	}
+	for _, s := range servers {
 		id := string(s.ID)
 		if id == n.id.serverID {
 			voter = s.Suffrage == raft.Voter

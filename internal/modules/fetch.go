@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,7 +48,7 @@ func (s *Store) Open(ctx context.Context, id string) (io.ReadCloser, int64, erro
 // fetch copies a module from another node. lack is the error of OpenHere. Callers that want the
 // same module share one transfer.
 func (s *Store) fetch(ctx context.Context, id string, lack error) error {
-	if s.Alone() {
+	if peers, voter := s.deps.Peers(); len(peers) == 0 && voter {
 		return lack
 	}
 	_, err, _ := s.fetches.Do(id, func() (any, error) {
@@ -131,7 +132,7 @@ func (s *Store) ask(ctx context.Context, id string, use func(module io.ReadClose
 		size   int64
 		err    error
 	}
-	peers, _ := s.deps.Peers()
+	peers, voter := s.deps.Peers()
 	results, cancels := make(chan result), make([]func(), len(peers))
 	for i, p := range peers {
 		ctx, cancel := context.WithCancel(ctx)
@@ -142,6 +143,9 @@ func (s *Store) ask(ctx context.Context, id string, use func(module io.ReadClose
 		}()
 	}
 	var silent []error
+	if !voter && !slices.ContainsFunc(peers, func(p Peer) bool { return p.Voter }) {
+		silent = append(silent, errNoVoter)
+	}
 	outcome, settled := ErrMissing, false
 	for range peers {
 		r := <-results

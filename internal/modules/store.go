@@ -149,7 +149,8 @@ func (s *Store) Stored(ctx context.Context, id string) bool {
 	return !lacking
 }
 
-// errNoVoter is why a node that has not joined a cluster yet cannot find a majority.
+// errNoVoter is why a node that has not joined a cluster yet finds no majority, and cannot say
+// that a module does not exist.
 var errNoVoter = errors.New("this node knows no voter yet")
 
 // majority calls all other voters at once, until a majority has a module or no longer can. voter

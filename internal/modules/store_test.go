@@ -160,6 +160,9 @@ func TestOpenAsksAllNodesAtOnce(t *testing.T) {
 		if err := n[0].get("b"); !errors.Is(err, ErrMissing) {
 			t.Errorf("got %v, want %v", err, ErrMissing)
 		}
+		joining := nodes(t, 1)[0]
+		joining.learner = true
+		wantCode(t, "on a node that knows no voter", joining.get("b"), model.CodeUnavailable)
 	})
 }
 
