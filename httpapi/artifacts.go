@@ -41,7 +41,7 @@ type artifactAnswer struct {
 	SourceFunction string     `json:"source_function,omitempty"`
 	BuiltAt        *time.Time `json:"built_at,omitempty"`
 	// Unused is true if no stored document names the module. Only lists say so.
-	Unused bool `json:"unused,omitempty"`
+	Unused bool `json:"unused,omitzero"`
 }
 
 // handleListArtifacts returns the modules, sorted by id.
