@@ -30,6 +30,7 @@ import (
 //	raft/           stable.db, the log (log.db or wal/), snapshots/; wal/spare reserves space
 //	                for the next segment, and earlier releases ignore it
 //	fsm/            the applied state
+//	wasm-modules/   modules, unless scripts.artifact_dir is set; this package leaves them alone
 //
 // Directories are 0700 and files 0600.
 type Dir struct {
