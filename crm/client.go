@@ -89,6 +89,8 @@ type UnitState struct {
 	NoVolume string
 	// ShardType is the shard type in the unit's ClassRuntime.
 	ShardType string
+	// HasModules: its data grid runs WebAssembly modules. Held: that data grid is yet to start.
+	HasModules, Held bool
 }
 
 // Origin describes on whose behalf a call is made. Reads that don't come from the dispatcher may

@@ -141,14 +141,14 @@ func newState(id, condition, message string) UnitState {
 // tend performs any action that an observed unit needs, and returns its state. volume may be nil.
 func (c *platformClient) tend(ctx context.Context, id string, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
 	if err := c.tendVolume(ctx, id, volume, &seen); err != nil {
-		return stateFrom(id, err)
+		s, err := stateFrom(id, err)
+		s.HasModules = seen.Modules
+		return s, err
 	}
 	state := func(condition, message string) UnitState {
 		s := newState(id, condition, message)
 		s.Differs, s.ShardType = seen.Differs, seen.ShardType
-		if seen.Grid.Pod != "" && !seen.Grid.Started.IsZero() {
-			s.Grid = fmt.Sprintf("%s/%d", seen.Grid.Pod, seen.Grid.Restarts)
-		}
+		s.Grid, s.HasModules, s.Held = seen.Grid.Process(), seen.Modules, seen.Held
 		return s
 	}
 	switch {

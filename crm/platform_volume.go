@@ -17,8 +17,8 @@ type Volumes interface {
 	// VerifyGrid returns Running if the data grid of a unit has opened all shards on its volume.
 	// Differs then means that the claim is not as requested.
 	VerifyGrid(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
-	// StandBy is SyncUnit for a unit on a volume that is no longer desired. If a successor took
-	// over the volume and is gone, the unit's data grid starts again.
+	// StandBy is SyncUnit for a unit whose content is no longer desired; volume may be nil. If a
+	// successor took over the volume and is gone, the unit's data grid starts again.
 	StandBy(ctx context.Context, from Origin, id string, volume *model.UnitVolume) (UnitState, error)
 }
 

@@ -4878,6 +4878,17 @@ components:
         copies: {type: boolean, description: 'its data grid copies its objects to those of the other units'}
         served: {type: boolean, description: it ran at some time}
         grid_pod: {type: string}
+        modules:
+          type: object
+          description: whether its data grid has loaded its WebAssembly modules
+          properties:
+            state: {type: string, enum: [compiling, loaded, failed, unverified]}
+            message: {type: string}
+            grid_pod: {type: string, description: the process that was checked}
+            shards: {type: integer, description: the most shards that were open while it compiled}
+            retries: {type: integer}
+            never_ran: {type: boolean}
+            inherited: {type: boolean, description: the process may be older than this release}
         volume:
           $ref: '#/components/schemas/UnitVolume'
         adoption: {type: string}

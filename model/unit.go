@@ -125,6 +125,8 @@ type UnitStatus struct {
 	// GridPod identifies the data grid's process when the unit was last seen running. A different
 	// value means that the data grid restarted. Empty means unknown.
 	GridPod string `json:"grid_pod,omitempty"`
+	// Modules tells whether the data grid has loaded its WebAssembly modules, if it has any.
+	Modules UnitModules `json:"modules,omitzero"`
 	// Adoption is set only on units that are still being taken over.
 	Adoption Adoption `json:"adoption,omitempty"`
 }

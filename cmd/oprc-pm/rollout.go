@@ -52,7 +52,8 @@ is planned now, not for later changes.`,
 			Short: "Restart data grids that are on volumes",
 			Long: `Replace the pod of a data grid that is on a volume. Use this to pick up the CRM's current
 image, after you enlarged a full disk, or when a shard failed to open. The objects are
-unavailable for a few seconds. A deployment with objects in memory is refused.`,
+unavailable for a few seconds, and for up to minutes more while each shard compiles
+WebAssembly modules. A deployment with objects in memory is refused.`,
 			Example: `  oprc-pm rollout restart Record`,
 		}
 	}

@@ -29,9 +29,16 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 	if len(applied) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(wait, func() { cancel(errWaitOver) })
+	defer timer.Stop()
 	r := &rollout{p: p, c: c, applied: map[string]appliedDeployment{}}
+	r.opened = func() {
+		if wait == defaultWait { // a few shards may compile for longer than that
+			timer.Reset(wait)
+		}
+	}
 	r.reset()
 	for _, a := range applied {
 		r.order = append(r.order, a.key)
@@ -62,6 +69,8 @@ type rollout struct {
 	// behind holds the deployments that, at the last read, still ran the previous version of their
 	// package.
 	behind map[string]bool
+	// opened is called when a data grid that compiles has opened another shard.
+	opened func()
 
 	deployments map[string]model.Deployment
 	// units by deployment, then by cluster and id.
@@ -176,6 +185,9 @@ func (r *rollout) take(change client.Change) error {
 		if err := json.Unmarshal(change.Document, &u); err != nil {
 			return fmt.Errorf("decode unit %s: %w", change.Key, err)
 		}
+		if u.Modules.Shards > r.units[key][rest].Modules.Shards {
+			r.opened()
+		}
 		r.units[key][rest] = u
 		return nil
 	}
@@ -197,6 +209,14 @@ type downError struct{ key, reason string }
 
 func (e *downError) Error() string { return fmt.Sprintf("deployment/%s is down: %s", e.key, e.reason) }
 
+// moduleError means that a unit of the newest revision could not load a module. Older units may
+// still answer, so its deployment need not be down.
+type moduleError struct{ unit model.UnitStatus }
+
+func (e *moduleError) Error() string {
+	return fmt.Sprintf("the unit of deployment/%s in %s is down: %s", e.unit.DeploymentKey, e.unit.Cluster, cell(e.unit.Modules.Message))
+}
+
 // outcome reports whether the wait is over, and its error if it failed.
 func (r *rollout) outcome() (done bool, err error) {
 	running := 0
@@ -211,6 +231,11 @@ func (r *rollout) outcome() (done bool, err error) {
 		if why := unplanned(d); why != "" && !r.applied[key].repackaged {
 			// After a package change this may be an outdated status; caughtUp checks that case.
 			return true, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
+		}
+		for _, u := range r.sorted(key) {
+			if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision {
+				return true, &moduleError{u}
+			}
 		}
 		switch d.Condition {
 		case model.DeploymentRunning:
@@ -311,7 +336,11 @@ func (r *rollout) show() {
 	for _, key := range r.order {
 		var units []string
 		for _, u := range r.sorted(key) {
-			units = append(units, u.Cluster+" "+string(u.Phase))
+			text := u.Cluster + " " + string(u.Phase)
+			if u.Phase == model.UnitDeploying && u.Modules.State == model.ModulesCompiling {
+				text += ": " + cell(u.Message) // it may take minutes
+			}
+			units = append(units, text)
 		}
 		line := fmt.Sprintf("deployment/%s %s", key, conditionText(r.deployments[key]))
 		if len(units) > 0 {

@@ -158,6 +158,13 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 		planned, err := r.c.GetPlan(ctx, paused.deployment.Key)
 		return err == nil && planned.Reason == "" && planned.Waits == ""
 	}
+	if failed, is := errors.AsType[*moduleError](failure); is {
+		u := failed.unit
+		planned, err := r.c.GetPlan(ctx, u.DeploymentKey)
+		return err == nil && planned.Reason == "" && !slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
+			return c.Cluster == u.Cluster && c.Unit == u.ID && c.Action == plan.ChangeKeep
+		})
+	}
 	down, is := errors.AsType[*downError](failure)
 	if !is || !r.applied[down.key].repackaged {
 		return false
@@ -165,7 +172,8 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	planned, err := r.c.GetPlan(ctx, down.key)
 	return err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
 		phase := r.units[down.key][c.Cluster+"/"+c.Unit].Phase
-		return comes(c) || phase == model.UnitPending || phase == model.UnitDeploying
+		unseen := phase == "" && c.Action == plan.ChangeKeep // the stream lags behind the plan
+		return comes(c) || unseen || phase == model.UnitPending || phase == model.UnitDeploying
 	})
 }
 
@@ -188,6 +196,11 @@ func unplanned(d model.Deployment) string {
 // warn warns about deployments that are running, but not as specified or without confirmation.
 func (r *rollout) warn() {
 	for _, key := range r.order {
+		for _, u := range r.sorted(key) {
+			if u.Phase == model.UnitRunning && u.Modules.State == model.ModulesUnverified {
+				r.p.warn("deployment/"+key, "in "+u.Cluster+", "+u.Modules.Message)
+			}
+		}
 		for _, c := range r.deployments[key].Conditions {
 			switch {
 			case c.Status != model.ConditionFalse:

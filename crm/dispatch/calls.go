@@ -30,6 +30,9 @@ type unitCall struct {
 	// claimUsed means that objects were written to the unit's claim, so an empty claim must not be
 	// created under its name.
 	claimUsed bool
+	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
+	// grid failed to load them, and that the next try is due.
+	modules, replaceGrid bool
 	// note is the note to attach to the unit.
 	note crm.Note
 }
@@ -97,6 +100,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			key: d.Key, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
+			modules:   hasModules(unit) && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 		}
 		if leaves {
 			next.heirs = heirs
@@ -278,10 +282,13 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 			}
 		}
 	case callStatus:
-		var state crm.UnitState
+		var state unitState
 		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
 			o = answered(c.record.Cluster, state.Status, textOf(state.Message))
 			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
+			if o.modules, o.replaced = state.modules, state.replaced; o.modules.State == model.ModulesFailed {
+				o.message = textOf(state.Message) // it is bounded, and must keep both URL and remedy
+			}
 			if c.record.GridPod == "" {
 				o.shardType = state.ShardType
 			}
@@ -294,15 +301,15 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 
 // syncUnit fetches a unit's status with the best method that the client supports. With access to
 // Kubernetes, that method may also change the unit, see crm.Watcher.
-func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (state crm.UnitState, err error) {
+func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (state unitState, err error) {
 	watcher, watches := client.(crm.Watcher)
-	volumes, onVolume := client.(crm.Volumes)
-	onVolume = onVolume && c.record.Volume != nil
+	volumes, seesPods := client.(crm.Volumes)
+	onVolume, checksModules := seesPods && c.record.Volume != nil, c.record.Modules != model.UnitModules{}
 	switch {
 	case watches && c.unit.ID != "":
-		state, err = watcher.SyncUnit(ctx, c.from, id, c.unit, c.note)
-	case onVolume:
-		state, err = volumes.StandBy(ctx, c.from, id, c.record.Volume)
+		state.UnitState, err = watcher.SyncUnit(ctx, c.from, id, c.unit, c.note)
+	case onVolume, seesPods && checksModules: // the CRM would call a unit running whose modules failed
+		state.UnitState, err = volumes.StandBy(ctx, c.from, id, c.record.Volume)
 	default:
 		state.CRMStatus, err = client.Status(ctx, c.from, id)
 		if !watches && (c.record.Message == crm.AwaitsFunctions || c.record.Volume != nil && !c.record.Served) {
@@ -312,13 +319,20 @@ func syncUnit(ctx context.Context, client crm.Client, c unitCall, id string) (st
 	if state.Serves && c.record.Phase == model.UnitRunning && c.record.Runs == "" {
 		state.Status, state.Message = string(c.record.Phase), &c.record.Message
 	}
-	if err == nil && onVolume && state.Grid != "" && state.Grid != c.record.GridPod {
+	process, modules := state.Grid, state.HasModules || !watches
+	if err == nil && onVolume && process != "" && process != c.record.GridPod {
 		// Each process of the data grid is checked once.
 		checked, err := volumes.VerifyGrid(ctx, c.from, id, c.record.Volume)
-		if err != nil || crm.PhaseOf(checked.Status) != model.UnitRunning {
-			return checked, err
+		switch phase := crm.PhaseOf(checked.Status); {
+		case err != nil || phase == model.UnitDown:
+			return unitState{UnitState: checked}, err
+		case phase != model.UnitRunning:
+			state.UnitState = checked
 		}
 		state.Differs = state.Differs || checked.Differs && c.unit.ID != ""
+	}
+	if err == nil && modules {
+		return withModules(ctx, client, c, id, process, state)
 	}
 	return state, err
 }

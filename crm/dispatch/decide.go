@@ -104,6 +104,9 @@ func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed
 	for i := range r.clusters {
 		p := &r.clusters[i]
 		p.ran, p.heard = in.insight.ran[refOf(p.unit)], in.insight.heard[refOf(p.unit)]
+		if in.openedShard(p.unit) {
+			r.opened, r.stood = true, 0
+		}
 	}
 	if d.Rollout != nil {
 		r.spec = *d.Rollout

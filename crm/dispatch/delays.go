@@ -186,6 +186,12 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 		return max(0, t.uncertainUntil.Sub(now))
 	}
 	t.failures, t.lost = 0, 0
+	switch {
+	case o.replaced, o.modules.State == model.ModulesFailed && o.modules != record.Modules:
+		t.polls = 0
+	case o.modules.State == model.ModulesCompiling:
+		t.polls = min(t.polls, eagerPolls-1) // minutes are normal here, and somebody waits for the end
+	}
 	t.polls++
 	switch crm.PhaseOf(o.condition) {
 	case model.UnitRunning:

@@ -45,6 +45,10 @@ type callResult struct {
 	copied  time.Time
 	// grid identifies the process of the unit's data grid, if it is visible.
 	grid string
+	// modules is the verdict on the unit's modules. replaced means that the call deleted the pod of
+	// a data grid that failed to load them.
+	modules  model.UnitModules
+	replaced bool
 	// noVolume explains why the cluster cannot provide a volume for the unit.
 	noVolume string
 	// shardType is the unit's shard type, set when it is first seen running in Kubernetes.
@@ -167,11 +171,13 @@ func failureText(o callResult) string {
 // changing message must not cause a write each time.
 func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
 	phase := crm.PhaseOf(o.condition)
+	record = applyModules(record, o)
 	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning)
 	if record.Volume != nil && o.grid != "" {
 		record.Served, record.GridPod = true, o.grid // the data grid accepts writes, even if the functions are not running
 	}
-	if phase == model.UnitRunning && o.grid != "" {
+	// A restart is reported at once, although the modules may take minutes to load, or never do.
+	if o.grid != "" && (phase == model.UnitRunning || record.GridPod != "" && o.modules.GridPod == o.grid) {
 		record.GridPod = o.grid
 	}
 	switch {

@@ -29,6 +29,8 @@ type rollout struct {
 	// stood is how long before has been unchanged; now is the time to record.
 	stood time.Duration
 	now   time.Time
+	// opened means that a data grid that compiles has opened another shard, which is progress.
+	opened bool
 }
 
 // rollbackTarget says whether there is a revision to roll back to.
@@ -207,7 +209,7 @@ func (r rollout) date(p *progress) {
 		return
 	}
 	gotOn := p.status.Phase == model.RolloutProgressing &&
-		(p.status.Updated > r.before.Updated || len(p.started(r.clusters)) > 0)
+		(r.opened || p.status.Updated > r.before.Updated || len(p.started(r.clusters)) > 0)
 	if !gotOn {
 		p.status.Since = r.before.Since
 	}

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/oprc/oprc-pm/model"
@@ -29,6 +30,8 @@ type State struct {
 	Ready bool
 	// Outdated: its data grid is on a volume and should run a different image; see Renew.
 	Outdated bool
+	// Modules: its data grid runs WebAssembly modules; see VerifyModules.
+	Modules bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
 	// Reason explains in one line why something cannot start. It is empty if nothing is wrong.
@@ -47,6 +50,14 @@ type Grid struct {
 	Started  time.Time
 	Restarts int
 	Ready    bool
+}
+
+// Process identifies the process of a data grid, or returns "" if none runs.
+func (g Grid) Process() string {
+	if g.Pod == "" || g.Started.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d", g.Pod, g.Restarts)
 }
 
 // Look returns the state of a unit that should run the given functions.
@@ -78,6 +89,8 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 	for i, f := range functions {
 		if module(f) == "" {
 			u.lookAtFunction(&s, i, f, all)
+		} else {
+			s.Modules = u.wantsGrid()
 		}
 	}
 	if u.wantsGrid() {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/oprc/oprc-pm/model"
@@ -19,6 +21,9 @@ const (
 	// Setting it has no other effect, because true is their default.
 	capabilitiesMethod = "/oprc.DataService/Capabilities"
 	releaseVariable    = "ODGM_EVENT_PIPELINE_ENABLED"
+	// valueMethod takes a collection (1), partition (2), key (5) and object id (6). It answers
+	// NotFound only if the shard is not open.
+	valueMethod = "/oprc.DataService/GetValue"
 	// patienceForCount is how long a data grid may take to list its shards.
 	patienceForCount = 2 * time.Second
 )
@@ -47,19 +52,64 @@ func (n *Namespace) VerifyGrid(ctx context.Context, id string, v *model.UnitVolu
 	case !writes:
 		return noVolume("the data grid does not write to disk: its image is older than " + diskRelease)
 	}
-	counting, cancel := context.WithTimeout(ctx, patienceForCount)
-	defer cancel()
-	open, err := g.Shards(counting)
-	if deadline, _ := counting.Deadline(); !time.Now().Before(deadline) && ctx.Err() == nil {
-		return nil // it counts every object, which takes long on a large volume
+	var shards []Shard
+	for _, collection := range slices.Compact(slices.Sorted(slices.Values(v.Collections))) {
+		for partition := range v.Partitions {
+			shards = append(shards, Shard{collection, partition})
+		}
 	}
-	if want := len(slices.Compact(slices.Sorted(slices.Values(v.Collections)))) * int(v.Partitions); err == nil && len(open) < want {
+	open, err := g.countOpen(ctx, shards)
+	if err == nil && open < len(shards) {
 		if err := n.replaceIfLocked(ctx, grids, v.Claim); err != nil {
 			return err
 		}
-		return notYet("its data grid has opened %d of %d shards; if this persists, see oprc-pm logs --data-grid, then run oprc-pm rollout restart", len(open), want)
+		return notYet("its data grid has opened %d of %d shards; if this persists, see oprc-pm logs --data-grid, then run oprc-pm rollout restart", open, len(shards))
 	}
 	return err
+}
+
+// countOpen returns how many of the given shards a data grid has opened. ErrNotYet means that it
+// does not answer, as while all its threads compile.
+func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err error) {
+	counting, cancel := context.WithTimeout(ctx, patienceForCount)
+	defer cancel()
+	listed, err := g.Shards(counting)
+	deadline, _ := counting.Deadline()
+	slow := err != nil && !time.Now().Before(deadline)
+	for _, shard := range shards {
+		_, isOpen := listed[shard]
+		if slow {
+			// The list counts every object, which takes long on a large volume.
+			if isOpen, err = g.reads(ctx, shard); err != nil {
+				break
+			}
+		}
+		if isOpen {
+			open++
+		}
+	}
+	if err != nil && g.refused.Load() == nil {
+		return 0, notYet("its data grid does not answer yet")
+	}
+	return open, err
+}
+
+// reads reports whether a shard answers a read of one entry, which need not exist.
+func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, patienceForCount)
+	defer cancel()
+	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), of.Collection)
+	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(of.Partition))
+	request = protowire.AppendString(protowire.AppendTag(request, 5, protowire.BytesType), "probe")
+	request = protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), "probe")
+	switch err := g.conn.Invoke(ctx, valueMethod, &request, new([]byte), grpc.ForceCodec(bytesCodec{})); status.Code(err) {
+	case codes.OK:
+		return true, nil
+	case codes.NotFound:
+		return false, nil
+	default:
+		return false, g.explain(err)
+	}
 }
 
 // replaceIfLocked deletes a pod that found its files locked. After kubectl delete --force, the next

@@ -161,6 +161,9 @@ func HoldsObjects(p Plan, record model.UnitStatus, of Capabilities) bool {
 	if record.Volume != nil {
 		return record.Served && record.Phase != model.UnitDeleting // even if its cluster has lost the unit
 	}
+	if m := record.Modules; m.NeverRan && (m.State == model.ModulesFailed || m.Retries > 0) {
+		return false // its pod is replaced until its modules load, so correcting their URL loses nothing more
+	}
 	return record.CRMID != "" && !(of.Platform && len(record.ID) > maxHoldingUnitID) &&
 		record.Phase != model.UnitDeleting && record.Phase != model.UnitPending && (p.Stateful || record.Stateful)
 }

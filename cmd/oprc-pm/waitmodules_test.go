@@ -1,0 +1,66 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// Fault: A module compiles for a while, or can't be loaded while the old unit still answers.
+// Expected: apply --wait returns when a call answers, or ends with the
+// URL and the cause.
+func TestWaitForModules(t *testing.T) {
+	t.Parallel()
+	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond, Delays: sim.PlatformDelays{Compile: 10 * time.Minute}})
+	edge := sim.StartFor(t, sim.Config{Name: "edge", Platform: platform})
+	secrets := t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(secrets, "edge"), 0o700), edge.WriteKubeconfig(filepath.Join(secrets, "edge", "kubeconfig"))); err != nil {
+		t.Fatal(err)
+	}
+	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
+	server := "http://" + node.Addresses().HTTPAddr
+	apply := func(code int, module, grid string) string {
+		t.Helper()
+		r := cli(t, server, `name: shop
+classes: [{key: C, function_bindings: [{name: f, function_key: f, stateless: true}]}]
+functions: [{key: f, function_type: WASM, provision_config: {wasm_module_url: "`+module+`"}}]
+deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: client`+grid+`}}]`, strings.Fields("apply -f - --wait=1m")...).want(t, code)
+		return r.out + r.err
+	}
+	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	apply(exitOK, "oci://registry.example/c:1", "")
+	if _, err := edge.Gateway().Invoke("shop.C", "o", "f"); err != nil {
+		t.Errorf("the first call: %v", err)
+	}
+	contains(t, apply(exitFailure, "file:///c.wasm", ""), "deployment/D in edge is down: module file:///c.wasm did not load: failed to read")
+	contains(t, apply(exitOK, "oci://registry.example/c:2", ", log: error"), "warning: deployment/D: in edge, its modules are not verified")
+}
+
+func TestWaitShowsTheCompilation(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	opened := 0
+	r := &rollout{p: &program{err: &out}, order: []string{"D"}, opened: func() { opened++ }}
+	r.reset()
+	r.units["D"] = map[string]model.UnitStatus{}
+	const unit = `{"cluster":"edge","phase":"DEPLOYING","message":"it compiles","modules":{"state":"compiling","shards":1}}`
+	for range 2 {
+		if err := r.take(client.Change{Kind: storage.KindUnit, Key: "D/edge/u", Document: []byte(unit)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.show()
+	contains(t, out.String(), "(edge DEPLOYING: it compiles)")
+	if opened != 1 {
+		t.Errorf("the wait was extended %d times, want once for one shard", opened)
+	}
+}

@@ -1,0 +1,142 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// firstLine is printed by every data grid when it starts, at any log level.
+	firstLine = "Starting tokio runtime with"
+	// loaderTarget logs the failures of modules, at level WARN.
+	loaderTarget = "oprc_odgm::wasm_bridge"
+	// shardTarget logs shardOpened after each shard, at level INFO.
+	shardTarget = "oprc_odgm::shard::manager"
+	shardOpened = "Successfully created shard"
+)
+
+// moduleFailure reads the log of a data grid whose shards are open, and returns why a module did
+// not load, or "". It reads from the start, because each failed call adds a line. ErrInvalid means
+// that the log can't tell.
+func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int) (string, error) {
+	body, err := n.raw.Get().AbsPath("/api/v1/namespaces", n.name, "pods", p.Metadata.Name, "log").Param("container", gridContainer).
+		Param("timestamps", "true").Param("limitBytes", strconv.Itoa(maxLogBytes)).Stream(ctx)
+	if err != nil {
+		return "", n.failed("get", podLogs, err)
+	}
+	defer body.Close()
+	start := &io.LimitedReader{R: body, N: maxLogBytes}
+	lines, _, err := readLog(start, LogRequest{Tail: math.MaxInt})
+	if err != nil {
+		return "", n.failed("get", podLogs, err)
+	}
+	return judgeLog(lines, start.N > 0, logFilter(p.Spec.grid()), shards)
+}
+
+// judgeLog is moduleFailure for the first lines of a log. whole means that no more follow.
+func judgeLog(lines []model.LogLine, whole bool, filter string, shards int) (failure string, err error) {
+	began, opened := false, 0
+	for _, line := range lines {
+		switch e := parseEntry(line.Text); {
+		case e.Target == loaderTarget && e.Level == "WARN":
+			if failure = e.failure(); failure != "" {
+				return failure, nil
+			}
+		case e.Target == shardTarget && strings.HasPrefix(e.Fields.Message, shardOpened):
+			opened++
+		case strings.HasPrefix(line.Text, firstLine):
+			began = true
+		}
+	}
+	switch {
+	case !showsWarnings(filter):
+		return "", invalid("the data grid logs no warnings; see odgm.log")
+	case !began:
+		return "", invalid("the start of the data grid's log is gone")
+	case !whole && opened < shards:
+		return "", invalid("the data grid's log is too long")
+	}
+	return "", nil
+}
+
+// entry is a line of a data grid's log, as it is written with ODGM_LOG_FORMAT=json.
+type entry struct {
+	Level, Target string
+	Fields        struct{ Message, URL, Error string }
+}
+
+// A line of text has the time, the level, spans, the target, the file, the message and the fields.
+// The patterns are anchored, because callers choose names that appear in other lines.
+var (
+	textEntry  = regexp.MustCompile(`^\S+ +([A-Z]+) (?:\S+: )*?(oprc_odgm::\S+): (?:\S+: )?(.*)`)
+	textFields = regexp.MustCompile(`^(.*?) fn_id=.*? url=(.*?) error=(.*)`)
+)
+
+// parseEntry reads a line without colours, in either format. Other text gives the zero value.
+func parseEntry(text string) (e entry) {
+	if strings.HasPrefix(text, "{") && json.Unmarshal([]byte(text), &e) == nil {
+		return e
+	}
+	if m := textEntry.FindStringSubmatch(text); m != nil {
+		e.Level, e.Target, e.Fields.Message = m[1], m[2], m[3]
+	}
+	if m := textFields.FindStringSubmatch(e.Fields.Message); m != nil {
+		e.Fields.Message, e.Fields.URL, e.Fields.Error = m[1], m[2], m[3]
+	}
+	return e
+}
+
+// failure describes a warning of the loader, or returns "" if modules work in spite of it.
+func (e entry) failure() string {
+	f := e.Fields
+	switch {
+	case f.Message == "Failed to load WASM module":
+		// Most causes repeat the URL.
+		cause := strings.NewReplacer("failed to fetch WASM module from "+f.URL, "the data grid can't connect to it",
+			" fetching WASM module from "+f.URL, "", " from "+f.URL, "").Replace(f.Error)
+		return "module " + shorten(oneLine(f.URL)) + " did not load: " + shorten(oneLine(cause))
+	case strings.HasPrefix(f.Message, "Failed to create"), strings.HasPrefix(f.Message, "wasm:// route missing"):
+		return "the modules did not load: " + shorten(oneLine(f.Message))
+	}
+	return ""
+}
+
+// logFilter returns the filter of a data grid's log.
+func logFilter(c *container) string {
+	general, _ := c.variable("RUST_LOG")
+	own, set := c.variable("ODGM_LOG")
+	if !set {
+		own = "info"
+	}
+	return cmp.Or(general, own)
+}
+
+// showsWarnings reports whether a filter, such as "error,oprc_odgm=info", passes the warnings of
+// loaderTarget. The directive with the longest target decides.
+func showsWarnings(filter string) (shows bool) {
+	levels := []string{"off", "0", "error", "1", "warn", "2", "info", "3", "debug", "4", "trace", "5"}
+	longest := 0
+	for directive := range strings.SplitSeq(filter, ",") {
+		target, level, both := strings.Cut(strings.TrimSpace(directive), "=")
+		switch {
+		case both, target == "":
+		case slices.Contains(levels, strings.ToLower(target)):
+			target, level = "", target
+		default:
+			level = "trace"
+		}
+		if rank := slices.Index(levels, strings.ToLower(level)); rank >= 0 && strings.HasPrefix(loaderTarget, target) && len(target) >= longest {
+			shows, longest = rank >= slices.Index(levels, "warn"), len(target)
+		}
+	}
+	return shows
+}
