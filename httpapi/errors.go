@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -51,7 +52,8 @@ func asModelError(err error) *model.Error {
 //
 //	{"error":text,"code":code,"problems":[{"path","message","line"}],"oldest":N,"cluster":name,"request_id":id}
 //
-// problems, oldest, cluster and line appear only if they have a value.
+// problems, oldest, cluster and line appear only if they have a value. Script requests also get
+// "errors":[text], because the platform's web pages print nothing else.
 func (s *Server) writeError(ctx *fasthttp.RequestCtx, requestID string, err error) {
 	e := asModelError(err)
 	code := status(e.Code)
@@ -70,7 +72,12 @@ func (s *Server) writeError(ctx *fasthttp.RequestCtx, requestID string, err erro
 	ctx.Response.Header.Del(fasthttp.HeaderETag)
 	ctx.SetStatusCode(code)
 	ctx.SetContentType(contentJSON)
-	ctx.SetBody(appendError(nil, code, message, e, err, requestID))
+	body := appendError(nil, code, message, e, err, requestID)
+	if bytes.HasPrefix(ctx.Path(), []byte(scriptsPath)) {
+		body = append(bytes.TrimSuffix(body, []byte("}\n")), `,"errors":[`...)
+		body = append(appendText(body, message, code != fasthttp.StatusNotFound), "]}\n"...)
+	}
+	ctx.SetBody(body)
 }
 
 func appendError(dst []byte, code int, message string, e *model.Error, cause error, requestID string) []byte {

@@ -2587,6 +2587,12 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/ScriptAnswer'
+        '202':
+          description: The script is stored, but the change waits. success is false, and errors has the reason and the ways on
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ScriptAnswer'
         '400':
           description: The source cannot be built, or the request is not valid
           content:
@@ -3820,6 +3826,7 @@ components:
               message: {type: string}
               line: {type: integer, description: 'of the text that was sent, from 1, where it is known'}
               mistake: {type: boolean, description: 'refused by strict=true only'}
+        errors: {type: array, items: {type: string}, description: 'only of scripts: error again, for the platform''s pages'}
         oldest: {type: integer, description: only with code gone}
         cluster: {type: string, description: whose CRM did not answer; only with codes cluster_*}
         request_id: {type: string}
@@ -5136,14 +5143,14 @@ components:
         class_key: {type: string, description: for build and deploy}
         function_bindings:
           type: array
-          description: "for deploy: the methods that can be called; without any, one with the name of the class"
+          description: "for deploy: the methods that can be called; without any, the stored ones, or else one with the name of the class"
           items:
             type: object
             required: [name]
             properties:
               name: {type: string}
               stateless: {type: boolean}
-        target_envs: {type: array, description: for deploy, items: {type: string}}
+        target_envs: {type: array, description: 'for deploy; without any, the stored ones', items: {type: string}}
         method_name: {type: string, description: for test}
         payload: {description: 'for test: any JSON'}
         initial_state: {description: 'for test: any JSON'}
@@ -5159,6 +5166,7 @@ components:
         source_stored: {type: boolean}
         errors: {type: array, items: {type: string}}
         message: {type: string}
+        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say'}
     ScriptTest:
       type: object
       required: [success, logs, durationMs]

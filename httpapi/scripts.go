@@ -21,6 +21,9 @@ import (
 // Script responses have the members that the platform's web pages read, even if the source has
 // errors. In that case the status is 400, but the body is not in our error format.
 
+// scriptsPath is the start of the path of every script request.
+const scriptsPath = "/api/v1/scripts/"
+
 // maxSource limits the size of a source, because every node holds it in memory.
 const maxSource = 1 << 20
 
@@ -56,15 +59,18 @@ type scriptRequest struct {
 	PackageName string `json:"package_name"`
 	ClassKey    string `json:"class_key"`
 
-	FunctionBindings []struct {
-		Name      string `json:"name"`
-		Stateless bool   `json:"stateless"`
-	} `json:"function_bindings"`
-	TargetEnvs []string `json:"target_envs"`
+	FunctionBindings []scriptBinding `json:"function_bindings"`
+	TargetEnvs       []string        `json:"target_envs"`
 
 	MethodName   string          `json:"method_name"`
 	Payload      json.RawMessage `json:"payload"`
 	InitialState json.RawMessage `json:"initial_state"`
+}
+
+// scriptBinding is a method of a script. Without Stateless, a stored method stays as it is.
+type scriptBinding struct {
+	Name      string `json:"name"`
+	Stateless *bool  `json:"stateless"`
 }
 
 // scriptAnswer has the fields of all script responses.
@@ -138,13 +144,22 @@ func (rq request) build(s *scripting, in scriptRequest) (module []byte, done boo
 	return nil, true, rq.answerScript(answer)
 }
 
-// answerScript responds with 200, or with 400 if the source has errors.
+// answerScript responds with 200, with 202 if a stored change waits, or with 400 if the source has
+// errors.
 func (rq request) answerScript(answer scriptAnswer) error {
-	err := rq.answerValue(answer)
-	if err == nil && !answer.Success {
-		rq.ctx.SetStatusCode(fasthttp.StatusBadRequest)
+	body, err := json.Marshal(answer)
+	if err != nil {
+		return err
 	}
-	return err
+	code := fasthttp.StatusOK
+	switch {
+	case answer.Success:
+	case answer.DeploymentKey != "":
+		code = fasthttp.StatusAccepted
+	default:
+		code = fasthttp.StatusBadRequest
+	}
+	return rq.answerJSON(code, rq.withWarnings(append(body, '\n')))
 }
 
 // handleCompileScript reports whether a source compiles.
@@ -325,79 +340,4 @@ func (s *Server) handleTestScript(rq request) error {
 		return err
 	}
 	return rq.answerJSON(fasthttp.StatusOK, append(body, '\n'))
-}
-
-// handleDeployScript builds a source, sets it as the code of its class, and deploys the class. The
-// rest of the package is unchanged.
-func (s *Server) handleDeployScript(rq request) error {
-	scripting, in, err := rq.script(true)
-	if err != nil {
-		return err
-	}
-	module, done, err := rq.build(scripting, in)
-	if done || err != nil {
-		return err
-	}
-	id, err := rq.keepScript(in, module)
-	if err != nil {
-		return err
-	}
-	url := s.urlOf(id)
-	var p model.Package
-	if _, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) error {
-		document, err := r.Get(storage.PackageKey(in.PackageName))
-		if err != nil || document == nil {
-			version := "1.0.0"
-			p = model.Package{Name: in.PackageName, Version: &version}
-			return err
-		}
-		p, err = model.ParsePackage(document)
-		return err
-	}); err != nil {
-		return err
-	}
-	in.into(&p, url)
-	put, err := storage.NewPutPackage(p, storage.Upsert, p.ResourceVersion)
-	if err != nil {
-		return err
-	}
-	d := model.Deployment{Key: in.PackageName + "-" + in.ClassKey, PackageName: in.PackageName, ClassKey: in.ClassKey, TargetEnvs: in.TargetEnvs}
-	d.SetDefaults()
-	if problems := append(p.Validate(), d.Validate()...); len(problems) > 0 {
-		return model.Invalid(problems)
-	}
-	deploy, err := storage.NewPutDeployment(d, storage.Upsert, 0)
-	if err != nil {
-		return err
-	}
-	deploy.KeepOwner = true
-	if _, err := rq.apply(storage.Together{Commands: []storage.Command{put, deploy}}, ""); err != nil {
-		return err
-	}
-	return rq.answerScript(scriptAnswer{Success: true, DeploymentKey: d.Key, ArtifactID: id, ArtifactURL: url, Message: "Script deployed successfully"})
-}
-
-// into adds the class and the function that runs it to a package, replacing any with the same
-// names.
-func (in scriptRequest) into(p *model.Package, url string) {
-	key := in.PackageName + "-" + in.ClassKey + "-wasm"
-	function := model.Function{Key: key, FunctionType: model.FunctionWASM, ProvisionConfig: &model.ProvisionConfig{WasmModuleURL: &url}}
-	if at := slices.IndexFunc(p.Functions, func(f model.Function) bool { return f.Key == key }); at >= 0 {
-		p.Functions[at] = function
-	} else {
-		p.Functions = append(p.Functions, function)
-	}
-	var bindings []model.FunctionBinding
-	for _, b := range in.FunctionBindings {
-		bindings = append(bindings, model.FunctionBinding{Name: b.Name, FunctionKey: key, AccessModifier: model.AccessPublic, Stateless: b.Stateless})
-	}
-	if bindings == nil {
-		bindings = []model.FunctionBinding{{Name: in.ClassKey, FunctionKey: key, AccessModifier: model.AccessPublic}}
-	}
-	at := slices.IndexFunc(p.Classes, func(c model.Class) bool { return c.Key == in.ClassKey })
-	if at < 0 {
-		p.Classes, at = append(p.Classes, model.Class{Key: in.ClassKey}), len(p.Classes)
-	}
-	p.Classes[at].FunctionBindings = bindings
-	p.SetDefaults()
 }
