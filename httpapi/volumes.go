@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
@@ -21,7 +22,7 @@ const (
 
 // planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet.
 // warning tells the user that a persistent class gets no volume, or a volume that already holds
-// objects.
+// objects, and that a cluster can't reach a module.
 func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made plan.Plan, warning string, err error) {
 	made, err = plan.Make(in)
 	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
@@ -48,10 +49,13 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
+	if unreachable := rq.s.loopbackModule(made.Units); unreachable != "" {
+		warning = strings.TrimPrefix(warning+"; "+unreachable, "; ")
+	}
 	return made, warning, err
 }
 
-var persistentMark, volumeMark = []byte(`persistent":true`), []byte(`"volume":{`)
+var persistentMark, volumeMark, moduleMark = []byte(`persistent":true`), []byte(`"volume":{`), []byte(`"wasm_module_url":"`)
 
 // warnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
@@ -63,7 +67,8 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 		var subject planSubject
 		_, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := r.Get(storage.PackageKey(d.Package))
-			if bytes.Contains(pkg, persistentMark) || bytes.Contains(d.Document, volumeMark) {
+			if bytes.Contains(pkg, persistentMark) || bytes.Contains(d.Document, volumeMark) ||
+				bytes.Contains(pkg, moduleMark) || bytes.Contains(d.Document, moduleMark) {
 				subject, err = readSubject(r, d.Key)
 			}
 			return err

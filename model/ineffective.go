@@ -110,6 +110,8 @@ func (l *ineffective) addFunction(provision *ProvisionConfig, config map[string]
 		l.add(room && !bounded, "max_scale"+needsKnative)
 		return
 	}
+	l.add(strings.HasPrefix(*provision.WasmModuleURL, "file://"),
+		"wasm_module_url with file:// names a file in the data grid's pod: to upload a file of yours, give oprc-pm apply its path without file://")
 	l.add(len(config) > 0, "config of a WASM function"+noEffect+": a module gets no variables")
 	l.add(room, "max_scale of a WASM function"+noEffect+": a module runs in the data grid")
 }

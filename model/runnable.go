@@ -125,6 +125,14 @@ func (c *checker) module(address *string) {
 		c.reportAt("wasm_module_url", "%s", message)
 		return
 	}
+	if message := ModulePathProblem(*address); message != "" {
+		// The functions of a class share one path. Repeats would soon reach maxProblems, which
+		// refuses the document even to a reader that replaces its paths.
+		if !slices.ContainsFunc(c.list, func(p Problem) bool { return p.Message == message }) {
+			c.unrunnable("wasm_module_url", "%s", message)
+		}
+		return
+	}
 	scheme, rest, _ := strings.Cut(*address, "://")
 	u, err := url.Parse(*address)
 	switch known := slices.Contains([]string{"http", "https", "oci", "oci+http", "file"}, scheme); {
