@@ -4,16 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"time"
 )
-
-// moduleStall is how long the transfer of a module may stand still. It includes the time in which
-// the nodes copy an upload to each other.
-const moduleStall = 3 * time.Minute
 
 // Modules has the calls for WebAssembly modules. The id of a module is the SHA-256 of its bytes, in
 // lower-case hexadecimal.
@@ -37,46 +30,22 @@ func (m Modules) Status(ctx context.Context, id string) (ModuleStatus, error) {
 // Upload stores a module, and returns once a majority of the nodes has it. It makes one attempt,
 // which is safe to repeat.
 func (m Modules) Upload(ctx context.Context, id string, module io.ReadSeeker) error {
-	size, err := module.Seek(0, io.SeekEnd)
-	if err != nil {
-		return fmt.Errorf("read the module: %w", err)
-	}
-	moving, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stalled := time.AfterFunc(moduleStall, func() { cancel(errors.New("the upload stood still")) })
-	defer stalled.Stop()
-	k := write(http.MethodPut, 0, nil, "artifacts", id)
-	if _, err := m.c.core.Upload(moving, k.Request, "application/wasm", size, func() (io.ReadCloser, error) {
-		_, err := module.Seek(0, io.SeekStart)
-		return io.NopCloser(movingReader{module, stalled}), err
-	}); err != nil {
+	if err := m.c.core.PutModule(ctx, id, module); err != nil {
 		return outward(ctx, err)
 	}
 	return nil
 }
 
-// movingReader restarts a timer at each read.
-type movingReader struct {
-	io.Reader
-	stalled *time.Timer
-}
-
-// Read implements io.Reader.
-func (r movingReader) Read(p []byte) (int, error) {
-	r.stalled.Reset(moduleStall)
-	return r.Reader.Read(p)
-}
-
 // Download writes a module to w, and returns its size. The output is the module only if Download
 // returns no error.
 func (m Modules) Download(ctx context.Context, id string, w io.Writer) (int64, error) {
-	response, err := m.c.core.Stream(ctx, read(nil, "artifacts", id).Request, moduleStall)
+	module, err := m.c.core.OpenModule(ctx, id)
 	if err != nil {
 		return 0, outward(ctx, err)
 	}
-	defer func() { _ = response.Body.Close() }() // only read
+	defer func() { _ = module.Close() }() // only read
 	sum := sha256.New()
-	size, err := io.Copy(io.MultiWriter(w, sum), response.Body)
+	size, err := io.Copy(io.MultiWriter(w, sum), module)
 	if got := hex.EncodeToString(sum.Sum(nil)); err == nil && got != id {
 		err = fmt.Errorf("the content has the SHA-256 %s", got)
 	}

@@ -1,0 +1,70 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+)
+
+// moduleStall is how long the transfer of a module may stand still. It includes the time in which
+// the nodes copy an upload to each other.
+const moduleStall = 3 * time.Minute
+
+// ModuleStatus returns the URL that documents should hold for a module, and whether a majority of
+// the nodes has the module.
+func (c *Client) ModuleStatus(ctx context.Context, id string) (url string, stored bool, err error) {
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource("artifacts", id, "status")})
+	if err != nil {
+		return "", false, err
+	}
+	var status struct {
+		URL    string `json:"url"`
+		Stored bool   `json:"stored"`
+	}
+	if err := json.Unmarshal(response.Body, &status); err != nil {
+		return "", false, fmt.Errorf("decode answer: %w", err)
+	}
+	return status.URL, status.Stored, nil
+}
+
+// OpenModule starts the download of a module. The caller verifies its hash, and closes it.
+func (c *Client) OpenModule(ctx context.Context, id string) (io.ReadCloser, error) {
+	response, err := c.Stream(ctx, Request{Method: http.MethodGet, Path: Resource("artifacts", id)}, moduleStall)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}
+
+// PutModule uploads a module. It makes one attempt, which is safe to repeat.
+func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker) error {
+	size, err := module.Seek(0, io.SeekEnd)
+	if err != nil {
+		return fmt.Errorf("read the module: %w", err)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(moduleStall, func() { cancel(errors.New("the upload stood still")) })
+	defer stalled.Stop()
+	_, err = c.Upload(ctx, Request{Method: http.MethodPut, Path: Resource("artifacts", id)}, "application/wasm", size, func() (io.ReadCloser, error) {
+		_, err := module.Seek(0, io.SeekStart)
+		return io.NopCloser(movingReader{module, stalled}), err
+	})
+	return err
+}
+
+// movingReader restarts a timer at each read.
+type movingReader struct {
+	io.Reader
+	stalled *time.Timer
+}
+
+// Read implements io.Reader.
+func (r movingReader) Read(p []byte) (int, error) {
+	r.stalled.Reset(moduleStall)
+	return r.Reader.Read(p)
+}
