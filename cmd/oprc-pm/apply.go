@@ -40,6 +40,11 @@ run, unless that value is already stored. To move a deployment to another packag
 --take-over or put both packages in the files. apply does not undo a pause, a cordon or
 a drain: use resume or uncordon.
 
+A wasm_module_url without a scheme, such as ./dist/counter.wasm, is the path of a
+WebAssembly module: relative to the file, or to the working directory for standard input.
+apply uploads the module unless the control plane has it, and stores the URL of its hash.
+A dry run uploads nothing. A file from a URL may name no path.
+
 --image replaces the image in the files, for example with one that a pipeline just built.
 --image IMAGE applies to every function that runs in a container. --image FUNCTION=IMAGE
 applies to one function and takes precedence. Deployments that list functions get the
@@ -115,6 +120,9 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 	if err := p.checkRunnable(ctx, c, set); err != nil {
 		return err
 	}
+	if err := set.modules.locate(ctx, c); err != nil {
+		return err
+	}
 	if err := p.tellNamed(ctx, c, set.functions, o.strict); err != nil {
 		return err
 	}
@@ -176,6 +184,9 @@ type appliedDeployment struct {
 // applyManifests sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
 func (p *program) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
+	if err := p.uploadModules(ctx, c, set.modules); err != nil {
+		return done, err
+	}
 	for _, cluster := range set.Clusters {
 		result, err := p.putCluster(ctx, c, cluster, set)
 		if err != nil {

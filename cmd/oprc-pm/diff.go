@@ -34,6 +34,12 @@ would change something.`,
 }
 
 func (p *program) diff(ctx context.Context, from source, take bool) (err error) {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	from.locator = c
 	set, err := p.loadDocuments(ctx, from)
 	if err != nil {
 		return err
@@ -43,12 +49,7 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 		return err
 	}
 	p.endWarnings()
-	c, err := p.client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if err := p.checkRunnable(ctx, c, manifests{Set: manifest.Set{Doubts: set.doubts}}); err != nil {
+	if err := p.checkRunnable(ctx, c, manifests{Set: manifest.Set{Doubts: set.doubts}, modules: set.modules}); err != nil {
 		return err
 	}
 	if err := p.tellNamed(ctx, c, set.functions, from.strict); err != nil {

@@ -38,6 +38,8 @@ type loadedDocuments struct {
 	functions manifest.Functions
 	// images are the values of --image.
 	images *images
+	// modules are the files that the documents name by a path; nil if paths were not read.
+	modules *moduleFiles
 }
 
 // loadDocuments reads and checks what -f names, one document at a time. Unknown fields are
@@ -47,6 +49,9 @@ func (p *program) loadDocuments(ctx context.Context, from source) (*loadedDocume
 		return nil, usagef("-f FILE is missing; - reads standard input")
 	}
 	set := &loadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
+	if from.locator != nil {
+		set.modules = &moduleFiles{}
+	}
 	err := p.readDocuments(ctx, set, from)
 	if err == nil && set.Len() == 0 {
 		err = usagef("%s: there are no documents in it", strings.Join(from.files, ", "))
@@ -72,7 +77,7 @@ func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from 
 			return err
 		}
 		for _, file := range files {
-			found, err := p.readStream(ctx, set, file, from.strict, images)
+			found, err := p.readStream(ctx, set, file, from, images)
 			if err != nil {
 				return err
 			}
@@ -91,10 +96,10 @@ func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from 
 }
 
 // readStream reads one file.
-func (p *program) readStream(ctx context.Context, set *loadedDocuments, file string, strict bool, images *images) ([]model.Problem, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
+func (p *program) readStream(ctx context.Context, set *loadedDocuments, file string, from source, images *images) ([]model.Problem, error) {
+	fetching, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
 	defer cancel()
-	source, err := p.openManifest(ctx, file)
+	source, err := p.openManifest(fetching, file)
 	if err != nil {
 		return nil, err
 	}
@@ -114,8 +119,13 @@ func (p *program) readStream(ctx context.Context, set *loadedDocuments, file str
 		found, err := decodeDocument(d, formatOf(file))
 		problems = append(problems, inFile(file, err)...)
 		for _, m := range found {
-			problems = append(problems, p.unknownFields(file, m, strict)...)
+			problems = append(problems, p.unknownFields(file, m, from.strict)...)
 			images.put(&m)
+			m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
+			set.modules.read(file, &m)
+			if err := set.modules.locate(ctx, from.locator); err != nil {
+				return nil, err
+			}
 			set.functions.Add(m)
 			if err := addManifest(set.Documents, m); err != nil {
 				return nil, err
@@ -124,7 +134,6 @@ func (p *program) readStream(ctx context.Context, set *loadedDocuments, file str
 				set.places[m.Package.Name] = m.Package.Project
 			}
 			if len(m.Unrunnable) > 0 {
-				m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
 				set.doubts = append(set.doubts, manifest.DoubtOf(m))
 			}
 		}

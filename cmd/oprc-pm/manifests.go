@@ -17,6 +17,8 @@ type manifests struct {
 	functions manifest.Functions
 	// images are the values of --image; nil if the set was not read from files.
 	images *images
+	// modules are the files that the documents name by a path; nil if paths were not read.
+	modules *moduleFiles
 	// force stores packages that drop deployed classes, and values that no cluster can run.
 	force bool
 	// takeOver stores deployments even if they belong to packages outside the set.
@@ -50,7 +52,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 	if err != nil {
 		return manifests{}, err
 	}
-	set := manifests{images: images}
+	set := manifests{images: images, modules: o.modules}
 	var problems []model.Problem
 	for _, path := range paths {
 		files, err := manifestFiles(path)
@@ -71,6 +73,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 				}
 				images.put(&m)
 				m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
+				set.modules.read(file, &m)
 				set.Add(m)
 				set.functions.Add(m)
 			}
@@ -78,7 +81,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 	}
 	if !o.stored {
 		for _, doubt := range set.Doubts {
-			problems = append(problems, doubt.Problems...)
+			problems = append(problems, set.modules.explain(doubt.Problems)...)
 		}
 	}
 	problems = append(problems, set.Twice()...)

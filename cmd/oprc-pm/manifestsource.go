@@ -187,4 +187,6 @@ type loadOptions struct {
 	stored bool
 	// images are the values of --image.
 	images []string
+	// modules collects the files that documents name by a path. If it is nil, paths stay as they are.
+	modules *moduleFiles
 }

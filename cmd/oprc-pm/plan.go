@@ -77,6 +77,9 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 	if err := p.checkRunnable(ctx, c, set); err != nil {
 		return err
 	}
+	if err := set.modules.locate(ctx, c); err != nil {
+		return err
+	}
 	if err := p.tellNamed(ctx, c, set.functions, o.strict); err != nil {
 		return err
 	}

@@ -100,6 +100,9 @@ func (p *program) rehearse(ctx context.Context, o rehearseOptions) error {
 	if err := p.checkRunnable(ctx, state, set); err != nil {
 		return err
 	}
+	if err := p.locateForRehearsal(ctx, o, state, set); err != nil {
+		return err
+	}
 	if err := p.tellNamed(ctx, state, set.functions, o.strict); err != nil {
 		return err
 	}
@@ -124,6 +127,20 @@ func (p *program) rehearse(ctx context.Context, o rehearseOptions) error {
 		return &exitError{exitFailure, errSilent}
 	}
 	return err
+}
+
+// locateForRehearsal gives the modules in the files the URLs that apply would give them.
+func (p *program) locateForRehearsal(ctx context.Context, o rehearseOptions, state *rehearse.State, set manifests) error {
+	if o.fromBackup != "" || o.fromExport != "" {
+		set.modules.locateStored(ctx, state, set.Set)
+		return nil
+	}
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return set.modules.locate(ctx, c)
 }
 
 func (o rehearseOptions) check() error {

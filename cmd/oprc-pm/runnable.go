@@ -11,12 +11,19 @@ import (
 // release, or by force). The server would refuse them too, but only after part of the set was
 // stored.
 func (p *program) checkRunnable(ctx context.Context, c manifest.Stored, set manifests) error {
-	if set.force {
-		return nil
+	if !set.force {
+		added, err := set.Unrunnable(ctx, c)
+		if err != nil {
+			return err
+		}
+		if len(added) > 0 {
+			return model.Invalid(set.modules.explain(added))
+		}
 	}
-	added, err := set.Unrunnable(ctx, c)
-	if err != nil {
-		return err
+	if set.modules != nil {
+		for _, unread := range set.modules.unread {
+			p.warnOfMistake(unread.problem.Path, unread.message+"; the value stays as it is, and no cluster can run it")
+		}
 	}
-	return model.Invalid(added)
+	return nil
 }

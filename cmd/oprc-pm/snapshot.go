@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/backups"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
@@ -51,7 +52,10 @@ name contains the cluster, time and index. The backup is of one point in time, a
 control plane keeps serving while it is written. You can take it from any node, and
 restore it with any storage driver.
 
-FILE appears only once the backup is complete, synced and verified.`,
+FILE appears only once the backup is complete, synced and verified.
+
+The WebAssembly modules that the state names go into the folder FILE.modules: keep the two
+together. A backup to standard output has no modules, and a warning says so.`,
 		Example: `  oprc-pm cluster snapshot save
   oprc-pm cluster snapshot save /backup/pm.backup
   oprc-pm cluster snapshot save - > pm.backup`,
@@ -81,16 +85,20 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 	defer func() { _ = response.Body.Close() }() // a close error loses nothing
 	source := &progress{Reader: response.Body, out: unescaping(p.err), now: p.now}
 	if file != "" && p.isOutput(file) {
-		_, err := copyBackup(p.out, source)
+		_, named, err := copyBackup(p.out, source)
 		source.end()
+		if err == nil {
+			p.warnOfUnsavedModules(named)
+		}
 		return err
 	}
 	if file == "" {
 		file = "oprc-" + p.now().UTC().Format("20060102T150405Z") + "-" + response.Header.Get("X-Oprc-Index") + ".backup"
 	}
 	var h backup.Header
+	var named []string
 	err = namedfile.Write(file, 0o600, func(w io.Writer) (err error) {
-		h, err = copyBackup(w, source)
+		h, named, err = copyBackup(w, source)
 		return err
 	})
 	source.end()
@@ -98,21 +106,32 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 		return fmt.Errorf("save: %w", err)
 	}
 	p.printf("saved %s: index %d, %d keys, %d bytes, content %s\n", file, h.Index, h.Keys, source.n, h.ContentDigest)
+	if isRegular(file) {
+		return p.saveModulesOf(ctx, c, file, named)
+	}
+	p.warnOfUnsavedModules(named)
 	return nil
 }
 
-// copyBackup copies a backup and verifies every byte on the way.
-func copyBackup(w io.Writer, source io.Reader) (backup.Header, error) {
+// isRegular reports whether a path is a file in a directory, and no pipe, device or descriptor.
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && filepath.Dir(path) != "/dev/fd" && filepath.Dir(path) != "/dev"
+}
+
+// copyBackup copies a backup and verifies every byte on the way. It also returns the modules that
+// the backup names.
+func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) {
 	var writing error
-	h, err := backup.Inspect(io.TeeReader(source, writerFunc(func(b []byte) (int, error) {
+	h, named, err := backups.Inspect(io.TeeReader(source, writerFunc(func(b []byte) (int, error) {
 		n, err := w.Write(b)
 		writing = errors.Join(writing, err)
 		return n, err
 	})))
 	if writing != nil {
-		return h, writing // not a fault of the backup
+		return h, nil, writing // not a fault of the backup
 	}
-	return h, err
+	return h, named, err
 }
 
 type writerFunc func([]byte) (int, error)
@@ -127,6 +146,8 @@ type progress struct {
 	n    int64
 	next time.Time
 	told bool
+	// of follows the amount.
+	of string
 }
 
 func (r *progress) Read(b []byte) (int, error) {
@@ -138,7 +159,7 @@ func (r *progress) Read(b []byte) (int, error) {
 	}
 	if now.After(r.next) {
 		r.next, r.told = now.Add(time.Second/2), true
-		_, _ = fmt.Fprintf(r.out, "\r%.1f MiB", float64(r.n)/(1<<20))
+		_, _ = fmt.Fprintf(r.out, "\r%.1f MiB%s", float64(r.n)/(1<<20), r.of)
 	}
 	return n, err
 }
@@ -158,6 +179,9 @@ func (p *program) snapshotRestoreCommand() *cobra.Command {
 deployments, unit records, clusters, runtime states, revisions and events. The control
 plane keeps its id. Running units that are not in the restored state are handled by the
 orphan policy.
+
+Modules come from the folder FILE.modules, or from the folder modules beside FILE, where
+scheduled backups keep them. A warning names each one that is missing.
 
 If the control plane already holds documents, you need --force. Their current state is
 lost, so save it first. --yes skips the confirmation.
@@ -180,7 +204,7 @@ revoked token becomes valid again.`,
 }
 
 func (p *program) snapshotRestore(ctx context.Context, file string, force, yes bool) error {
-	h, size, err := inspectFile(file)
+	h, named, size, err := inspectFile(file)
 	if err != nil {
 		return err
 	}
@@ -197,6 +221,9 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 			return usagef("nothing was restored")
 		}
 	}
+	// The modules go first, so that restored units find them. A failure does not hold back the
+	// documents.
+	unrestored := p.restoreModulesOf(ctx, c, file, named)
 	ctx, cancel := context.WithTimeout(ctx, restoreWait)
 	defer cancel()
 	response, err := c.Upload(ctx, client.Request{
@@ -219,26 +246,29 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 	for _, warning := range client.MetaOf(response.Header).Warnings {
 		p.warn(file, warning)
 	}
+	if unrestored != nil {
+		return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
+	}
 	return nil
 }
 
 func (p *program) errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.err, format, args...) }
 
-// inspectFile verifies a backup file from start to end.
-func inspectFile(path string) (h backup.Header, size int64, err error) {
+// inspectFile verifies a backup file from start to end. named lists the modules that it names.
+func inspectFile(path string) (h backup.Header, named []string, size int64, err error) {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
-		return h, 0, usagef("%v", err)
+		return h, nil, 0, usagef("%v", err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	info, err := file.Stat()
 	if err != nil {
-		return h, 0, err
+		return h, nil, 0, err
 	}
-	if h, err = backup.Inspect(file); err != nil {
-		return h, 0, &exitError{exitUsage, fmt.Errorf("%s: %w", path, err)}
+	if h, named, err = backups.Inspect(file); err != nil {
+		return h, nil, 0, &exitError{exitUsage, fmt.Errorf("%s: %w", path, err)}
 	}
-	return h, info.Size(), nil
+	return h, named, info.Size(), nil
 }
 
 // documentsText formats the document counts as text.
@@ -275,7 +305,7 @@ func (p *program) snapshotInspect(file, output string) error {
 	if err := checkOutput(output); err != nil {
 		return err
 	}
-	h, size, err := inspectFile(file)
+	h, named, size, err := inspectFile(file)
 	if err != nil {
 		return err
 	}
@@ -292,6 +322,17 @@ func (p *program) snapshotInspect(file, output string) error {
 	row("Content", h.ContentDigest)
 	row("Size", fmt.Sprintf("%d bytes, %d keys of %d bytes", size, h.Keys, h.Bytes))
 	row("Documents", documentsText(h.Documents))
+	if len(named) > 0 {
+		found := 0
+		for _, id := range named {
+			if _, _, err := findModule(moduleFoldersOf(file), id); err != nil {
+				p.warn(file, fmt.Sprintf("module %s: %v", id, err))
+			} else {
+				found++
+			}
+		}
+		row("Modules", fmt.Sprintf("%d of %d beside the file", found, len(named)))
+	}
 	p.printf("\n%s is intact\n", file)
 	return nil
 }

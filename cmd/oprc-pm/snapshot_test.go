@@ -251,7 +251,7 @@ func TestRestoreLeavesAnEvent(t *testing.T) {
 		t.Errorf("after a refused restore: got %+v", got)
 	}
 	cli(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, exitOK)
-	h, _, err := inspectFile(file)
+	h, _, _, err := inspectFile(file)
 	got := restores()
 	if err != nil || len(got) != 1 || got[0].By == "" || got[0].Name != h.Node {
 		t.Fatalf("got %+v, %v", got, err)

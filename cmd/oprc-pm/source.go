@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/aside"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -15,6 +17,8 @@ type source struct {
 	strict bool
 	// images are the raw values of --image.
 	images []string
+	// locator, if not nil, makes loadDocuments replace the paths of modules by its URLs.
+	locator *client.Client
 }
 
 // sourceFlags declares -f, --strict and --image.
@@ -24,9 +28,14 @@ func sourceFlags(cmd *cobra.Command, s *source) {
 	cmd.Flags().StringArrayVar(&s.images, "image", nil, "`[FUNCTION=]IMAGE` for one function of the files, or for all that run in a container; may be repeated")
 }
 
-// loadSource reads a whole source, and reports likely mistakes in it.
+// loadSource reads a whole source, and reports likely mistakes in it. Modules that it names by a
+// path get their real URLs only from moduleFiles.locate.
 func (p *program) loadSource(ctx context.Context, s source, stored bool) (manifests, error) {
-	set, err := p.loadManifests(ctx, s.files, loadOptions{strict: s.strict, stored: stored, images: s.images})
+	o := loadOptions{strict: s.strict, stored: stored, images: s.images}
+	if p.getenv(aside.Variable) == "" { // a client of the API may not name files of the node
+		o.modules = &moduleFiles{}
+	}
+	set, err := p.loadManifests(ctx, s.files, o)
 	if err == nil {
 		err = p.tellMistakes(set.functions.Problems(), s.strict)
 	}

@@ -69,7 +69,7 @@ var rooms = []room{
 	{path: "internal/ownersocket", about: "the Unix socket in a data directory, for whom that belongs to"},
 	{path: "internal/audit", about: "the record of who did what: files of lines that hold each other's hashes, and their check", mayImport: []string{"internal/config"}},
 	{path: "internal/diagnosis", about: "what a node tells of its inside: its last log lines, profiles, facts of the machine, and a report of all", mayImport: []string{"model", "internal/wait"}},
-	{path: "internal/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/secretfile", "internal/wait"}},
+	{path: "internal/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/modules", "internal/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/secretfile", "internal/wait"}},
 	{path: "internal/webhooks", about: "posting events to the addresses of the settings: order, signatures, and where nothing may be sent", mayImport: []string{"internal/config", "internal/secretfile", "internal/wait", "model", "storage"}},
 	{path: "internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
 	{path: "internal/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},

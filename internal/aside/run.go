@@ -30,6 +30,10 @@ type Result struct {
 	Code           int
 }
 
+// Variable is set in the environment of the process. It tells the program that its input comes from
+// a client of the node, and not from a user of this machine.
+const Variable = "RUNS_BESIDE_NODE"
+
 // ErrMemory means that the process exceeded its memory limit.
 var ErrMemory = errors.New("it needs more memory than the node can spare")
 
@@ -53,6 +57,7 @@ func File(n int) string { return "/dev/fd/" + strconv.Itoa(firstFile+n) }
 func Run(ctx context.Context, job Job) (Result, error) {
 	cmd := exec.CommandContext(ctx, self(), job.Args...)
 	cmd.Env = []string{
+		Variable + "=1",
 		"GOMEMLIMIT=" + strconv.FormatUint(job.Memory/100*ownShare, 10),
 		"GOMAXPROCS=" + strconv.Itoa(max(1, runtime.GOMAXPROCS(0)/2)),
 	}

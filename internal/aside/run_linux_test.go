@@ -58,7 +58,7 @@ func TestRun(t *testing.T) {
 			return err
 		}},
 	})
-	if want := `1048576 bytes, "in", nice 15, 2 variables <nil>`; err != nil || result.Code != 7 || string(result.Stdout) != want {
+	if want := `1048576 bytes, "in", nice 15, 3 variables <nil>`; err != nil || result.Code != 7 || string(result.Stdout) != want {
 		t.Errorf("got %d %q %v, want %q; it says %s", result.Code, result.Stdout, err, want, result.Stderr)
 	}
 }

@@ -20,6 +20,8 @@ type Destination interface {
 	ListAll(ctx context.Context) ([]File, error)
 	// Remove removes a file.
 	Remove(ctx context.Context, name string) error
+	// Folder returns a subdirectory. It shares the connections, and needs no Close.
+	Folder(name string) Destination
 	// Close closes the connections.
 	Close()
 }

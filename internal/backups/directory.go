@@ -28,6 +28,8 @@ func (d *directory) String() string { return d.path }
 
 func (d *directory) Close() {}
 
+func (d *directory) Folder(name string) Destination { return NewDirectory(filepath.Join(d.path, name)) }
+
 // partialName returns the name of a file while it is being written. Each writer gets its own,
 // because two nodes may back up the same moment.
 func partialName(path string) string { return path + "." + rand.Text()[:8] + partialSuffix }

@@ -1,6 +1,6 @@
 // Package backups creates scheduled backups: it writes them to a directory and to S3-compatible
 // storage, reads each one back, and removes old ones. It also restores the newest backup when a
-// control plane starts for the first time.
+// control plane starts for the first time. The modules that a backup names lie beside it.
 //
 // The leader creates the scheduled backups. The next one is due an interval after the newest
 // existing one, so a new leader is neither late nor early. Only files that are named like a backup

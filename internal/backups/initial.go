@@ -128,9 +128,14 @@ func (m *Manager) restoreInitial(ctx context.Context) error {
 			m.newestFirst(left)
 			continue
 		}
-		h, err := m.restoreFrom(ctx, c)
+		h, lacking, err := m.restoreFrom(ctx, c)
 		if err == nil {
 			m.begun(ctx, ReasonRestored, fmt.Sprintf("the cluster began with %s of %s: cluster %s at index %d", c.file.Name, c.from, h.ClusterID, h.Index))
+			if len(lacking) > 0 {
+				m.deps.Logger.Warn("backup lacks modules: apply or build them again", "name", c.file.Name, "modules", lacking)
+				m.record(ctx, 0, model.Event{Type: model.EventAlarm, Reason: ReasonRestored, Message: fmt.Sprintf(
+					"%s came without %s, which you must apply or build again: %s", c.file.Name, model.Counted(len(lacking), "module"), strings.Join(lacking, ", "))})
+			}
 			return nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", c.file.Name, err))
@@ -232,26 +237,30 @@ func (m *Manager) newestFirst(all []candidate) {
 	})
 }
 
-// restoreFrom fetches a backup and restores it.
-func (m *Manager) restoreFrom(ctx context.Context, c candidate) (backup.Header, error) {
+// restoreFrom fetches a backup and restores it. lacking lists the modules that did not come with it.
+func (m *Manager) restoreFrom(ctx context.Context, c candidate) (h backup.Header, lacking []string, err error) {
 	dir, err := m.cfg.TempDir()
 	if err != nil {
-		return backup.Header{}, err
+		return h, nil, err
 	}
 	spool, err := newSpool(dir)
 	if err != nil {
-		return backup.Header{}, err
+		return h, nil, err
 	}
 	defer spool.close()
 	source, err := c.from.Open(ctx, c.file.Name)
 	if err != nil {
-		return backup.Header{}, err
+		return h, nil, err
 	}
 	if err := spool.fill(source); err != nil {
-		return backup.Header{}, err
+		return h, nil, err
 	}
-	h, _, err := m.Restore(ctx, spool.file, backup.RestoreOptions{Access: true, AccessStays: func(why string) {
+	// The modules go first: once the documents are back, nothing repeats this restore.
+	if lacking, err = m.restoreModules(ctx, c, spool); err != nil {
+		return h, nil, err
+	}
+	h, _, err = m.Restore(ctx, spool.file, backup.RestoreOptions{Access: true, AccessStays: func(why string) {
 		m.deps.Logger.Warn("only documents were restored", "reason", why)
 	}})
-	return h, err
+	return h, lacking, err
 }

@@ -52,6 +52,7 @@ type Store interface {
 // Deps of a Manager; Now may be nil.
 type Deps struct {
 	Store        Store
+	Modules      ModuleStore
 	Destinations []Destination
 	Logger       *slog.Logger
 	Metrics      *metrics.Set
@@ -232,6 +233,9 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 	if file.Size, err = spool.size(); err != nil {
 		return file, err
 	}
+	// The modules go first, so that a backup that can be seen is complete. If they fail, the
+	// documents are still worth saving.
+	unsaved := m.saveModules(ctx, to, spool)
 	err = d.Put(ctx, file.Name, file.Size, func(w io.Writer) error {
 		_, err := spool.copyTo(w)
 		return err
@@ -251,6 +255,9 @@ func (m *Manager) runOne(ctx context.Context, to Destination) (File, error) {
 		// rules.
 		m.metrics.unremoved.Inc()
 		m.deps.Logger.Warn("old backups were not removed", "destination", d.String(), "err", err)
+	}
+	if unsaved != nil {
+		return file, fmt.Errorf("%s was written and is kept, but lacks modules: %w", file.Name, unsaved)
 	}
 	return file, nil
 }

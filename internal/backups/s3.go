@@ -123,6 +123,12 @@ func (b *bucket) String() string {
 
 func (b *bucket) Close() { b.transport.CloseIdleConnections() }
 
+func (b *bucket) Folder(name string) Destination {
+	folder := *b
+	folder.cfg.Prefix = b.key(name)
+	return &folder
+}
+
 func (b *bucket) key(name string) string { return path.Join(b.cfg.Prefix, name) }
 
 // Put streams the upload in parts, if the store supports that. The object appears only when it is

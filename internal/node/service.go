@@ -167,7 +167,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 		return fmt.Errorf("make CRM clients: %w", err)
 	}
 	s.fleet, s.trends = fleet, trend.NewRecorder(time.Now())
-	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, s.backend, s.logger, set, s.noteBackup); err != nil {
+	if s.backups, err = newBackups(s.cfg, s.deps.Build.Version, s.backend, s.modules, s.logger, set, s.noteBackup); err != nil {
 		return err
 	}
 	s.webhooks = webhooks.New(s.cfg.Webhooks, webhooks.Deps{

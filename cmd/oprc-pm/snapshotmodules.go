@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/oprc/oprc-pm/internal/backups"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// moduleFoldersOf returns the folders that may hold the modules of a backup file. save writes the
+// first.
+func moduleFoldersOf(file string) []string {
+	folders := backups.ModuleFolders(filepath.Base(file))
+	for i := range folders {
+		folders[i] = filepath.Join(filepath.Dir(file), folders[i])
+	}
+	return folders
+}
+
+// saveModulesOf downloads the modules that a backup file names. It only warns of one that the
+// control plane can't supply, because a document may name a module on another server.
+func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
+	dir := moduleFoldersOf(file)[0]
+	folder, saved := modules.At(dir), 0
+	defer p.endWarnings()
+	for _, id := range named {
+		if !folder.Has(id) {
+			module, err := c.OpenModule(ctx, id)
+			if code := model.CodeOf(err); code == model.CodeNotFound || code == model.CodeUnavailable {
+				p.warn(file, fmt.Sprintf("module %s is not saved: %v", id, err))
+				continue
+			}
+			if err == nil {
+				shown := &progress{Reader: module, out: unescaping(p.err), now: p.now, of: " of module " + id[:12]}
+				_, err = folder.Put(id, shown)
+				err = errors.Join(err, module.Close())
+				shown.end()
+			}
+			if err != nil {
+				return fmt.Errorf("save module %s: %w", id, err)
+			}
+		}
+		saved++
+	}
+	if saved > 0 {
+		p.printf("saved %s: %s\n", dir, model.Counted(saved, "module"))
+	}
+	return nil
+}
+
+// warnOfUnsavedModules is for a backup that went to a pipe or a device, which has no folder beside it.
+func (p *program) warnOfUnsavedModules(named []string) {
+	if len(named) > 0 {
+		p.warn("backup", "it names "+model.Counted(len(named), "module")+" and holds none: only a backup to a file gets the folder FILE.modules")
+	}
+}
+
+// restoreModulesOf uploads the modules that a backup file names, and warns of each that the control
+// plane then lacks. The error tells of failed uploads.
+func (p *program) restoreModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
+	folders := moduleFoldersOf(file)
+	var failed []error
+	restored := 0
+	for _, id := range named {
+		path, size, err := findModule(folders, id)
+		if err != nil {
+			// The control plane may have it anyway. ModuleStatus can't tell where paths are refused.
+			if module, missing := c.OpenModule(ctx, id); missing == nil {
+				_ = module.Close() // only its existence matters
+			} else {
+				p.warn(file, fmt.Sprintf("module %s is not restored: %v. Apply or build it again", id, err))
+			}
+			continue
+		}
+		if err := p.uploadModule(ctx, c, id, path, size); err != nil {
+			failed = append(failed, fmt.Errorf("module %s: %w", id, err))
+			continue
+		}
+		restored++
+	}
+	if restored > 0 {
+		p.printf("uploaded %s\n", model.Counted(restored, "module"))
+	}
+	return errors.Join(failed...)
+}
+
+// findModule returns the first intact copy of a module in the folders.
+func findModule(folders []string, id string) (path string, size int64, err error) {
+	why := fmt.Errorf("it is neither in %s nor in %s", folders[0], folders[1])
+	for _, dir := range folders {
+		module, size, err := modules.At(dir).Open(id)
+		switch {
+		case err == nil:
+			return module.Name(), size, module.Close()
+		case errors.Is(err, modules.ErrDamaged), !errors.Is(err, modules.ErrMissing):
+			why = fmt.Errorf("%s: %w", dir, err)
+		}
+	}
+	return "", 0, why
+}
