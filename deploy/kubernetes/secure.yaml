@@ -116,7 +116,7 @@ spec:
       app.kubernetes.io/component: node
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: http}, {port: https}]
+    - ports: [{port: http}, {port: https}, {port: modules}]
     - from:
         - podSelector:
             matchLabels:
@@ -208,6 +208,9 @@ data:
     observability:
       log_format: json
       metrics_port: 9090
+    scripts:
+      artifact_base_url: http://oprc-pm-modules.oprc-pm.svc:8082/api/v1/artifacts
+      artifact_dir: /data/wasm-modules
     server:
       drain_delay: 5s
       http_addr: 127.0.0.1:8080
@@ -326,6 +329,28 @@ spec:
   ports:
     - {name: gossip, port: 7946, targetPort: gossip}
 ---
+# For data grids, which download modules without a token and trust no private authority. Unready
+# nodes serve them too, so that a data grid can start while the control plane has no quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: oprc-pm-modules
+  namespace: "oprc-pm"
+  labels:
+    app.kubernetes.io/name: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
+    app.kubernetes.io/version: ""
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: oprc-pm-0.1.0
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
+    app.kubernetes.io/component: node
+  ports:
+    - {name: modules, port: 8082, targetPort: modules}
+---
 # For clients: any node that is ready.
 apiVersion: v1
 kind: Service
@@ -373,7 +398,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: e9ec8fe9d7f6f5855a60ba3db875a05fe454d1c81ddbb37b6a7bf9a185c5e65c
+        checksum/config: c74dd8f3d046b9b37bd3c6132207578be8a40e538f7dc17c85b3bfb2dd747d54
       labels:
         app.kubernetes.io/component: node
         app.kubernetes.io/instance: oprc-pm
@@ -396,6 +421,8 @@ spec:
               fieldPath: status.podIP
         - name: TMPDIR
           value: /data
+        - name: OPRC_SCRIPTS_ARTIFACT_ADDR
+          value: 0.0.0.0:8082
         - name: OPRC_SERVER
           value: unix:///data/node/admin.sock
         image: registry.example.com/oprc-pm:TAG
@@ -423,6 +450,8 @@ spec:
           name: http
         - containerPort: 8443
           name: https
+        - containerPort: 8082
+          name: modules
         - containerPort: 7000
           name: cluster
         - containerPort: 7946

@@ -30,7 +30,7 @@ spec:
       app.kubernetes.io/component: node
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: http}, {port: https}]
+    - ports: [{port: http}, {port: https}, {port: modules}]
     - from:
         - podSelector:
             matchLabels:
@@ -79,6 +79,9 @@ data:
     observability:
       log_format: json
       metrics_port: 9090
+    scripts:
+      artifact_base_url: http://oprc-pm-modules.oprc-pm.svc:8082/api/v1/artifacts
+      artifact_dir: /data/wasm-modules
     server:
       drain_delay: 5s
       http_addr: 0.0.0.0:8080
@@ -139,6 +142,28 @@ spec:
     - {name: gossip-udp, port: 7946, protocol: UDP}
     - {name: metrics, port: 9090}
 ---
+# For data grids, which download modules without a token and trust no private authority. Unready
+# nodes serve them too, so that a data grid can start while the control plane has no quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: oprc-pm-modules
+  namespace: "oprc-pm"
+  labels:
+    app.kubernetes.io/name: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
+    app.kubernetes.io/version: ""
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: oprc-pm-0.1.0
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: oprc-pm
+    app.kubernetes.io/instance: "oprc-pm"
+    app.kubernetes.io/component: node
+  ports:
+    - {name: modules, port: 8082, targetPort: modules}
+---
 # For clients: any node that is ready.
 apiVersion: v1
 kind: Service
@@ -186,7 +211,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 25de2b0a6ab3c4c77a760ed85cbd6141f39bc47826cbef1617a9f1862b48c15f
+        checksum/config: 7b82a9dcdd3371db0d3f5361b12dbfc6a4e8380525eae7e947cab33e16d0ab04
       labels:
         app.kubernetes.io/component: node
         app.kubernetes.io/instance: oprc-pm
@@ -209,6 +234,8 @@ spec:
               fieldPath: status.podIP
         - name: TMPDIR
           value: /data
+        - name: OPRC_SCRIPTS_ARTIFACT_ADDR
+          value: 0.0.0.0:8082
         image: registry.example.com/oprc-pm:TAG
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -232,6 +259,8 @@ spec:
         ports:
         - containerPort: 8080
           name: http
+        - containerPort: 8082
+          name: modules
         - containerPort: 7000
           name: cluster
         - containerPort: 7946

@@ -79,6 +79,10 @@ cluster:
 observability:
   log_format: json
   metrics_port: 9090
+scripts:
+  artifact_dir: /data/wasm-modules
+  # Documents hold this URL, and data grids in any namespace download from it.
+  artifact_base_url: http://{{ $name }}-modules.{{ .Release.Namespace }}.svc:8082/api/v1/artifacts
 {{- if ne $mode "off" }}
 auth:
   mode: {{ $mode }}

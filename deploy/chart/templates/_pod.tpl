@@ -2,6 +2,7 @@
 {{- define "oprc-pm.pod" -}}
 {{- $name := include "oprc-pm.name" . -}}
 {{- $tls := ne .Values.tls.source "none" -}}
+{{- $modules := dig "scripts" "artifact_addr" "" .Values.config | default "0.0.0.0:8082" -}}
 metadata:
   labels:
     {{- include "oprc-pm.nodes" . | nindent 4 }}
@@ -45,6 +46,8 @@ spec:
         - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
         # The root is read-only, and an emptyDir would keep `kubectl drain` from working.
         - {name: TMPDIR, value: /data}
+        # Not in the ConfigMap: a pod of 0.7 that restarts during an upgrade would refuse that file.
+        - {name: OPRC_SCRIPTS_ARTIFACT_ADDR, value: {{ $modules | quote }}}
         {{- if ne (include "oprc-pm.mode" .) "off" }}
         # Verbs that are run in this pod are its owner's: they need no token.
         - {name: OPRC_SERVER, value: "unix:///data/node/admin.sock"}
@@ -54,6 +57,7 @@ spec:
         {{- if $tls }}
         - {name: https, containerPort: 8443}
         {{- end }}
+        - {name: modules, containerPort: {{ splitList ":" $modules | last }}}
         - {name: cluster, containerPort: 7000}
         - {name: gossip, containerPort: 7946}
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}

@@ -9,7 +9,7 @@ spec:
       {{- include "oprc-pm.nodes" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: http}, {port: https}]
+    - ports: [{port: http}, {port: https}, {port: modules}]
     - from:
         - podSelector:
             matchLabels:

@@ -30,6 +30,19 @@ spec:
     - {name: gossip, port: 7946, targetPort: gossip}
 {{- end }}
 ---
+# For data grids, which download modules without a token and trust no private authority. Unready
+# nodes serve them too, so that a data grid can start while the control plane has no quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "oprc-pm.metadata" (list . "-modules") | nindent 2 }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "oprc-pm.nodes" . | nindent 4 }}
+  ports:
+    - {name: modules, port: 8082, targetPort: modules}
+---
 # For clients: any node that is ready.
 apiVersion: v1
 kind: Service
