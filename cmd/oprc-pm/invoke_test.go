@@ -122,7 +122,9 @@ func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 		})
 	}
 	waitFor(t, "the calls hang", func() error { return lacks(fmt.Sprint(edge.Counts()["invoke"]), fmt.Sprint(slots)) })
-	response, err := http.Post(server+"/api/v1/deployments/counter/invoke/ping", "", nil)
+	// The Go client would wait for a slot.
+	plain := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
+	response, err := plain.Post(server+"/api/v1/deployments/counter/invoke/ping", "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
