@@ -33,6 +33,9 @@ func TestNodes(t *testing.T) {
 	stop := in.load(t.Context(), t)
 	defer stop()
 	in.run(t, in.env, in.binary, "apply", "-f", top+"/deploy/examples/echo.yml", "--wait", "--server", in.url(0))
+	for port := range 3 { // each node of make cluster has access to the simulated Kubernetes
+		in.run(t, in.env, in.binary, "logs", "Record", "--server", in.url(port))
+	}
 
 	data, types, begin := newRecorded(), map[string]string{}, time.Now()
 	scrapes := 0
