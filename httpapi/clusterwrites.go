@@ -173,8 +173,9 @@ func (s *Server) handleDrainCluster(rq request) error {
 }
 
 // maxChanges limits the attempts to read, change and store a document that others change
-// concurrently.
-const maxChanges = 8
+// concurrently. The dispatcher writes a deployment about ten times in a row when it replaces a unit,
+// and each of those writes can cost an attempt.
+const maxChanges = 32
 
 // changeCluster changes the cluster named in the path, regardless of its manager. word is the
 // status in the response.

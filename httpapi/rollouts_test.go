@@ -1,13 +1,16 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -149,6 +152,37 @@ func TestPauseAndResume(t *testing.T) {
 	a.must(a.do(call{"DELETE", deps + "/d", "", nil}), 200)
 	a.must(a.do(call{"POST", deps + "/d/pause", "", nil}), 409)
 	a.must(a.do(call{"POST", deps + "/d/rollback", "", nil}), 409)
+}
+
+// busyDispatcher records a new status of the deployment d before each of the next writes.
+type busyDispatcher struct {
+	storage.Store
+	writes atomic.Int64
+}
+
+func (b *busyDispatcher) Apply(ctx context.Context, req storage.Request) (storage.Result, error) {
+	if left := b.writes.Add(-1); left >= 0 {
+		status := storage.RecordUnitStatus{Deployment: "d", Generation: 1, Observed: &model.DeploymentObserved{
+			Conditions: []model.Condition{{Type: model.ConditionProgressing, Message: fmt.Sprint("step ", left)}},
+		}}
+		if res, err := b.Store.Apply(ctx, storage.Request{Command: status}); err != nil {
+			return res, err
+		}
+	}
+	return b.Store.Apply(ctx, req)
+}
+
+// Fault: while it replaces a unit, the dispatcher records a dozen steps in a row. rollout resume
+// --lose-objects starts that, and then its own second request failed with 412.
+// Expected: a request without If-Match outlasts those steps.
+func TestResumeOutlastsTheStepsOfARollout(t *testing.T) {
+	t.Parallel()
+	busy := &busyDispatcher{}
+	a := start(t, options{deps: func(d *httpapi.Deps) { busy.Store, d.Store = d.Store, busy }})
+	a.must(a.putPackage("shop"), 201)
+	a.must(a.do(call{"PUT", deps + "/d", throughput("d", 10), nil}), 201)
+	busy.writes.Store(12)
+	a.must(a.do(call{"POST", deps + "/d/resume", "", nil}), 200)
 }
 
 // A failed rollout stays failed for its generation. Resuming it creates a new generation with the
