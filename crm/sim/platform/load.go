@@ -150,7 +150,9 @@ func (c *Cluster) loadShare(p *pod, one savedShare) {
 	s := &share{
 		collection: one.Collection, cluster: c, pod: p, shards: one.Shards, copies: one.Copies, joined: one.Joined,
 		objects: loadObjects(one.Objects), number: one.Number, sent: map[*share][2]uint64{}, began: one.Began,
-		modules: map[loadedModule]bool{},
+	}
+	if one.Modules != nil {
+		s.modules = map[loadedModule]bool{}
 	}
 	for shard, urls := range one.Modules {
 		for _, url := range urls {

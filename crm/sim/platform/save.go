@@ -112,7 +112,7 @@ type savedShare struct {
 	Began          time.Time
 	// Folders names the folder of each partition in the pod's claim.
 	Folders map[uint32]string
-	// Modules holds the URLs that each shard has compiled.
+	// Modules holds the URLs that each shard has compiled. It is nil for a class without modules.
 	Modules map[uint64][]string
 }
 
@@ -198,7 +198,10 @@ func savePod(p *pod) savedPod {
 	for _, s := range p.grid {
 		held := savedShare{
 			Collection: s.collection, Shards: s.shards, Copies: s.copies, Joined: s.joined,
-			Objects: saveObjects(s.objects), Number: s.number, Began: s.began, Folders: map[uint32]string{}, Modules: map[uint64][]string{},
+			Objects: saveObjects(s.objects), Number: s.number, Began: s.began, Folders: map[uint32]string{},
+		}
+		if s.modules != nil {
+			held.Modules = map[uint64][]string{}
 		}
 		for m := range s.modules {
 			held.Modules[m.shard] = append(held.Modules[m.shard], m.url)

@@ -79,6 +79,11 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 	); diff != "" {
 		t.Errorf("(-loaded +saved):\n%s", diff)
 	}
+	// The comparison takes a nil map for an empty one, but a data grid tells by that whether it has modules.
+	b = next.cluster("b")
+	if _, err := b.Call(next.names(b, "w-odgm"), "s.C", model.Call{Method: "echo"}); err != nil {
+		t.Errorf("call a container: %v", err)
+	}
 }
 
 // TestLoadedPlatformGoesOn restarts the platform all the time, while a unit starts, changes, gets
