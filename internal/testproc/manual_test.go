@@ -75,7 +75,7 @@ func (n *newcomer) start() {
 func (n *newcomer) typeLine(line string) string {
 	n.t.Helper()
 	want := "exit 0"
-	if strings.HasPrefix(line, "bin/oprc-pm diff ") { // the tutorial says so
+	if strings.HasPrefix(line, "bin/oprc-pm diff ") || strings.HasPrefix(line, "bin/oprc-pm rehearse ") { // the pages say so
 		want = "exit 1"
 	}
 	said, err := n.shell.run(n.t.Context(), line+"\necho \"exit $?\"")
