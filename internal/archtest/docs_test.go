@@ -143,7 +143,7 @@ func anchors(text string) []string {
 }
 
 var (
-	metricPattern    = regexp.MustCompile(`\boprc_[a-zA-Z0-9_]*`)
+	metricPattern    = regexp.MustCompile(`\boprc_[a-zA-Z0-9_]*(::)?`)
 	metricRowPattern = regexp.MustCompile("(?m)^\\| `(oprc_[a-z0-9_]+)")
 )
 
@@ -165,7 +165,7 @@ func metricNames(tr *tree) map[string]string {
 				return true
 			}
 			for _, name := range metricPattern.FindAllString(text, -1) {
-				if found[name] == "" {
+				if found[name] == "" && !strings.HasSuffix(name, "::") { // that is a Rust module of the platform
 					found[name] = tr.at(lit.Pos())
 				}
 			}
@@ -205,7 +205,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 func TestMetricNames(t *testing.T) {
 	t.Parallel()
 	tr := sources(t, map[string]string{
-		"crm/a.go":      "package crm\nvar a = `oprc_crm_calls_total{cluster=\"x\"}`\nvar b = \"oprc_\" + part\n",
+		"crm/a.go":      "package crm\nvar a = `oprc_crm_calls_total{cluster=\"x\"}`\nvar b = \"oprc_\" + part\nvar target = \"oprc_odgm::shard\"\n",
 		"crm/a_test.go": "package crm\nvar c = \"oprc_test_only_total\"\n",
 	})
 	got := sortedKeys(metricNames(tr))
