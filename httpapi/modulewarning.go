@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -42,4 +44,19 @@ func loopbackHost(address string) string {
 		return u.Host
 	}
 	return ""
+}
+
+// compilePause warns if a data grid with modules is to take over a volume. The one that answers
+// must stop before the new one can begin to compile.
+func compilePause(made plan.Plan, have []model.UnitStatus) string {
+	if made.Volume() == nil || !made.Units[0].HasModules() {
+		return ""
+	}
+	grid := plan.GridOf(made.Units[0])
+	if !slices.ContainsFunc(have, func(u model.UnitStatus) bool {
+		return u.Phase == model.UnitRunning && u.Grid != grid && made.TakesOver(&u)
+	}) {
+		return ""
+	}
+	return "the class does not answer while its new data grid compiles the modules, which can take minutes for each shard"
 }

@@ -22,7 +22,7 @@ const (
 
 // planWithVolume is like plan.Make, but asks the cluster about a volume that is not in use yet.
 // warning tells the user that a persistent class gets no volume, or a volume that already holds
-// objects, and that a cluster can't reach a module.
+// objects, that a cluster can't reach a module, and that a class pauses to compile one.
 func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made plan.Plan, warning string, err error) {
 	made, err = plan.Make(in)
 	d, served := &in.Deployment, slices.ContainsFunc(have, func(u model.UnitStatus) bool { return u.Served })
@@ -49,8 +49,10 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	default:
 		warning = "objects are in memory: " + made.NoVolume
 	}
-	if unreachable := rq.s.loopbackModule(made.Units); unreachable != "" {
-		warning = strings.TrimPrefix(warning+"; "+unreachable, "; ")
+	for _, more := range []string{rq.s.loopbackModule(made.Units), compilePause(made, have)} {
+		if more != "" {
+			warning = strings.TrimPrefix(warning+"; "+more, "; ")
+		}
 	}
 	return made, warning, err
 }

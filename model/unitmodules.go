@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // ModulesState tells whether a data grid has loaded its WebAssembly modules.
 type ModulesState string
 
@@ -29,4 +31,11 @@ type UnitModules struct {
 	NeverRan bool `json:"never_ran,omitempty"`
 	// Inherited: the process may be older than this release of the control plane.
 	Inherited bool `json:"inherited,omitempty"`
+}
+
+// HasModules reports whether a function of the unit is a WebAssembly module.
+func (u DeploymentUnit) HasModules() bool {
+	return slices.ContainsFunc(u.Functions, func(f FunctionDeploymentSpec) bool {
+		return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil
+	})
 }

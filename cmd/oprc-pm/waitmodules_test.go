@@ -43,6 +43,17 @@ deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: cli
 	}
 	contains(t, apply(exitFailure, "file:///c.wasm", ""), "deployment/D in edge is down: module file:///c.wasm did not load: failed to read")
 	contains(t, apply(exitOK, "oci://registry.example/c:2", ", log: error"), "warning: deployment/D: in edge, its modules are not verified")
+
+	const pause = "does not answer while its new data grid compiles"
+	for _, step := range []struct {
+		module string
+		pauses bool
+	}{{"c:1", false}, {"c:1", false}, {"c:2", true}} {
+		onVolume := strings.NewReplacer("shop", "disk", "key: D", "key: E", `container_image: "img:1"`, "wasm_module_url: oci://registry.example/"+step.module).Replace(persistentShop)
+		if r := cli(t, server, onVolume, "apply", "-f", "-", "--wait=1m").want(t, exitOK); strings.Contains(r.err, pause) != step.pauses {
+			t.Errorf("%+v: got\n%s", step, r.err)
+		}
+	}
 }
 
 func TestWaitShowsTheCompilation(t *testing.T) {

@@ -100,7 +100,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			key: d.Key, call: call, record: record, unit: unit, cache: t, from: r.origin(d, call, record, t.confirmed),
 			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
-			modules:   hasModules(unit) && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
+			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
 		}
 		if leaves {
 			next.heirs = heirs

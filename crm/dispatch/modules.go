@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
@@ -143,10 +142,4 @@ func applyModules(record model.UnitStatus, o callResult) model.UnitStatus {
 func (in input) openedShard(unit model.UnitStatus) bool {
 	stored, exists := findUnit(in.stored.units, refOf(unit))
 	return exists && unit.Modules.Shards > stored.Modules.Shards
-}
-
-func hasModules(unit model.DeploymentUnit) bool {
-	return slices.ContainsFunc(unit.Functions, func(f model.FunctionDeploymentSpec) bool {
-		return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil
-	})
 }
