@@ -18,6 +18,7 @@ func TestReadsPassOneFunction(t *testing.T) {
 		"watch.go":           "it reads nothing but the index",
 		"platformsummary.go": "it is for who has a role for all projects",
 		"tenant.go":          "it finds out what may be said of a document",
+		"collections.go":     "it looks for a name in other projects, and tells a tenant only that it is there",
 	}
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) < 50 {

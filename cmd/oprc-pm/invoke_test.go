@@ -81,6 +81,14 @@ func TestInvoke(t *testing.T) {
 	r := cli(t, server, "", "invoke", "counter", "ping").want(t, exitFailure)
 	contains(t, r.err, "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
 	contains(t, r.out, `{"error":"too\u001b[2J much`)
+	c, err := client.New(client.Config{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if got, err := c.Deployments.Invoke(t.Context(), "counter", model.Call{Method: "ping"}); !errors.Is(err, client.ErrMethodFailed) || got.Status != model.CallAppError {
+		t.Errorf("the Go client got %s %s, %v", got.Status, got.Payload, err)
+	}
 	edge.SetFaults(sim.Faults{Calls: []string{"invoke"}, DropReply: true})
 	contains(t, run(exitUnavailable, "", "invoke counter ping"), "the method may have run")
 

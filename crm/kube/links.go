@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,11 +27,6 @@ const (
 	// linkPatience is how long a kept link may be silent before a new one takes its place.
 	linkPatience = 2 * time.Second
 )
-
-// probeMethod reads one entry, by collection (1), partition (2), key (5) and id of the object (6). It
-// fails with NotFound only if the shard is not open. Unlike statsMethod it costs the same in a shard
-// of any size, and the data grid never passes it on.
-const probeMethod, probeName = "/oprc.DataService/GetValue", "oprc-pm.probe"
 
 // link is one connection to one process of a data grid. It never reconnects, because a new
 // connection could reach a new process, whose shards nobody has checked.
@@ -177,12 +171,8 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 
 // probe returns nil if a shard is open.
 func (l *link) probe(ctx context.Context, shard Shard) error {
-	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), shard.Collection)
-	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(shard.Partition))
-	request = protowire.AppendString(protowire.AppendTag(request, 5, protowire.BytesType), probeName)
-	request = protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), probeName)
-	var answer []byte
-	err := l.Invoke(ctx, probeMethod, &request, &answer)
+	request := probeRequest(shard)
+	err := l.Invoke(ctx, valueMethod, &request, new([]byte))
 	switch {
 	case err == nil:
 		return nil

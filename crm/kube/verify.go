@@ -98,10 +98,7 @@ func (g *DataGrid) countOpen(ctx context.Context, shards []Shard) (open int, err
 func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, patienceForCount)
 	defer cancel()
-	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), of.Collection)
-	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(of.Partition))
-	request = protowire.AppendString(protowire.AppendTag(request, 5, protowire.BytesType), "probe")
-	request = protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), "probe")
+	request := probeRequest(of)
 	switch err := g.conn.Invoke(ctx, valueMethod, &request, new([]byte), grpc.ForceCodec(bytesCodec{})); status.Code(err) {
 	case codes.OK:
 		return true, nil
@@ -110,6 +107,15 @@ func (g *DataGrid) reads(ctx context.Context, of Shard) (bool, error) {
 	default:
 		return false, g.explain(err)
 	}
+}
+
+// probeRequest is the request of valueMethod that asks whether a shard is open. Unlike statsMethod it
+// costs the same in a shard of any size, and the data grid never passes it on.
+func probeRequest(of Shard) []byte {
+	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), of.Collection)
+	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(of.Partition))
+	request = protowire.AppendString(protowire.AppendTag(request, 5, protowire.BytesType), "probe")
+	return protowire.AppendString(protowire.AppendTag(request, 6, protowire.BytesType), "probe")
 }
 
 // replaceIfLocked deletes a pod that found its files locked. After kubectl delete --force, the next
