@@ -246,10 +246,10 @@ func call(ctx context.Context, c *pm.ClientWithResponses, id, path, unit string)
 	r := answer.FieldByName("HTTPResponse").Interface().(*http.Response)
 	body := answer.FieldByName("Body").Bytes()
 	// A runtime state is nothing that the node has; where nobody makes backups there are none; and
-	// it knows neither a compiler nor a gateway.
+	// it has no module, and knows neither a compiler nor a gateway.
 	want := map[string]int{
 		"getRuntimeState": http.StatusNotFound, "listSnapshots": http.StatusPreconditionFailed,
-		"listArtifacts": http.StatusServiceUnavailable, "getArtifact": http.StatusServiceUnavailable, "getScript": http.StatusServiceUnavailable,
+		"getArtifact": http.StatusNotFound, "getScript": http.StatusServiceUnavailable,
 		"getFromGateway": http.StatusServiceUnavailable,
 	}[id]
 	if want == 0 {
@@ -279,6 +279,8 @@ func nameIn(path, unit string) string {
 		return "oaas-1"
 	case strings.Contains(path, "/profiles/"):
 		return "heap"
+	case strings.Contains(path, "/artifacts/"):
+		return strings.Repeat("0", 64)
 	case strings.Contains(path, "{id}"):
 		return unit
 	}
