@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,24 +17,26 @@ import (
 
 // checkCollection refuses a collection of a deployment if it could reach another project.
 func (rq request) checkCollection(d *model.Deployment, name string) error {
-	problem, err := rq.collectionProblem(d.Project, name)
-	if err == nil && problem != "" {
-		err = model.Errorf(model.CodeConflict, "%s; give it another name in odgm.collections", problem)
+	problems, err := rq.collectionProblems(map[string]string{name: d.Project})
+	if err == nil && problems[name] != "" {
+		err = model.Errorf(model.CodeConflict, "%s; give it another name in odgm.collections", problems[name])
 	}
 	return err
 }
 
-// collectionProblem returns why a collection of a project could reach another project, or "".
-func (rq request) collectionProblem(project, name string) (problem string, err error) {
-	if strings.ContainsAny(name, "*$") {
-		return fmt.Sprintf("collection %s has * or $ in its name, so it matches the collections of other classes", name), nil
+// collectionProblems returns why collections could reach another project, by name. projects has the
+// project of each collection. It scans all deployments once, and decodes none.
+func (rq request) collectionProblems(projects map[string]string) (map[string]string, error) {
+	problems := map[string]string{}
+	for name := range projects {
+		if strings.ContainsAny(name, "*$") {
+			problems[name] = fmt.Sprintf("collection %s has * or $ in its name, so it matches the collections of other classes", name)
+		}
 	}
-	// A document with this collection contains the end of the name: in a list, or in its class key.
-	end := []byte(name[len(strings.TrimRight(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")):])
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
 	// The request's own view would hide other projects from a tenant.
-	_, err = rq.s.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
+	_, err := rq.s.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
 		several := false
 		if err := storage.ScanPrefix(r, []byte(storage.AccessPrefix+storage.ProjectRecord("")), func(_, _ []byte) (bool, error) {
 			several = true
@@ -41,55 +44,88 @@ func (rq request) collectionProblem(project, name string) (problem string, err e
 		}); err != nil || !several {
 			return err // there is only the default project
 		}
-		return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(_, document []byte) (bool, error) {
-			theirs := cmp.Or(storage.ProjectOf(document), model.DefaultProject)
-			if theirs == cmp.Or(project, model.DefaultProject) || !bytes.Contains(document, end) {
-				return true, nil
+		return storage.ScanPrefix(r, []byte(storage.DeploymentPrefix), func(key, document []byte) (bool, error) {
+			names, err := storedCollections(document)
+			for _, name := range names {
+				ours, wanted := projects[name]
+				if !wanted || problems[name] != "" {
+					continue
+				}
+				theirs := cmp.Or(storage.ProjectOf(document), model.DefaultProject)
+				if theirs == cmp.Or(ours, model.DefaultProject) {
+					continue
+				}
+				who := "a deployment of another project"
+				if caller := callerOf(rq.ctx); !rq.s.isTenant(caller) || seesProject(caller.Projects, theirs) {
+					who = fmt.Sprintf("deployment %s of project %s", key[len(storage.DeploymentPrefix):], theirs)
+				}
+				problems[name] = fmt.Sprintf("collection %s also belongs to %s, so their objects can mix", name, who)
 			}
-			other, err := model.ParseDeployment(document)
-			if err != nil || !slices.Contains(other.Collections(), name) {
-				return true, err
-			}
-			who := "a deployment of another project"
-			if caller := callerOf(rq.ctx); !rq.s.isTenant(caller) || seesProject(caller.Projects, theirs) {
-				who = fmt.Sprintf("deployment %s of project %s", other.Key, theirs)
-			}
-			problem = fmt.Sprintf("collection %s also belongs to %s, so their objects can mix", name, who)
-			return false, nil
+			return true, err
 		})
 	})
-	return problem, err
+	return problems, err
 }
 
-var collectionsMark = []byte(`"collections":["`)
+// collectionsMark is in a stored deployment that names its collections.
+var collectionsMark = []byte(`{"collections":["`)
 
-// warnCollections warns about the collections that checkCollection would refuse. Each name costs a
-// scan, so it checks only some, and only those that users chose. On an error, only the warning is lost.
-func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) {
-	checked := 0
-	for _, put := range stored {
-		if checked >= maxWarnings || !bytes.Contains(put.Document, collectionsMark) {
-			continue
+// storedCollections is model.Deployment.Collections for a stored document. It decodes the document
+// only if a name has an escape sequence, because decoding 10,000 takes longer than a call may.
+func storedCollections(document []byte) ([]string, error) {
+	user := document[bytes.IndexByte(document, '\n')+1:]
+	escaped := false
+	// next moves behind a mark, and returns the string that begins there.
+	next := func(mark []byte) []byte {
+		_, rest, _ := bytes.Cut(user, mark)
+		text, rest, _ := bytes.Cut(rest, []byte(`"`))
+		user, escaped = rest, escaped || bytes.IndexByte(text, '\\') >= 0
+		return text
+	}
+	names := []string{string(next([]byte(`"package_name":"`))) + "." + string(next([]byte(`"class_key":"`)))}
+	if at := bytes.Index(user, collectionsMark); at >= 0 {
+		user = user[at:]
+		names[0] = string(next(collectionsMark))
+		for more := []byte(`,"`); bytes.HasPrefix(user, more); {
+			names = append(names, string(next(more)))
 		}
-		d, err := model.ParseDeployment(slices.Concat([]byte("{"), put.Document, []byte("}")))
-		if err != nil || d.ODGM == nil {
+	}
+	if !escaped {
+		return names, nil
+	}
+	d, err := model.ParseDeployment(document)
+	return d.Collections(), err
+}
+
+// warnCollections warns about the collections that checkCollection would refuse. That costs a scan,
+// so it checks only names that users chose. On an error, only the warning is lost.
+func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) {
+	projects := map[string]string{}
+	for _, put := range stored {
+		if !bytes.Contains(put.Document, collectionsMark) {
 			continue
 		}
 		project, _ := rq.projects(put) // in a dry run, the package may not exist yet
-		if _, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
+		_, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
 			pkg, err := r.Get(storage.PackageKey(put.Package))
 			if pkg != nil {
 				project = storage.ProjectOf(pkg)
 			}
 			return err
-		}); err != nil {
+		})
+		names, unreadable := storedCollections(slices.Concat([]byte("{"), put.Document, []byte("}")))
+		if err != nil || unreadable != nil {
 			return
 		}
-		for _, name := range d.ODGM.Collections[:min(len(d.ODGM.Collections), maxWarnings-checked)] {
-			checked++
-			if problem, _ := rq.collectionProblem(project, name); problem != "" {
-				rq.warn(problem + "; oprc-pm invoke refuses such a collection")
-			}
+		for _, name := range names {
+			projects[name] = project
 		}
+	}
+	if len(projects) == 0 {
+		return
+	}
+	problems, _ := rq.collectionProblems(projects)
+	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), maxWarnings)] {
+		rq.warn(problem + "; oprc-pm invoke refuses such a collection")
 	}
 }

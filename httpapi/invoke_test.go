@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -157,6 +158,43 @@ func TestCollectionsThatReachOtherProjects(t *testing.T) {
 	}
 	if got := grids.executions.Load(); got != 0 {
 		t.Errorf("got %d executions, want none", got)
+	}
+}
+
+// Fault: another project has many deployments of a class with the same name.
+// Expected: a call does not decode them. With 10,000 that would take longer than a call may.
+func TestACallDecodesNoOtherDeployments(t *testing.T) {
+	w, grids := newCallers(t)
+	grids.collection = ownWord + "-p." + foreignWord
+	call := func() { w.do(w.admin, "POST", ownEcho, "5", 200) }
+	alone := testing.AllocsPerRun(10, call)
+	const others = 100
+	for i := range others {
+		w.do(w.admin, "PUT", fmt.Sprint("/api/v1/deployments/d", i),
+			fmt.Sprintf(`{"key":"d%d","package_name":"%[2]s-p","class_key":"%[2]s","target_envs":["east"]}`, i, foreignWord), 201)
+	}
+	if each := (testing.AllocsPerRun(10, call) - alone) / others; each > 4 {
+		t.Errorf("a call allocates %.1f times for each other deployment", each)
+	}
+}
+
+func TestStoredCollections(t *testing.T) {
+	t.Parallel()
+	for _, class := range []string{"Cart", `C"art`, "Wägen"} {
+		for _, names := range [][]string{nil, {"a"}, {"a", "]b", ",", "<é>"}, {"a", `b","c`}, {`a\`, "b"}} {
+			d := model.Deployment{
+				Key: `"package_name":"x`, PackageName: "shop", ClassKey: class, ODGM: &model.ODGMDataSpec{Collections: names},
+				EnvTemplates: map[string]string{"collections": `{"collections":["x"]}`},
+			}
+			user, err := model.EncodeDeployment(d)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := storedCollections(fmt.Appendf(nil, "{\"generation\":1,\n%s}", user))
+			if err != nil || !slices.Equal(got, d.Collections()) {
+				t.Errorf("got %q, %v from %s", got, err, user)
+			}
+		}
 	}
 }
 
