@@ -308,3 +308,15 @@ func TestWatchOutlivesAnOutage(t *testing.T) {
 		t.Errorf("changes at %v over %d connections", indexes, connections.Load())
 	}
 }
+
+// Fault: a proxy answers a probe for a node that is gone, in JSON.
+// Expected: that is an error, and not the node's report.
+func TestAProxyDoesNotAnswerForANode(t *testing.T) {
+	t.Parallel()
+	c := fake(t, client.Config{}, func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusServiceUnavailable, `{"error":"no healthy upstream"}`)
+	})
+	if got, err := c.Nodes.Status(t.Context()); err == nil {
+		t.Errorf("got %+v and no error", got)
+	}
+}

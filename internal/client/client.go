@@ -180,6 +180,10 @@ type Request struct {
 	// NotTwice disables retries once the request may have been executed, because a second execution
 	// would give a different response.
 	NotTwice bool
+	// runsMethod makes NotTwice stricter. A proxy answers 502 or 503 also if the node died in the
+	// middle of the request, so that is an unknown outcome too. Other requests go on to the next
+	// server, because the proxy has usually sent nothing, and a repetition does little harm.
+	runsMethod bool
 	// each makes sure that every server is tried, even if an earlier one was silent for the whole
 	// timeout.
 	each bool
@@ -244,12 +248,6 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 	}
 	var answered *Error
 	if errors.As(err, &answered) {
-		// A proxy answers 502 or 503 also if the node died in the middle of the request. The node's
-		// own refusal of a connection has Retry-After and no body.
-		if r.NotTwice && answered.Code == model.CodeUnavailable && answered.Body != nil && (len(answered.Body) > 0 || answered.RetryAfter == 0) {
-			answered.Code = model.CodeUnknownOutcome
-			answered.Message += " (the request may have been executed)"
-		}
 		*sent = *sent || answered.Code == model.CodeUnknownOutcome
 		// A full disk, too, only shows that this attempt changed nothing.
 		changedNothing := again(answered) || answered.Code == model.CodeDiskFull
@@ -260,7 +258,7 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 		return answered
 	}
 	*sent = *sent || r.Method != http.MethodGet && !notDialled(err)
-	return &UnreachableError{Servers: c.servers, Err: c.plain(err), Sent: *sent}
+	return &UnreachableError{Servers: c.servers, Err: c.plain(err), Sent: *sent, runsMethod: r.runsMethod}
 }
 
 // once sends a request to one server.
@@ -292,7 +290,12 @@ func (c *Client) once(ctx context.Context, server string, r Request) (*Response,
 	}
 	// The payload of a method that failed is a result, and must never be read as an error of the API.
 	if (response.StatusCode < 200 || response.StatusCode > 299) && response.Header.Get(model.HeaderCallStatus) == "" {
-		return nil, errorFrom(server, response, body)
+		answered := errorFrom(server, response, body)
+		if r.runsMethod && answered.Code == model.CodeUnavailable && !refusedByNode(answered, body) {
+			answered.Code = model.CodeUnknownOutcome
+			answered.Message += " (the method may have run)"
+		}
+		return nil, answered
 	}
 	return &Response{Status: response.StatusCode, Header: response.Header, Body: body, Server: server}, nil
 }

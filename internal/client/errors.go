@@ -44,11 +44,15 @@ type UnreachableError struct {
 	Err     error
 	// Sent is true when a write may have arrived: its outcome is unknown.
 	Sent bool
+
+	runsMethod bool
 }
 
 func (e *UnreachableError) Error() string {
 	text := fmt.Sprintf("cannot reach %s: %v", strings.Join(e.Servers, ", "), e.Err)
-	if e.Sent {
+	if e.Sent && e.runsMethod {
+		text += " (the method may have run)"
+	} else if e.Sent {
 		text += " (the change may or may not have been made)"
 	}
 	return text
@@ -87,7 +91,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 		e.Message, e.Body = fmt.Sprintf("%s answered %s", server, response.Status), body
 	}
 	if e.Code == "" {
-		e.Code, e.Body = codeOfStatus(e.Status), body
+		e.Code = codeOfStatus(e.Status)
 	}
 	if path := surplusPath(server, e.Message); path != "" {
 		// Callers must not conclude that the resource does not exist.

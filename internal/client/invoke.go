@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -23,8 +24,14 @@ func InvokeRequest(key string, call model.Call) Request {
 	}
 	return Request{
 		Method: http.MethodPost, Path: Resource(Deployments, key, "invoke", call.Method), Query: query, Body: call.Payload,
-		Header: http.Header{"Content-Type": {"application/octet-stream"}}, Wait: model.MaxCallTime, NotTwice: true,
+		Header: http.Header{"Content-Type": {"application/octet-stream"}}, Wait: model.MaxCallTime, NotTwice: true, runsMethod: true,
 	}
+}
+
+// refusedByNode reports whether an unavailable error comes from a node, and not from a proxy. A node
+// names the code, or refuses the connection with Retry-After and no body.
+func refusedByNode(e *Error, body []byte) bool {
+	return bytes.Contains(body, []byte(`"code":"`+model.CodeUnavailable+`"`)) || len(body) == 0 && e.RetryAfter > 0
 }
 
 // CallResult reads the response to an InvokeRequest.

@@ -59,3 +59,15 @@ func TestACallIsRepeatedOnlyIfItCannotHaveRun(t *testing.T) {
 		})
 	}
 }
+
+// Fault: the proxy in front of the first server has no node to send a new token or grant to.
+// Expected: the request goes to the second server, as in release 0.7.
+func TestOnlyCallsStopAtAProxy(t *testing.T) {
+	t.Parallel()
+	client := newClient(t, nil, serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusServiceUnavailable, "no healthy upstream")
+	}), serve(t, func(http.ResponseWriter, *http.Request) {}))
+	if _, err := client.Do(t.Context(), Request{Method: http.MethodPost, Path: "/api/v1/access/grants", NotTwice: true}); err != nil {
+		t.Error(err)
+	}
+}
