@@ -53,13 +53,12 @@ type CallResult struct {
 	Payload []byte
 }
 
-// Message returns the text of a failure. The platform's SDKs wrap it as {"error": TEXT}.
+// Message returns the text of a failure. The platform's SDKs wrap it as {"error": TEXT}. Any other
+// payload is returned whole.
 func (r CallResult) Message() string {
-	var wrapped struct {
-		Error string `json:"error"`
-	}
-	if json.Unmarshal(r.Payload, &wrapped) == nil && wrapped.Error != "" {
-		return wrapped.Error
+	var wrapped map[string]string
+	if json.Unmarshal(r.Payload, &wrapped) == nil && len(wrapped) == 1 && wrapped["error"] != "" {
+		return wrapped["error"]
 	}
 	return strings.ToValidUTF8(string(bytes.TrimSpace(r.Payload)), "\uFFFD")
 }

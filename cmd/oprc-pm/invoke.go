@@ -16,8 +16,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// failureColumns limits the message of a method that failed.
-const failureColumns = 2000
+// failureColumns limits the message of a method that failed. It leaves room for a stack trace.
+const failureColumns = 16000
 
 func (p *program) invokeCommand() *cobra.Command {
 	var call model.Call
@@ -27,7 +27,7 @@ func (p *program) invokeCommand() *cobra.Command {
 		Short: "Call a method of a class, and print its answer",
 		Long: `Call a method of a deployed class, and print the payload of its answer: unchanged
 into a pipe or file, and with control characters escaped on a terminal. If the
-method fails, the command prints its message and exits with 1.
+method fails, its message goes to standard error, and the exit code is 1.
 
 The object need not exist yet. Its id is turned into lower case, as the
 platform's gateway does. --partition is the number in the gateway's path,
@@ -111,14 +111,15 @@ func (p *program) invoke(ctx context.Context, key string, call model.Call) error
 	if err != nil {
 		return fmt.Errorf("invoke %s of deployment/%s: %w", call.Method, key, err)
 	}
-	if !p.writesToDevice() {
-		_, _ = p.out.Write(result.Payload) // standardOutput records write errors
-	} else if result.Status == model.CallOkay {
-		p.showPayload(result.Payload)
-	}
-	if result.Status != model.CallOkay {
+	switch {
+	case result.Status != model.CallOkay:
+		// Standard output stays empty: a log that has both streams would show the message twice.
 		text := strings.TrimSuffix(string(result.Status)+": "+shorten(result.Message(), failureColumns), ": ")
 		return &exitError{exitFailure, fmt.Errorf("method %s of deployment/%s failed with %s", call.Method, key, text)}
+	case p.writesToDevice():
+		p.showPayload(result.Payload)
+	default:
+		_, _ = p.out.Write(result.Payload) // standardOutput records write errors
 	}
 	return nil
 }

@@ -42,7 +42,8 @@ func startCallable(t *testing.T) (server string, edge *sim.Server) {
 	}
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/" })
 	server = "http://" + node.Addresses().HTTPAddr
-	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	// This platform is so fast that a unit could run before the node has detected its Kubernetes.
+	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
 	cli(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	return server, edge
 }
@@ -78,9 +79,7 @@ func TestInvoke(t *testing.T) {
 	}
 
 	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "too\x1b[2J much"}}})
-	r := cli(t, server, "", "invoke", "counter", "ping").want(t, exitFailure)
-	contains(t, r.err, "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
-	contains(t, r.out, `{"error":"too\u001b[2J much`)
+	contains(t, run(exitFailure, "", "invoke counter ping"), "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
 	c, err := client.New(client.Config{Servers: []string{server}})
 	if err != nil {
 		t.Fatal(err)
@@ -158,4 +157,32 @@ func TestPayloadsAreUnchangedInAPipeAndSafeOnATerminal(t *testing.T) {
 		(&program{out: &shown, err: &shown}).showPayload([]byte(payload))
 		contains(t, shown.String(), want)
 	}
+}
+
+// Fault: a method fails, and a CI log shows both streams.
+// Expected: the log has one line, with all that the method said. Standard output has only answers.
+func TestAFailedMethodIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		payload, _ := io.ReadAll(r.Body)
+		w.Header().Set(model.HeaderCallStatus, string(model.CallAppError))
+		w.WriteHeader(http.StatusUnprocessableEntity)
+		_, _ = w.Write(payload)
+	}))
+	defer failing.Close()
+	for payload, want := range map[string]string{
+		"too much": "too much", `{"error":"too much"}`: "too much", `{"error":"too much","limit":5}`: `{"error":"too much","limit":5}`,
+	} {
+		r := cli(t, failing.URL, "", "invoke", "d", "m", "--data", payload).want(t, exitFailure)
+		equal(t, r.out+r.err, "error: method m of deployment/d failed with APP_ERROR: "+want+"\n")
+	}
+}
+
+// Fault: the node dies during a call.
+// Expected: the message speaks of the method, as the help promises, and not of a change.
+func TestALostCallMayHaveRun(t *testing.T) {
+	t.Parallel()
+	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer dying.Close()
+	contains(t, cli(t, dying.URL, "", "invoke", "d", "m").want(t, exitUnavailable).err, "the method may have run")
 }

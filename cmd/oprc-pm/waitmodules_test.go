@@ -36,7 +36,7 @@ functions: [{key: f, function_type: WASM, provision_config: {wasm_module_url: "`
 deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: client`+grid+`}}]`, strings.Fields("apply -f - --wait=1m")...).want(t, code)
 		return r.out + r.err
 	}
-	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
 	apply(exitOK, "oci://registry.example/c:1", "")
 	if _, err := edge.Gateway().Invoke("shop.C", "o", "f"); err != nil {
 		t.Errorf("the first call: %v", err)
