@@ -46,6 +46,9 @@ func (n *Namespace) moduleFailure(ctx context.Context, p *pod, shards int) (stri
 func judgeLog(lines []model.LogLine, whole bool, filter string, shards int) (failure string, err error) {
 	began, opened := false, 0
 	for _, line := range lines {
+		if opened == shards && opened > 0 {
+			break // nothing loads any more, and methods can print any line
+		}
 		switch e := parseEntry(line.Text); {
 		case e.Target == loaderTarget && e.Level == "WARN":
 			if failure = e.failure(); failure != "" {
@@ -75,9 +78,10 @@ type entry struct {
 }
 
 // A line of text has the time, the level, spans, the target, the file, the message and the fields.
-// The patterns are anchored, because callers choose names that appear in other lines.
+// Callers and methods choose text in other lines, so the patterns are anchored, and the first word
+// with "::" is the target.
 var (
-	textEntry  = regexp.MustCompile(`^\S+ +([A-Z]+) (?:\S+: )*?(oprc_odgm::\S+): (?:\S+: )?(.*)`)
+	textEntry  = regexp.MustCompile(`^\S+ +([A-Z]+) (?:\S+: )*?(\w+::\S+): (?:\S+: )?(.*)`)
 	textFields = regexp.MustCompile(`^(.*?) fn_id=.*? url=(.*?) error=(.*)`)
 )
 
