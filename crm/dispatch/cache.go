@@ -94,10 +94,10 @@ type unitCache struct {
 	heard  string
 	told   time.Time
 	retold int
-	// failedGrid is a process of the data grid that failed to load its modules, and failedSince is
-	// when this run first saw that.
-	failedGrid  string
-	failedSince time.Time
+	// verdict is the recorded verdict on the unit's modules, and verdictSince is when this run first
+	// saw it.
+	verdict      model.UnitModules
+	verdictSince time.Time
 	// uncertainUntil is set when a deploy call of this run or an earlier one got no response. The
 	// CRM may still act on the call until then.
 	uncertainUntil time.Time

@@ -31,8 +31,9 @@ type unitCall struct {
 	// created under its name.
 	claimUsed bool
 	// modules means that a platform is to run modules for the unit. replaceGrid means that its data
-	// grid failed to load them, and that the next try is due.
-	modules, replaceGrid bool
+	// grid failed to load them, and that the next try is due. verdictIsOld means that the recorded
+	// verdict on them has not changed for minutes.
+	modules, replaceGrid, verdictIsOld bool
 	// note is the note to attach to the unit.
 	note crm.Note
 }
@@ -101,6 +102,7 @@ func (r *run) due(in input, wanted map[storage.UnitRef]model.DeploymentUnit, uni
 			late: isLate(d, now), first: len(unitsIn(units, record.Cluster)) == 1, note: noteFor(d, record),
 			claimUsed: claimUsed(units, record),
 			modules:   unit.HasModules() && r.capabilitiesOf(record.Cluster).Platform, replaceGrid: call == callStatus && r.replacementDue(t, record, now),
+			verdictIsOld: t.verdictAge(record.Modules, now) >= patientPolls*r.cfg.SettledPollInterval,
 		}
 		if leaves {
 			next.heirs = heirs

@@ -189,7 +189,7 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 	switch {
 	case o.replaced, o.modules.State == model.ModulesFailed && o.modules != record.Modules:
 		t.polls = 0
-	case o.modules.State == model.ModulesCompiling:
+	case o.modules.State == model.ModulesCompiling && t.verdictAge(record.Modules, now) < r.cfg.ProgressDeadline:
 		t.polls = min(t.polls, eagerPolls-1) // minutes are normal here, and somebody waits for the end
 	}
 	t.polls++

@@ -45,6 +45,9 @@ func withModules(ctx context.Context, client crm.Client, c unitCall, id, process
 	next := c.record
 	next.Modules = forProcess(m, process)
 	seen, err := checker.VerifyModules(ctx, c.from, id, process, mayReplace(next))
+	if c.verdictIsOld && m.GridPod == process && seen.Message == m.Message {
+		seen = kube.GiveUp(seen) // a cluster that can't show us its pods must still be able to run modules
+	}
 	undecided := seen.State == "" || seen.State == model.ModulesCompiling
 	switch {
 	case err != nil:
@@ -115,13 +118,20 @@ func mayReplace(record model.UnitStatus) bool {
 // doubles from 10 s to 5 min, as that of a crashing container does. The caller holds mu.
 func (r *run) replacementDue(t *unitCache, record model.UnitStatus, now time.Time) bool {
 	m := record.Modules
-	if m.State != model.ModulesFailed || !mayReplace(record) {
-		return false
+	return m.State == model.ModulesFailed && mayReplace(record) &&
+		t.verdictAge(m, now) >= doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
+}
+
+// patientPolls is how many SettledPollIntervals the check of modules may fail in the same way before
+// the unit runs without it.
+const patientPolls = 4
+
+// verdictAge returns for how long this run has seen m as the unit's verdict. The caller holds mu.
+func (t *unitCache) verdictAge(m model.UnitModules, now time.Time) time.Duration {
+	if t.verdict != m || t.verdictSince.IsZero() {
+		t.verdict, t.verdictSince = m, now
 	}
-	if t.failedGrid != m.GridPod {
-		t.failedGrid, t.failedSince = m.GridPod, now
-	}
-	return now.Sub(t.failedSince) >= doubled(r.cfg.SettledPollInterval/3, r.cfg.BackoffLong, int(m.Retries))
+	return now.Sub(t.verdictSince)
 }
 
 // applyModules records the verdict of a status call. A new verdict replaces the unit's message at

@@ -370,3 +370,66 @@ func TestReplacementsBackOff(t *testing.T) {
 		}
 	}
 }
+
+// Fault: Kubernetes fails every port-forward, as it does when it can't reach a machine's kubelet.
+// Expected: The unit waits for a while. Then it runs, and says that its modules are not verified.
+func TestModulesBehindABrokenPortForward(t *testing.T) {
+	t.Parallel()
+	m := newModuleWorld(t, true)
+	m.sims["a"].SetFaults(sim.Faults{Calls: []string{"kube-forward"}, Status: http.StatusServiceUnavailable})
+	m.use(twoRoutes(""), "v1")
+	m.put(cart("a"))
+	m.unitWith("a", model.UnitRunning, "its modules are not verified: the Kubernetes API")
+	if got := m.calls("kube-forward", ""); got < 2 {
+		t.Errorf("got %d port-forwards, want that one failure decides nothing", got)
+	}
+}
+
+// Fault: A data grid never opens its next shard.
+// Expected: After the deadline for progress, it is polled as rarely as any unit that is stuck.
+func TestStuckCompilationIsPolledRarely(t *testing.T) {
+	t.Parallel()
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	record := model.UnitStatus{Modules: model.UnitModules{State: model.ModulesCompiling, GridPod: "p/0"}}
+	cache, now := &unitCache{}, time.Now()
+	pollFor := func(span time.Duration) (last time.Duration) {
+		for end := now.Add(span); now.Before(end); now = now.Add(last) {
+			last = r.delayAfterSuccess(cache, record, &callResult{call: callStatus, condition: string(model.UnitDeploying), modules: record.Modules}, now)
+		}
+		return last
+	}
+	for range 2 {
+		if got := pollFor(9 * time.Minute); got > 4*time.Second {
+			t.Errorf("%v between polls while a shard may still compile, want 3 s", got)
+		}
+		if got := pollFor(5 * time.Minute); got < 20*time.Second {
+			t.Errorf("%v between polls after the deadline, want 30 s", got)
+		}
+		record.Modules.Shards++
+	}
+}
+
+// Fault: A unit is older than its record, as after an adoption, and a module did not load. So it
+// never counts as running, and its revision is given up.
+// Expected: The unit stays, because it may hold objects.
+func TestRollbackKeepsAUnitWhoseStartNobodySaw(t *testing.T) {
+	t.Parallel()
+	m := newModuleWorld(t, true)
+	m.missing.Store("v1", true)
+	m.use(twoRoutes(""), "v1")
+	m.put(cart("a"))
+	m.fails("a", "v1")
+	m.stop()
+	unit := m.unitIn("a")
+	unit.Modules, unit.Phase, unit.Message = model.UnitModules{}, model.UnitDeploying, ""
+	m.apply(storage.RecordUnitStatus{Deployment: "cart", Generation: m.deployment().Generation, Put: []model.UnitStatus{unit}})
+	m.lead(2)
+	m.unitWith("a", model.UnitDown, "delete pod")
+	d := cart("a")
+	d.Rollout = &model.Rollout{OnFailure: model.OnFailureRollback, ProgressDeadline: length("10ms")}
+	m.put(d)
+	until(t, "the revision is given up", func() bool { return m.deployment().RolloutStatus.Phase == model.RolloutRolledBack })
+	if s, _ := m.situation("cart"); len(s.units) != 1 || s.units[0].Phase != model.UnitDown {
+		t.Fatalf("got %+v, want the unit to stay", s.units)
+	}
+}

@@ -172,7 +172,9 @@ func failureText(o callResult) string {
 func applyCondition(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
 	phase := crm.PhaseOf(o.condition)
 	record = applyModules(record, o)
-	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning)
+	// Modules can keep a unit from running that has served for long, such as an adopted one.
+	mayHaveRun := record.Modules.GridPod != "" && !record.Modules.NeverRan
+	record.Served = record.Served || record.Stateful && (record.Phase == model.UnitRunning || phase == model.UnitRunning || mayHaveRun)
 	if record.Volume != nil && o.grid != "" {
 		record.Served, record.GridPod = true, o.grid // the data grid accepts writes, even if the functions are not running
 	}

@@ -64,7 +64,17 @@ func undecided(err error) model.UnitModules {
 	if errors.Is(err, ErrForbidden) || errors.Is(err, ErrInvalid) {
 		return Unverified(err.Error())
 	}
-	return model.UnitModules{State: model.ModulesCompiling, Message: "its modules can't be checked yet: " + shorten(err.Error())}
+	return model.UnitModules{State: model.ModulesCompiling, Message: uncheckedText + shorten(err.Error())}
+}
+
+const uncheckedText = "its modules can't be checked yet: "
+
+// GiveUp turns the verdict after a failed request into a final one. Other verdicts stay as they are.
+func GiveUp(m model.UnitModules) model.UnitModules {
+	if why, unchecked := strings.CutPrefix(m.Message, uncheckedText); unchecked {
+		return Unverified(why)
+	}
+	return m
 }
 
 // ReplaceGrid deletes the pod of a process of a unit's data grid, so that the next pod loads the
