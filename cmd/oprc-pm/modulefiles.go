@@ -85,8 +85,8 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 	if isURL(file) {
 		return nil, errors.New("a file from a web server may not name a file on this machine")
 	}
-	// Standard input has no directory, also if it is called /dev/stdin or /dev/fd/63.
-	if !filepath.IsAbs(path) && file != "-" && file != "/dev/stdin" && filepath.Dir(file) != "/dev/fd" {
+	// Standard input has no directory, and neither has a pipe that a shell names.
+	if !filepath.IsAbs(path) && file != "-" && !isDescriptor(file) {
 		path = filepath.Join(filepath.Dir(file), path)
 	}
 	path = filepath.Clean(path)
@@ -99,6 +99,12 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 	}
 	s.files = append(s.files, &moduleFile{path: path, id: id, size: size, url: unknownBase + id})
 	return s.files[len(s.files)-1], nil
+}
+
+// isDescriptor reports whether a path names an open file, as /dev/stdin does, and no file in a
+// directory.
+func isDescriptor(path string) bool {
+	return slices.Contains([]string{"/dev", "/dev/fd", "/proc/self/fd"}, filepath.Dir(path))
 }
 
 // hashModule returns the id of a file. It refuses what is not WebAssembly, because modules are
@@ -218,8 +224,17 @@ func (p *program) uploadModule(ctx context.Context, c *client.Client, id, path s
 	defer func() { _ = file.Close() }() // opened read-only
 	shown := &progress{Reader: file, out: unescaping(p.err), now: p.now, of: fmt.Sprintf(" of %.1f MiB uploaded", float64(size)/(1<<20))}
 	defer shown.end()
-	return c.PutModule(ctx, id, struct {
-		io.Reader
-		io.Seeker
-	}{shown, file})
+	return c.PutModule(ctx, id, shownFile{shown, file})
+}
+
+// shownFile is a file whose progress begins again with each attempt to upload it.
+type shownFile struct {
+	*progress
+	file *os.File
+}
+
+// Seek implements io.Seeker.
+func (f shownFile) Seek(offset int64, whence int) (at int64, err error) {
+	f.n, err = f.file.Seek(offset, whence)
+	return f.n, err
 }

@@ -116,7 +116,7 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 // isRegular reports whether a path is a file in a directory, and no pipe, device or descriptor.
 func isRegular(path string) bool {
 	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular() && filepath.Dir(path) != "/dev/fd" && filepath.Dir(path) != "/dev"
+	return err == nil && info.Mode().IsRegular() && !isDescriptor(path)
 }
 
 // copyBackup copies a backup and verifies every byte on the way. It also returns the modules that

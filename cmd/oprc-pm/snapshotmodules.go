@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,11 +29,18 @@ func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file stri
 	dir := moduleFoldersOf(file)[0]
 	folder, saved := modules.At(dir), 0
 	defer p.endWarnings()
+	// While a node is silent, each missing module would take a whole timeout. So after the first,
+	// only the node's own copies are asked for.
+	var silent error
 	for _, id := range named {
 		if !folder.Has(id) {
-			module, err := c.OpenModule(ctx, id)
-			if code := model.CodeOf(err); code == model.CodeNotFound || code == model.CodeUnavailable {
-				p.warn(file, fmt.Sprintf("module %s is not saved: %v", id, err))
+			module, err := c.OpenModule(ctx, id, silent != nil)
+			var refusal *client.Error
+			if errors.As(err, &refusal) && (refusal.Code == model.CodeNotFound || refusal.Code == model.CodeUnavailable) {
+				if refusal.Code == model.CodeUnavailable {
+					silent = err
+				}
+				p.warn(file, fmt.Sprintf("module %s is not saved: %v", id, cmp.Or(silent, err)))
 				continue
 			}
 			if err == nil {
@@ -60,8 +68,8 @@ func (p *program) warnOfUnsavedModules(named []string) {
 	}
 }
 
-// restoreModulesOf uploads the modules that a backup file names, and warns of each that the control
-// plane then lacks. The error tells of failed uploads.
+// restoreModulesOf uploads the modules that a backup file names, and warns of each that is not
+// beside it. The error tells of failed uploads.
 func (p *program) restoreModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
 	folders := moduleFoldersOf(file)
 	var failed []error
@@ -69,16 +77,14 @@ func (p *program) restoreModulesOf(ctx context.Context, c *client.Client, file s
 	for _, id := range named {
 		path, size, err := findModule(folders, id)
 		if err != nil {
-			// The control plane may have it anyway. ModuleStatus can't tell where paths are refused.
-			if module, missing := c.OpenModule(ctx, id); missing == nil {
-				_ = module.Close() // only its existence matters
-			} else {
-				p.warn(file, fmt.Sprintf("module %s is not restored: %v. Apply or build it again", id, err))
-			}
+			p.warn(file, fmt.Sprintf("module %s is not restored: %v. Unless the control plane still has it, apply or build it again", id, err))
 			continue
 		}
 		if err := p.uploadModule(ctx, c, id, path, size); err != nil {
 			failed = append(failed, fmt.Errorf("module %s: %w", id, err))
+			if model.CodeOf(err) == model.CodeUnavailable { // each further one would take a whole timeout too
+				break
+			}
 			continue
 		}
 		restored++

@@ -2,9 +2,15 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/oprc/oprc-pm/internal/modules"
@@ -56,4 +62,77 @@ func TestBackupsHoldModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, cli(t, server, "", "cluster", "snapshot", "restore", saved, "--force", "--yes").want(t, exitOK).err, id+" is not restored", "damaged")
+}
+
+// TestBackupsWaitOnceForASilentNode counts the modules for which a command meets a 503, because it
+// repeats such a request for its whole timeout.
+//
+// Fault: A node is down, so the others can't say that a lost module does not exist, or take uploads.
+// Expected: save and restore each wait for one module. save still gets those that its node has.
+func TestBackupsWaitOnceForASilentNode(t *testing.T) {
+	t.Parallel()
+	server, dir := startServer(t, "memory"), t.TempDir()
+	text := "name: p\nfunctions:\n"
+	for i := range 4 {
+		text += fmt.Sprintf("- {key: lost%d, provision_config: {wasm_module_url: 'http://pm/%064d'}}\n", i, i)
+		text += fmt.Sprintf("- {key: f%d, provision_config: {wasm_module_url: %q}}\n", i, writeBelow(t, dir, fmt.Sprint(i, ".wasm"), fmt.Sprint(wasmMagic, i)))
+	}
+	cli(t, server, text, "apply", "-f", "-").want(t, exitOK)
+
+	var mu sync.Mutex
+	var refused []string
+	node := &httputil.ReverseProxy{Transport: &http.Transport{DisableKeepAlives: true}, Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(server, "http://")
+	}}
+	degraded := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id := path.Base(r.URL.Path)
+		if !modules.IsID(id) || r.URL.Query().Has("here") {
+			node.ServeHTTP(w, r)
+			return
+		}
+		mu.Lock()
+		refused = append(refused, id)
+		mu.Unlock()
+		http.Error(w, `{"error":"a node did not answer","code":"unavailable"}`, http.StatusServiceUnavailable)
+	}))
+	defer degraded.Close()
+	waitedOnce := func(command string) {
+		t.Helper()
+		mu.Lock()
+		defer mu.Unlock()
+		if ids := slices.Compact(refused); len(ids) != 1 {
+			t.Errorf("%s waited for %d modules, want 1", command, len(ids))
+		}
+		refused = nil
+	}
+
+	saved := filepath.Join(dir, "pm.backup")
+	r := cli(t, degraded.URL, "", "cluster", "snapshot", "save", saved, "--timeout=10ms").want(t, exitOK)
+	contains(t, r.out, "pm.backup.modules: 4 modules")
+	contains(t, r.err, "3 is not saved: a node did not answer")
+	waitedOnce("save")
+	r = cli(t, degraded.URL, "", "cluster", "snapshot", "restore", saved, "--force", "--yes", "--timeout=10ms")
+	contains(t, r.err, "3 is not restored", "the documents are restored, but not every module")
+	waitedOnce("restore")
+}
+
+// TestSaveFailsIfTheNodeIsLost: a script must not take a backup without its modules for complete.
+//
+// Fault: The node dies after it has sent the backup file.
+// Expected: save fails.
+func TestSaveFailsIfTheNodeIsLost(t *testing.T) {
+	t.Parallel()
+	server, dir := startServer(t, "memory"), t.TempDir()
+	cli(t, server, "name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: 'http://pm/"+modules.IDOf(nil)+"'}}]", "apply", "-f", "-").want(t, exitOK)
+	file := cli(t, server, "", "cluster", "snapshot", "save", "-").want(t, exitOK).out
+	dying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if modules.IsID(path.Base(r.URL.Path)) {
+			panic(http.ErrAbortHandler)
+		}
+		fmt.Fprint(w, file)
+	}))
+	defer dying.Close()
+	if r := cli(t, dying.URL, "", "cluster", "snapshot", "save", filepath.Join(dir, "pm.backup"), "--timeout=10ms"); r.code == exitOK || !strings.Contains(r.err, "save module") {
+		t.Errorf("got exit code %d and %s", r.code, r.err)
+	}
 }

@@ -27,8 +27,8 @@ func (m Modules) Status(ctx context.Context, id string) (ModuleStatus, error) {
 	return get[ModuleStatus](ctx, m.c, read(nil, "artifacts", id, "status"), nil)
 }
 
-// Upload stores a module, and returns once a majority of the nodes has it. It makes one attempt,
-// which is safe to repeat.
+// Upload stores a module, and returns once a majority of the nodes has it. A retry reads the
+// module again from its start.
 func (m Modules) Upload(ctx context.Context, id string, module io.ReadSeeker) error {
 	if err := m.c.core.PutModule(ctx, id, module); err != nil {
 		return outward(ctx, err)
@@ -39,7 +39,7 @@ func (m Modules) Upload(ctx context.Context, id string, module io.ReadSeeker) er
 // Download writes a module to w, and returns its size. The output is the module only if Download
 // returns no error.
 func (m Modules) Download(ctx context.Context, id string, w io.Writer) (int64, error) {
-	module, err := m.c.core.OpenModule(ctx, id)
+	module, err := m.c.core.OpenModule(ctx, id, false)
 	if err != nil {
 		return 0, outward(ctx, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 )
 
@@ -16,7 +17,7 @@ const moduleStall = 3 * time.Minute
 
 // ModuleStatus returns the URL that documents should hold for a module, and whether a majority of
 // the nodes has the module.
-func (c *Client) ModuleStatus(ctx context.Context, id string) (url string, stored bool, err error) {
+func (c *Client) ModuleStatus(ctx context.Context, id string) (address string, stored bool, err error) {
 	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource("artifacts", id, "status")})
 	if err != nil {
 		return "", false, err
@@ -31,16 +32,21 @@ func (c *Client) ModuleStatus(ctx context.Context, id string) (url string, store
 	return status.URL, status.Stored, nil
 }
 
-// OpenModule starts the download of a module. The caller verifies its hash, and closes it.
-func (c *Client) OpenModule(ctx context.Context, id string) (io.ReadCloser, error) {
-	response, err := c.Stream(ctx, Request{Method: http.MethodGet, Path: Resource("artifacts", id)}, moduleStall)
+// OpenModule starts the download of a module. The caller verifies its hash, and closes it. With
+// here, the node does not ask other nodes.
+func (c *Client) OpenModule(ctx context.Context, id string, here bool) (io.ReadCloser, error) {
+	r := Request{Method: http.MethodGet, Path: Resource("artifacts", id)}
+	if here {
+		r.Query = url.Values{"here": {"true"}}
+	}
+	response, err := c.Stream(ctx, r, moduleStall)
 	if err != nil {
 		return nil, err
 	}
 	return response.Body, nil
 }
 
-// PutModule uploads a module. It makes one attempt, which is safe to repeat.
+// PutModule uploads a module. It retries like Do, but an attempt that moves may outlast the timeout.
 func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker) error {
 	size, err := module.Seek(0, io.SeekEnd)
 	if err != nil {
@@ -50,11 +56,21 @@ func (c *Client) PutModule(ctx context.Context, id string, module io.ReadSeeker)
 	defer cancel(nil)
 	stalled := time.AfterFunc(moduleStall, func() { cancel(errors.New("the upload stood still")) })
 	defer stalled.Stop()
-	_, err = c.Upload(ctx, Request{Method: http.MethodPut, Path: Resource("artifacts", id)}, "application/wasm", size, func() (io.ReadCloser, error) {
-		_, err := module.Seek(0, io.SeekStart)
-		return io.NopCloser(movingReader{module, stalled}), err
+	trying := ctx
+	if c.cfg.Timeout > 0 {
+		var stop context.CancelFunc
+		trying, stop = context.WithTimeout(ctx, c.cfg.Timeout)
+		defer stop()
+	}
+	put := Request{Method: http.MethodPut, Path: Resource("artifacts", id)}
+	// A module that nothing names changes nothing, so a failure counts as that of a read.
+	return c.repeat(trying, Request{Method: http.MethodGet}, func(server string) error {
+		_, err := c.upload(ctx, server, put, "application/wasm", size, func() (io.ReadCloser, error) {
+			_, err := module.Seek(0, io.SeekStart)
+			return io.NopCloser(movingReader{module, stalled}), err
+		})
+		return err
 	})
-	return err
 }
 
 // movingReader restarts a timer at each read.
