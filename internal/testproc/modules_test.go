@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/modules"
 )
 
-// module is a module of any size that takes no memory. Its bytes follow from its seed.
+// module is a module of any size that takes little memory. Its bytes follow from its seed.
 type module struct {
 	id   string
 	seed byte
@@ -37,7 +36,15 @@ func newModule(t *testing.T, seed byte, size int64) module {
 	return m
 }
 
-func (m module) open() io.Reader { return io.LimitReader(rand.NewChaCha8([32]byte{m.seed}), m.size) }
+// open repeats one block, because the race detector makes a generator of random bytes very slow.
+func (m module) open() io.Reader {
+	block := bytes.Repeat([]byte{m.seed, 'm', 'o', 'd', 'u', 'l', 'e'}, 1<<13)
+	blocks := make([]io.Reader, m.size/int64(len(block))+1)
+	for i := range blocks {
+		blocks[i] = bytes.NewReader(block)
+	}
+	return io.LimitReader(io.MultiReader(blocks...), m.size)
+}
 
 func (m module) path() string { return "/api/v1/artifacts/" + m.id }
 
