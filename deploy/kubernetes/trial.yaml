@@ -144,6 +144,8 @@ spec:
 ---
 # For data grids, which download modules without a token and trust no private authority. Unready
 # nodes serve them too, so that a data grid can start while the control plane has no quorum.
+# A data grid asks only once, but tries every address of a name. So the Service is headless: behind
+# one address, a dead node would fail its share of the downloads.
 apiVersion: v1
 kind: Service
 metadata:
@@ -156,6 +158,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: oprc-pm-0.1.0
 spec:
+  clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: oprc-pm

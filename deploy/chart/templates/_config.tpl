@@ -82,7 +82,7 @@ observability:
 scripts:
   artifact_dir: /data/wasm-modules
   # Documents hold this URL, and data grids in any namespace download from it.
-  artifact_base_url: http://{{ $name }}-modules.{{ .Release.Namespace }}.svc:8082/api/v1/artifacts
+  artifact_base_url: http://{{ $name }}-modules.{{ .Release.Namespace }}.svc:{{ include "oprc-pm.modulesPort" . }}/api/v1/artifacts
 {{- if ne $mode "off" }}
 auth:
   mode: {{ $mode }}

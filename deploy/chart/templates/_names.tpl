@@ -57,3 +57,11 @@ labels:
 {{- $ns := .Release.Namespace -}}
 {{- concat (list $name (printf "%s.%s" $name $ns) (printf "%s.%s.svc" $name $ns) (printf "*.%s-peers.%s" $name $ns) "localhost" "127.0.0.1") .Values.tls.hosts | uniq | toJson -}}
 {{- end -}}
+
+{{- /* The address at which a node serves modules, and its port. */ -}}
+{{- define "oprc-pm.modulesAddr" -}}
+{{- dig "scripts" "artifact_addr" "" .Values.config | default "0.0.0.0:8082" -}}
+{{- end -}}
+{{- define "oprc-pm.modulesPort" -}}
+{{- include "oprc-pm.modulesAddr" . | splitList ":" | last -}}
+{{- end -}}

@@ -2,7 +2,6 @@
 {{- define "oprc-pm.pod" -}}
 {{- $name := include "oprc-pm.name" . -}}
 {{- $tls := ne .Values.tls.source "none" -}}
-{{- $modules := dig "scripts" "artifact_addr" "" .Values.config | default "0.0.0.0:8082" -}}
 metadata:
   labels:
     {{- include "oprc-pm.nodes" . | nindent 4 }}
@@ -47,7 +46,7 @@ spec:
         # The root is read-only, and an emptyDir would keep `kubectl drain` from working.
         - {name: TMPDIR, value: /data}
         # Not in the ConfigMap: a pod of 0.7 that restarts during an upgrade would refuse that file.
-        - {name: OPRC_SCRIPTS_ARTIFACT_ADDR, value: {{ $modules | quote }}}
+        - {name: OPRC_SCRIPTS_ARTIFACT_ADDR, value: {{ include "oprc-pm.modulesAddr" . | quote }}}
         {{- if ne (include "oprc-pm.mode" .) "off" }}
         # Verbs that are run in this pod are its owner's: they need no token.
         - {name: OPRC_SERVER, value: "unix:///data/node/admin.sock"}
@@ -57,7 +56,7 @@ spec:
         {{- if $tls }}
         - {name: https, containerPort: 8443}
         {{- end }}
-        - {name: modules, containerPort: {{ splitList ":" $modules | last }}}
+        - {name: modules, containerPort: {{ include "oprc-pm.modulesPort" . }}}
         - {name: cluster, containerPort: 7000}
         - {name: gossip, containerPort: 7946}
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}

@@ -32,16 +32,19 @@ spec:
 ---
 # For data grids, which download modules without a token and trust no private authority. Unready
 # nodes serve them too, so that a data grid can start while the control plane has no quorum.
+# A data grid asks only once, but tries every address of a name. So the Service is headless: behind
+# one address, a dead node would fail its share of the downloads.
 apiVersion: v1
 kind: Service
 metadata:
   {{- include "oprc-pm.metadata" (list . "-modules") | nindent 2 }}
 spec:
+  clusterIP: None
   publishNotReadyAddresses: true
   selector:
     {{- include "oprc-pm.nodes" . | nindent 4 }}
   ports:
-    - {name: modules, port: 8082, targetPort: modules}
+    - {name: modules, port: {{ include "oprc-pm.modulesPort" . }}, targetPort: modules}
 ---
 # For clients: any node that is ready.
 apiVersion: v1

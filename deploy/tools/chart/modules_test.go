@@ -59,8 +59,12 @@ func TestDataGridsReachModules(t *testing.T) {
 			t.Fatalf("got Service %+v for %s", service, base)
 		}
 		target := service.Ports[0].TargetPort
+		if service.ClusterIP != core.ClusterIPNone {
+			t.Error("the Service has one address, so a data grid that meets a dead node tries no other")
+		}
 		if !slices.ContainsFunc(node.Ports, func(p core.ContainerPort) bool {
-			return p.Name == target.String() && strings.HasSuffix(read.Scripts.ArtifactAddr, ":"+strconv.Itoa(int(p.ContainerPort)))
+			return p.Name == target.String() && p.ContainerPort == service.Ports[0].Port && // a headless Service maps no ports
+				strings.HasSuffix(read.Scripts.ArtifactAddr, ":"+strconv.Itoa(int(p.ContainerPort)))
 		}) {
 			t.Errorf("%s: port %s of %+v is not %q", values, &target, node.Ports, read.Scripts.ArtifactAddr)
 		}
