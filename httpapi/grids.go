@@ -137,7 +137,7 @@ func (g *servingGrid) explain(err error) error {
 	if g.unit.Phase == model.UnitRunning {
 		return model.Errorf(model.CodeConflict, "%s; try again, or see oprc-pm logs --data-grid %s", text, shell.Quote(g.deployment.Key))
 	}
-	return model.Errorf(model.CodeConflict, "%s; to wait for it, run oprc-pm rollout status %s", text, shell.Quote(g.deployment.Key))
+	return model.Errorf(model.CodeConflict, "%s; to wait for it, run oprc-pm rollout status %s --wait", text, shell.Quote(g.deployment.Key))
 }
 
 // checkPartition refuses a partition that the data grid does not hold.

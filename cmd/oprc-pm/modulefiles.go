@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/modules"
@@ -210,7 +212,7 @@ func (p *program) uploadModules(ctx context.Context, c *client.Client, s *module
 			return fmt.Errorf("upload module %s: %w", f.path, err)
 		}
 		uploaded[f.id] = true
-		p.printf("module/%s uploaded (%.1f MiB)\n", filepath.Base(f.path), float64(f.size)/(1<<20))
+		p.printf("module/%s uploaded (%s)\n", filepath.Base(f.path), humanize.IBytes(uint64(f.size)))
 	}
 	return nil
 }

@@ -87,8 +87,8 @@ func TestHeldShards(t *testing.T) {
 		if err != nil || json.Unmarshal(variables, &c.Env) != nil {
 			t.Fatal("the variables cannot be encoded")
 		}
-		if got, err := heldShards(&c); err != nil || !cmp.Equal(got, want) {
-			t.Errorf("%s: got %v, %v, want %v", assignments, got, err, want)
+		if got, named := heldShards(&c); !named || !cmp.Equal(got, want) {
+			t.Errorf("%s: got %v, %v, want %v", assignments, got, named, want)
 		}
 	}
 }

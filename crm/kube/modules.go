@@ -23,8 +23,8 @@ func (n *Namespace) VerifyModules(ctx context.Context, id, process string, retri
 	if err != nil {
 		return model.UnitModules{}, err
 	}
-	held, err := heldShards(p.Spec.grid())
-	if err != nil {
+	held, named := heldShards(p.Spec.grid())
+	if !named {
 		return Unverified("the data grid's variables name no shards"), nil
 	}
 	open, err := n.openShards(ctx, id, held)
@@ -46,9 +46,9 @@ func (n *Namespace) VerifyModules(ctx context.Context, id, process string, retri
 	case retried:
 		failure += "; the data grid restarts until it loads"
 	case p.Spec.claim() != "":
-		failure += "; mend that, then run oprc-pm rollout restart"
+		failure += "; correct the cause, then run oprc-pm rollout restart"
 	default:
-		failure += fmt.Sprintf("; mend that, then run kubectl -n %s delete pod %s, which loses the objects that only this pod holds", n.name, p.Metadata.Name)
+		failure += fmt.Sprintf("; correct the cause, then run kubectl -n %s delete pod %s, which loses the objects that only this pod holds", n.name, p.Metadata.Name)
 	}
 	return model.UnitModules{State: model.ModulesFailed, Message: failure}, nil
 }
@@ -127,8 +127,8 @@ func (s *podSpec) grid() *container {
 }
 
 // heldShards returns the shards that a data grid opens. With several clusters it may hold only some
-// partitions.
-func heldShards(c *container) (held []Shard, err error) {
+// partitions. named is false if its variables can't be read.
+func heldShards(c *container) (held []Shard, named bool) {
 	var collections []struct {
 		Name        string                  `json:"name"`
 		Partitions  int                     `json:"partition_count"`
@@ -137,7 +137,7 @@ func heldShards(c *container) (held []Shard, err error) {
 	}
 	text, _ := c.variable("ODGM_COLLECTION")
 	if err := json.Unmarshal([]byte(text), &collections); err != nil {
-		return nil, err
+		return nil, false
 	}
 	node, _ := c.variable("ODGM_NODE_ID")
 	text, _ = c.variable("ODGM_MEMBERS")
@@ -159,5 +159,5 @@ func heldShards(c *container) (held []Shard, err error) {
 			}
 		}
 	}
-	return held, nil
+	return held, true
 }
