@@ -132,18 +132,3 @@ func (p *program) showPayload(payload []byte) {
 		p.printf("%s\n", bytes.TrimSuffix(payload, []byte("\n")))
 	}
 }
-
-// writesToDevice reports whether standard output may be a terminal. Unlike terminal, it does not
-// depend on TERM, because a terminal obeys control characters whatever that variable says.
-func (p *program) writesToDevice() bool {
-	output, ok := p.out.(*standardOutput)
-	if !ok {
-		return false
-	}
-	file, ok := output.w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}

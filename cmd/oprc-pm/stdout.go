@@ -56,18 +56,28 @@ func (p *program) isOutput(name string) bool {
 	if name == "-" {
 		return true
 	}
+	ours, isFile := p.outputFile()
+	named, err := os.Stat(name)
+	return isFile && err == nil && os.SameFile(ours, named)
+}
+
+// writesToDevice reports whether standard output may be a terminal. Unlike terminal, it does not
+// depend on TERM, because a terminal obeys control characters whatever that variable says.
+func (p *program) writesToDevice() bool {
+	info, isFile := p.outputFile()
+	return isFile && info.Mode()&os.ModeCharDevice != 0
+}
+
+// outputFile describes the open file behind standard output, if there is one.
+func (p *program) outputFile() (info os.FileInfo, isFile bool) {
 	output, ok := p.out.(*standardOutput)
 	if !ok {
-		return false
+		return nil, false
 	}
 	file, ok := output.w.(*os.File)
 	if !ok {
-		return false
+		return nil, false
 	}
-	ours, err := file.Stat()
-	if err != nil {
-		return false
-	}
-	named, err := os.Stat(name)
-	return err == nil && os.SameFile(ours, named)
+	info, err := file.Stat()
+	return info, err == nil
 }
