@@ -387,8 +387,9 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitFailure)
 	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
 
-	edge.SetFaults(sim.Faults{})
+	// Resume comes first: once its only unit runs, the rollout completes by itself.
 	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
+	edge.SetFaults(sim.Faults{})
 	complete()
 
 	brokenImages(edge, "img:worse")
