@@ -1,0 +1,115 @@
+package model
+
+// MaxObjectBytes is the size of the largest object, keys and values together, that the control plane
+// reads or writes.
+const MaxObjectBytes = 64 << 20
+
+// Object is an object of a data grid. Its JSON form is one line of an export.
+type Object struct {
+	// Collection is empty for the first collection of a deployment.
+	Collection string
+	Partition  uint32
+	ID         string
+	// Entries are its values, by key. Keys keep their case.
+	Entries map[string]ObjectValue
+	// Triggers is nil if the data grid has stored none for the object.
+	Triggers *ObjectTriggers
+}
+
+// ObjectValue is the value of one entry.
+type ObjectValue struct {
+	Data []byte
+	// CRDTMap: the platform's type is VAL_TYPE_CRDT_MAP, not VAL_TYPE_BYTE.
+	CRDTMap bool
+}
+
+// ObjectTriggers are the calls that a data grid makes when something happens to an object.
+type ObjectTriggers struct {
+	// Functions are keyed by the name of a method, and Data by the key of an entry.
+	Functions map[string]FunctionTrigger `json:"func_trigger,omitempty"`
+	Data      map[string]DataTrigger     `json:"data_trigger,omitempty"`
+}
+
+// FunctionTrigger lists the calls that follow a method.
+type FunctionTrigger struct {
+	OnComplete []TriggerTarget `json:"on_complete,omitempty"`
+	OnError    []TriggerTarget `json:"on_error,omitempty"`
+}
+
+// DataTrigger lists the calls that follow a change of an entry.
+type DataTrigger struct {
+	OnCreate []TriggerTarget `json:"on_create,omitempty"`
+	OnUpdate []TriggerTarget `json:"on_update,omitempty"`
+	OnDelete []TriggerTarget `json:"on_delete,omitempty"`
+}
+
+// TriggerTarget is one call. Its members have the platform's names.
+type TriggerTarget struct {
+	Collection string `json:"cls_id"`
+	Partition  uint32 `json:"partition_id,omitempty"`
+	// Object is nil for a stateless method.
+	Object  *string           `json:"object_id,omitempty"`
+	Method  string            `json:"fn_id"`
+	Options map[string]string `json:"req_options,omitempty"`
+}
+
+// ObjectSummary is what a listing says about an object.
+type ObjectSummary struct {
+	ID         string `json:"id"`
+	Collection string `json:"collection"`
+	Partition  uint32 `json:"partition"`
+	// Entries counts its entries, and Version its changes.
+	Entries uint64 `json:"entry_count"`
+	Version uint64 `json:"version"`
+}
+
+// ObjectCollection is a collection of a deployment that runs.
+type ObjectCollection struct {
+	Name       string `json:"name"`
+	Partitions uint32 `json:"partitions"`
+}
+
+// ObjectPage is a page of a deployment's objects, in the order of collection, partition and id.
+type ObjectPage struct {
+	Objects []ObjectSummary `json:"objects"`
+	// Cursor asks for the next page. It is empty on the last one.
+	Cursor string `json:"next_cursor,omitempty"`
+	// Collections are all collections of the deployment, in order.
+	Collections []ObjectCollection `json:"collections"`
+}
+
+// ImportResult says what became of the objects in one request.
+type ImportResult struct {
+	// Written counts the objects that were written and read back, and Unchanged those that were
+	// there already.
+	Written   int             `json:"written"`
+	Unchanged int             `json:"unchanged"`
+	Failed    []ImportFailure `json:"failed"`
+	// DataGrids changes when a data grid of the deployment starts again, which can lose the objects
+	// of earlier requests.
+	DataGrids string `json:"data_grids"`
+}
+
+// ImportFailure names an object that an import did not store as it was sent.
+type ImportFailure struct {
+	ID         string       `json:"id"`
+	Collection string       `json:"collection"`
+	Partition  uint32       `json:"partition"`
+	Reason     ImportReason `json:"reason"`
+	// Message gives the cause and the remedy, without the id.
+	Message string `json:"message"`
+}
+
+// ImportReason is why an object was not imported.
+type ImportReason string
+
+const (
+	// ImportDiffers: the deployment has the object with other contents.
+	ImportDiffers ImportReason = "differs"
+	// ImportHidden: the id was deleted, and the data grid hides it for good.
+	ImportHidden ImportReason = "hidden"
+	// ImportTooLarge: one entry exceeds what a request to the data grid may have.
+	ImportTooLarge ImportReason = "too_large"
+	// ImportRefused: the data grid refused the object for another reason.
+	ImportRefused ImportReason = "refused"
+)
