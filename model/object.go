@@ -46,9 +46,9 @@ type DataTrigger struct {
 // TriggerTarget is one call. Its members have the platform's names.
 type TriggerTarget struct {
 	Collection string `json:"cls_id"`
-	Partition  uint32 `json:"partition_id,omitempty"`
+	Partition  uint32 `json:"partition_id,omitzero"`
 	// Object is nil for a stateless method.
-	Object  *string           `json:"object_id,omitempty"`
+	Object  *string           `json:"object_id,omitzero"`
 	Method  string            `json:"fn_id"`
 	Options map[string]string `json:"req_options,omitempty"`
 }

@@ -1,0 +1,68 @@
+package objects
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// exportVersion is the format of the exports that this release writes and reads.
+const exportVersion = 1
+
+// Header is the first line of an export. It has no time, cluster or release, so that equal objects
+// give equal files.
+type Header struct {
+	Version     int      `json:"oprc_pm_export"`
+	Deployment  string   `json:"deployment"`
+	Collections []string `json:"collections"`
+}
+
+// Writer writes an export. It buffers its output until Finish or Fail.
+type Writer struct {
+	out   *bufio.Writer
+	first string
+	count int
+}
+
+// NewWriter starts an export of a deployment that has these collections.
+func NewWriter(w io.Writer, deployment string, collections []string) *Writer {
+	writer := &Writer{out: bufio.NewWriterSize(w, 32<<10)}
+	if len(collections) > 0 {
+		writer.first = collections[0]
+	}
+	// A bufio.Writer keeps its first error, and returns it from every later call.
+	_ = json.NewEncoder(writer.out).Encode(Header{exportVersion, deployment, collections})
+	return writer
+}
+
+// Write adds an object. It leaves out the name of the first collection.
+func (w *Writer) Write(o model.Object) error {
+	if o.Collection == w.first {
+		o.Collection = ""
+	}
+	line := o.AppendJSON(w.out.AvailableBuffer())
+	if len(line) > model.MaxObjectLineBytes {
+		return model.Errorf(model.CodeTooLarge, "the object %q needs a line of more than %d MiB", o.ID, model.MaxObjectLineBytes>>20)
+	}
+	w.count++
+	_, err := w.out.Write(append(line, '\n'))
+	return err
+}
+
+// Count is the number of objects so far.
+func (w *Writer) Count() int { return w.count }
+
+// Finish ends a whole export with its count.
+func (w *Writer) Finish() error {
+	_, _ = fmt.Fprintf(w.out, "{\"count\":%d}\n", w.count) // Flush returns the error
+	return w.out.Flush()
+}
+
+// Fail ends an export that is not whole. The text of cause goes to the client.
+func (w *Writer) Fail(cause error) error {
+	_ = json.NewEncoder(w.out).Encode(map[string]string{"error": cause.Error()}) // Flush returns the error
+	return w.out.Flush()
+}
