@@ -101,7 +101,7 @@ func TestChangeInPlaceWaitsForUpgrade(t *testing.T) {
 		t.Errorf("without a change: got %q, want nothing to wait for", got.Waits)
 	}
 	a.must(a.do(call{"PUT", deps + "/d", strings.Replace(body, `"odgm"`, `"nfr_requirements":{"min_throughput_rps":900},"odgm"`, 1), nil}), 200)
-	if got := planned(); len(got.Ways) != 3 || got.Ways[0] != "keep the objects: wait until all nodes run this release" {
+	if got := planned(); len(got.Ways) != 4 || got.Ways[0] != "keep the objects: wait until all nodes run this release" {
 		t.Errorf("before the upgrade: got %q, want it to wait for that", got.Ways)
 	}
 	upgraded.Store(true)

@@ -51,7 +51,8 @@ applies to one function and takes precedence. Deployments that list functions ge
 new image too. An image in env_overrides stays, and a warning names it.
 
 If a change would delete data grids and the objects in them, it waits until you allow it
-with --lose-objects, here or on rollout resume.
+with --lose-objects, here or on rollout resume. To keep the objects, run objects export
+before, and objects import when the rollout is complete.
 
 --prune deletes deployments that belong to the packages in the files but are not in the
 files themselves. --prune-tag does the same for packages with that tag, and deletes their

@@ -63,22 +63,24 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	before := unit()
 
 	const drop = "drop the change: apply the previous file again\n"
+	const carry = "carry the objects over: stop the writers, run oprc-pm objects export D -f objects.jsonl, make the change as in the next line, " +
+		"wait for the rollout, then run oprc-pm objects import D -f objects.jsonl\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
-	contains(t, cli(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, byApply)
-	contains(t, cli(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, byApply)
+	contains(t, cli(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, carry, byApply)
+	contains(t, cli(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, carry, byApply)
 	contains(t, cli(t, server, strings.Split(changed, "deployments:")[0], "plan", "-f", "-").want(t, exitFailure).out,
 		"lose the objects: make the change, then oprc-pm rollout resume D --lose-objects\n")
 	contains(t, cli(t, server, changed, "apply", "-f", "-").want(t, exitOK).err, drop, byResume)
 	waitFor(t, "describe names the ways on", func() error {
-		if r := cli(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+byResume) {
+		if r := cli(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
 			return errors.New(r.out)
 		}
 		return nil
 	})
 	r := cli(t, server, "", "rollout", "resume", "D").want(t, exitOK)
 	equal(t, r.out, "deployment/D unchanged\n")
-	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+"  "+byResume)
+	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+"  "+carry+"  "+byResume)
 
 	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
@@ -87,6 +89,9 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
 	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).err, "")
+
+	cli(t, server, changed, "apply", "-f", "-").want(t, exitOK)
+	equal(t, cli(t, server, "", "rollout", "resume", "D", "--lose-objects").want(t, exitOK).out, "deployment/D may lose objects by this change\n")
 }
 
 func TestWhyUnhealthy(t *testing.T) {

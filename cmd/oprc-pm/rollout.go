@@ -40,7 +40,8 @@ the deployment changes again. Use resume to continue.`,
 
 If a change would delete data grids and the objects in them, it waits, and describe
 deployment shows which ones. --lose-objects allows the loss, but only for the change that
-is planned now, not for later changes.`,
+is planned now, not for later changes. To keep the objects, run objects export before, and
+objects import when the rollout is complete.`,
 			Example: `  oprc-pm rollout resume Record
   oprc-pm rollout resume Record --lose-objects`,
 		}
@@ -66,8 +67,9 @@ WebAssembly modules. A deployment with objects in memory is refused.`,
 		}
 		defer c.Close()
 		for _, key := range args {
+			allowed := false
 			if lose {
-				if err := p.loseObjects(cmd.Context(), c, key); err != nil {
+				if allowed, err = p.loseObjects(cmd.Context(), c, key); err != nil {
 					return err
 				}
 			}
@@ -75,7 +77,9 @@ WebAssembly modules. A deployment with objects in memory is refused.`,
 			if err != nil {
 				return fmt.Errorf("%s deployment/%s: %w", action, key, err)
 			}
-			p.printWritten("deployment", key, result)
+			if !allowed || result.Status != "unchanged" { // the permission alone has released the change
+				p.printWritten("deployment", key, result)
+			}
 			if action != client.Resume {
 				continue
 			}
@@ -96,15 +100,15 @@ func loseObjectsFlag(cmd *cobra.Command, lose *bool) {
 
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
 // confirmation only if the change needed the permission: most changes lose no objects.
-func (p *program) loseObjects(ctx context.Context, c *client.Client, key string) error {
+func (p *program) loseObjects(ctx context.Context, c *client.Client, key string) (allowed bool, _ error) {
 	result, err := c.ActOnDeployment(ctx, key, client.LoseObjects, client.WriteOptions{})
 	if err != nil {
-		return fmt.Errorf("let deployment/%s lose objects: %w", key, err)
+		return false, fmt.Errorf("let deployment/%s lose objects: %w", key, err)
 	}
-	if result.Status != "unchanged" {
+	if allowed = result.Status != "unchanged"; allowed {
 		p.printf("deployment/%s may lose objects by this change\n", key)
 	}
-	return nil
+	return allowed, nil
 }
 
 func (p *program) rolloutHistoryCommand() *cobra.Command {

@@ -56,6 +56,8 @@ func TestWays(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "new", ClassKey: "Cart", TargetCluster: "a"}
 	const drop = "drop the change: apply the previous file again"
+	const carry = "carry the objects over: stop the writers, run oprc-pm objects export cart -f objects.jsonl, make the change as in the next line, " +
+		"wait for the rollout, then run oprc-pm objects import cart -f objects.jsonl"
 	const lose = "lose the objects: oprc-pm rollout resume cart --lose-objects"
 	for name, test := range map[string]struct {
 		of   Capabilities
@@ -63,9 +65,9 @@ func TestWays(t *testing.T) {
 		want []string
 	}{
 		"access is missing": {Capabilities{Platform: true}, GridOf(unit),
-			[]string{"keep the objects: give access to the Kubernetes of its cluster, see oprc-pm clusters access a", drop, lose}},
-		"older nodes":               {Capabilities{Platform: true, Hindrance: "all are upgraded"}, GridOf(unit), []string{"keep the objects: wait until all are upgraded", drop, lose}},
-		"the data grid must be new": {Capabilities{Platform: true}, "other", []string{drop, lose}},
+			[]string{"keep the objects: give access to the Kubernetes of its cluster, see oprc-pm clusters access a", drop, carry, lose}},
+		"older nodes":               {Capabilities{Platform: true, Hindrance: "all are upgraded"}, GridOf(unit), []string{"keep the objects: wait until all are upgraded", drop, carry, lose}},
+		"the data grid must be new": {Capabilities{Platform: true}, "other", []string{drop, carry, lose}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -82,7 +84,7 @@ func TestWays(t *testing.T) {
 			if got := kept.Ways(""); strings.Contains(strings.Join(got, "\n"), drop) {
 				t.Errorf("moved away by a drain: got %q, want nothing of files", got)
 			}
-			if got := kept.Ways("by apply"); slices.Contains(got, drop) || got[len(got)-1] != "lose the objects: by apply" {
+			if got := kept.Ways("by apply"); slices.Contains(got, drop) || !slices.Equal(got[len(got)-2:], []string{carry, "lose the objects: by apply"}) {
 				t.Errorf("not stored: got %q, want nothing to drop, and the loss by apply", got)
 			}
 		})
