@@ -175,7 +175,7 @@ func (rq request) may(c *identity.Caller, r *servedRoute) error {
 	if mayCall(c, r) {
 		return nil
 	}
-	if r.scope == access.One && r.verb == access.Read && r.resource != access.Logs { // a viewer sees the deployment
+	if r.scope == access.One && r.verb == access.Read && r.resource != access.Logs && r.resource != access.Objects { // a viewer sees the deployment
 		return rq.missing(r)
 	}
 	needed := access.Least(r.resource, r.verb)

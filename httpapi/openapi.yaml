@@ -841,6 +841,123 @@ paths:
           $ref: '#/components/responses/E504'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/objects:
+    get:
+      operationId: listObjects
+      tags: [deployments]
+      summary: "List the objects of a deployment, in the order of collection, partition and id"
+      description: >-
+        Like all operations on objects, it needs the role developer, and access to the Kubernetes of the deployment's clusters.
+        A node works on it for up to 2 minutes.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/objectCluster'
+        - $ref: '#/components/parameters/objectsPrefix'
+        - $ref: '#/components/parameters/objectsCollection'
+        - $ref: '#/components/parameters/objectsPartition'
+        - $ref: '#/components/parameters/objectsLimit'
+        - $ref: '#/components/parameters/objectsCursor'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ObjectPage'
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/object:
+    get:
+      operationId: getObject
+      tags: [deployments]
+      summary: "Read one object, as a line of an export"
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/objectId'
+        - $ref: '#/components/parameters/objectCluster'
+        - $ref: '#/components/parameters/objectCollection'
+        - $ref: '#/components/parameters/callPartition'
+        - $ref: '#/components/parameters/objectAsText'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Object'
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/export:
+    post:
+      operationId: exportObjects
+      tags: [deployments]
+      summary: "Export all objects of a deployment"
+      description: "It changes nothing, and is no snapshot while writers run. A node runs up to 4 exports and imports of a deployment at once."
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/objectCluster'
+      responses:
+        '200':
+          description: >-
+            JSON Lines: {"oprc_pm_export":1,"deployment":KEY,"collections":[NAME]}, an Object in each further line, and {"count":N}.
+            The export is whole only if it ends with that count. After a failure the last line is {"error":TEXT}, or the connection ends
+          content:
+            application/x-ndjson:
+              schema: {type: string, format: binary}
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/import:
+    post:
+      operationId: importObjects
+      tags: [deployments]
+      summary: "Write a batch of objects, and read each back"
+      description: >-
+        The body has an Object in each line, up to 1,000, without the first and last line of an export. Send about 1 MiB at a time, and a
+        larger object alone; it may have 64 MiB. If a line is invalid, nothing is written. A repetition does no harm. Triggers may fire.
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/objectCluster'
+        - $ref: '#/components/parameters/objectsOverwrite'
+      requestBody:
+        required: true
+        content:
+          application/x-ndjson:
+            schema: {type: string, format: binary}
+      responses:
+        '200':
+          description: Each object was tried; failed names those that are not stored as they were sent
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ImportResult'
+        '400':
+          $ref: '#/components/responses/E400'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        '413':
+          $ref: '#/components/responses/E413'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/logs:
     get:
       operationId: getLogs
@@ -3203,6 +3320,16 @@ components:
     callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: 'its id, in any case; it need not exist yet. A stateless method takes none'}
     callCluster: {name: cluster, in: query, schema: {type: string}, description: needed if the deployment runs in several}
     callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "the number in the gateway's path"}
+    objectCluster: {name: cluster, in: query, schema: {type: string}, description: 'use only this cluster for the partitions that it holds. Needed if several hold a partition and do not copy to each other'}
+    objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: in any case}
+    objectCollection: {name: collection, in: query, schema: {type: string}, description: by default the first}
+    objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: 'JSON values come in text too, for parsers that would round numbers'}
+    objectsPrefix: {name: prefix, in: query, schema: {type: string}, description: 'the start of the ids, in any case'}
+    objectsCollection: {name: collection, in: query, schema: {type: string}, description: this collection only}
+    objectsPartition: {name: partition, in: query, schema: {type: integer, minimum: 0}, description: this partition only}
+    objectsLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}, description: objects in a page}
+    objectsCursor: {name: cursor, in: query, schema: {type: string}, description: next_cursor of the previous page}
+    objectsOverwrite: {name: overwrite, in: query, schema: {type: boolean}, description: 'replace objects that exist with other contents. An empty value is refused'}
     logCluster: {name: cluster, in: query, schema: {type: string}, description: this cluster only}
     logDataGrid: {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
     logPrevious: {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
@@ -4198,6 +4325,92 @@ components:
               stateless: {type: boolean, description: a call names no object}
               gateway_path: {type: string, description: "where the platform's gateway takes a POST for partition 0; ID stands for the object"}
               gateway_url: {type: string, description: 'the whole URL, if a gateway is configured'}
+    ObjectPage:
+      type: object
+      required: [objects, collections]
+      properties:
+        objects:
+          type: array
+          items:
+            type: object
+            required: [id, collection, partition, entry_count, version]
+            properties:
+              id: {type: string}
+              collection: {type: string}
+              partition: {type: integer}
+              entry_count: {type: integer, format: int64}
+              version: {type: integer, format: int64, description: counts its changes}
+        next_cursor: {type: string, description: 'absent on the last page, which may be empty'}
+        collections:
+          type: array
+          description: all collections of the data grids that run
+          items:
+            type: object
+            required: [name, partitions]
+            properties:
+              name: {type: string}
+              partitions: {type: integer}
+    Object:
+      type: object
+      description: each entry is in one of entries, text, base64 and crdt_maps
+      required: [id]
+      properties:
+        id: {type: string}
+        collection: {type: string, description: absent for the first}
+        partition: {type: integer, description: absent for 0}
+        entries: {type: object, additionalProperties: {}, description: values that are compact JSON}
+        text: {type: object, additionalProperties: {type: string}, description: other readable values}
+        base64: {type: object, additionalProperties: {type: string, format: byte}, description: other bytes}
+        crdt_maps: {type: object, additionalProperties: {type: string, format: byte}, description: values of the type CRDT_MAP}
+        triggers:
+          type: object
+          properties:
+            func_trigger:
+              type: object
+              description: by method
+              additionalProperties:
+                type: object
+                properties:
+                  on_complete: {$ref: '#/components/schemas/TriggerTargets'}
+                  on_error: {$ref: '#/components/schemas/TriggerTargets'}
+            data_trigger:
+              type: object
+              description: by the key of an entry
+              additionalProperties:
+                type: object
+                properties:
+                  on_create: {$ref: '#/components/schemas/TriggerTargets'}
+                  on_update: {$ref: '#/components/schemas/TriggerTargets'}
+                  on_delete: {$ref: '#/components/schemas/TriggerTargets'}
+    TriggerTargets:
+      type: array
+      items:
+        type: object
+        required: [cls_id, fn_id]
+        properties:
+          cls_id: {type: string, description: a collection}
+          partition_id: {type: integer}
+          object_id: {type: string, description: absent for a stateless method}
+          fn_id: {type: string, description: a method}
+          req_options: {type: object, additionalProperties: {type: string}}
+    ImportResult:
+      type: object
+      required: [written, unchanged, failed, data_grids]
+      properties:
+        written: {type: integer}
+        unchanged: {type: integer, description: objects that were there already}
+        failed:
+          type: array
+          items:
+            type: object
+            required: [id, collection, partition, reason, message]
+            properties:
+              id: {type: string}
+              collection: {type: string}
+              partition: {type: integer}
+              reason: {type: string, enum: [differs, hidden, too_large, refused]}
+              message: {type: string}
+        data_grids: {type: string, description: 'changes when a data grid starts again, which can lose the objects of earlier batches'}
     Logs:
       type: object
       properties:

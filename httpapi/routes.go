@@ -89,6 +89,11 @@ var routes = []route{
 	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/restart", "restartDeployment", (*Server).handleRestart, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", (*Server).handleInvoke, access.Deployments, access.Write, access.One, forTenants | relayed},
+	{get, "/api/v1/deployments/{key}/objects", "listObjects", (*Server).handleObjects, access.Objects, access.Read, access.One, forTenants | relayed},
+	{get, "/api/v1/deployments/{key}/object", "getObject", (*Server).handleObjects, access.Objects, access.Read, access.One, forTenants | relayed},
+	// An export counts as a write, so that the audit log has it, and no foreign page can start one.
+	{post, "/api/v1/deployments/{key}/export", "exportObjects", (*Server).handleObjects, access.Objects, access.Write, access.One, forTenants | relayed},
+	{post, "/api/v1/deployments/{key}/import", "importObjects", (*Server).handleObjects, access.Objects, access.Write, access.One, forTenants | relayed},
 	{get, "/api/v1/deployments/{key}/logs", "getLogs", (*Server).handleLogs, access.Logs, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/events", "listDeploymentEvents", (*Server).handleDeploymentEvents, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/units", "listUnits", (*Server).handleListUnits, access.Deployments, access.Read, access.One, forTenants},

@@ -104,7 +104,7 @@ func (w *tenants) do(who, method, path, body string, want int) string {
 
 // about is the path of a route for what belongs to a word.
 func about(r route, word string) string {
-	names := map[access.Resource]string{access.Packages: "-p", access.Deployments: "-d", access.Logs: "-d", access.RuntimeStates: "-s"}
+	names := map[access.Resource]string{access.Packages: "-p", access.Deployments: "-d", access.Logs: "-d", access.Objects: "-d", access.RuntimeStates: "-s"}
 	name := word + names[r.resource]
 	if r.resource == access.Clusters {
 		name = "east"

@@ -23,17 +23,18 @@ var (
 	// operation followed by a name.
 	refusedParameters = []string{
 		"deleteDeployment cluster", "deleteDeployment env", "getProfile node", "getReport node", "wait", "consistency",
-		"invoke cluster", "invoke object",
+		"invoke cluster", "invoke object", "getObject id", "getObject collection", "getObject cluster", "exportObjects cluster", "importObjects cluster",
+		"importObjects overwrite",
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{
-		"apply_deployments", "cascade", "data_grid", "disabled", "dry_run", "force", "here", "previous", "refresh", "strict", "take_over", "until_start",
+		"apply_deployments", "as_text", "cascade", "data_grid", "disabled", "dry_run", "force", "here", "previous", "refresh", "strict", "take_over", "until_start",
 	}
 	// readingParameters are harmless in operations that change nothing. They are filters, positions
 	// and the steps of a login.
 	readingParameters = []string{
-		"after", "by", "class_key", "cluster", "code", "condition", "cursor", "depends_on", "deployment", "env", "environment", "error",
-		"error_description", "filter", "kind", "lose", "name", "name_pattern", "package", "package_name", "page", "reason", "since", "source",
+		"after", "by", "class_key", "cluster", "code", "collection", "condition", "cursor", "depends_on", "deployment", "env", "environment", "error",
+		"error_description", "filter", "kind", "lose", "name", "name_pattern", "package", "package_name", "page", "prefix", "reason", "since", "source",
 		"state", "status", "tags", "target_cluster", "target_env", "text", "type", "view",
 	}
 )

@@ -58,6 +58,7 @@ type Client struct {
 	Grants        Grants
 	Tokens        Tokens
 	Modules       Modules
+	Objects       Objects
 	Backups       Backups
 	Webhooks      Webhooks
 	Nodes         Nodes
@@ -88,7 +89,7 @@ func New(cfg Config) (*Client, error) {
 	c := &Client{core: made}
 	c.Packages, c.Deployments, c.Clusters, c.Records = Packages{c}, Deployments{c}, Clusters{c}, Records{c}
 	c.RuntimeStates, c.Projects, c.Grants, c.Tokens = RuntimeStates{c}, Projects{c}, Grants{c}, Tokens{c}
-	c.Modules, c.Backups, c.Webhooks, c.Nodes = Modules{c}, Backups{c}, Webhooks{c}, Nodes{c}
+	c.Modules, c.Objects, c.Backups, c.Webhooks, c.Nodes = Modules{c}, Objects{c}, Backups{c}, Webhooks{c}, Nodes{c}
 	return c, nil
 }
 

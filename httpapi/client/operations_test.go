@@ -104,6 +104,18 @@ var operations = map[string]calls{
 	"invoke": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Invoke(ctx, "x", model.Call{Method: "m", Object: "o", Cluster: "a", Partition: 1, Payload: []byte("5")}))
 	}},
+	"listObjects": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.List(ctx, "x", model.ObjectQuery{Cluster: "a", Prefix: "p", Collection: "c", Partition: new(uint32), Limit: 5, Cursor: "n"}))
+	}},
+	"getObject": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Get(ctx, "x", model.ObjectRef{Cluster: "a", Collection: "c", Partition: 1, ID: ".."}))
+	}},
+	"exportObjects": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Export(ctx, "x", io.Discard, client.InCluster("a")))
+	}},
+	"importObjects": {func(ctx context.Context, c pm) error {
+		return only(c.Objects.Import(ctx, "x", []model.Object{{ID: "o"}}, client.InCluster("a"), client.Overwrite()))
+	}},
 	"getLogs": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Logs(ctx, "x", model.LogQuery{Cluster: "a", DataGrid: true, Previous: true, Tail: 5, After: "c"}))
 	}},
@@ -257,7 +269,8 @@ var sameAs = map[string]string{
 
 // unsaid are parameters that nobody needs here, and why.
 var unsaid = map[string]string{
-	"offset": "lists are read page after page", "cursor": "likewise", "limit": "likewise",
+	"getObject as_text": "model.Object keeps the bytes of numbers",
+	"offset":            "lists are read page after page", "cursor": "likewise", "limit": "likewise",
 	"target_cluster": "is target_env", "env": "is cluster",
 	"strict":        "the documents have no unknown fields",
 	"If-None-Match": "answers are not cached", "Last-Event-ID": "is since",

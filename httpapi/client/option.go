@@ -35,6 +35,7 @@ const (
 	useCascade
 	useTakeOver
 	useStrict
+	useOverwrite
 
 	// The options that every write of a document supports.
 	useWrite = useVersion | useKey
@@ -93,6 +94,9 @@ func TakeOver() Option { return query(useTakeOver, "TakeOver", "take_over", "tru
 
 // Strict refuses a manifest with unknown fields, instead of warning about them.
 func Strict() Option { return query(useStrict, "Strict", "strict", "true") }
+
+// Overwrite lets an import replace objects that exist with other contents.
+func Overwrite() Option { return query(useOverwrite, "Overwrite", "overwrite", "true") }
 
 // Answered stores the response's metadata in into. For a list, this happens before the first item.
 func Answered(into *Answer) Option {

@@ -34,6 +34,8 @@ const (
 	Insides
 	// Logs are the logs of the deployments' pods. They may contain user data.
 	Logs
+	// Objects are the objects in the deployments' data grids.
+	Objects
 	resources
 )
 
@@ -88,7 +90,7 @@ var roles = []struct {
 	},
 	{
 		role:      model.RoleDeveloper,
-		inProject: right(Packages, Write) | right(Deployments, Write) | right(RuntimeStates, Write) | right(Logs, Read),
+		inProject: right(Packages, Write) | right(Deployments, Write) | right(RuntimeStates, Write) | right(Logs, Read) | right(Objects, Read) | right(Objects, Write),
 	},
 	{
 		role:       model.RoleOperator,

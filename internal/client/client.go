@@ -184,6 +184,8 @@ type Request struct {
 	// middle of the request, so that is an unknown outcome too. Other requests go on to the next
 	// server, because the proxy has usually sent nothing, and a repetition does little harm.
 	runsMethod bool
+	// onlyReads marks a POST that changes nothing, so that its outcome is never unknown.
+	onlyReads bool
 	// each makes sure that every server is tried, even if an earlier one was silent for the whole
 	// timeout.
 	each bool
@@ -257,7 +259,7 @@ func (c *Client) failure(err error, r Request, sent *bool) error {
 		}
 		return answered
 	}
-	*sent = *sent || r.Method != http.MethodGet && !notDialled(err)
+	*sent = *sent || r.Method != http.MethodGet && !r.onlyReads && !notDialled(err)
 	return &UnreachableError{Servers: c.servers, Err: c.plain(err), Sent: *sent, runsMethod: r.runsMethod}
 }
 

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+
+	core "github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Objects has the calls for the objects in a deployment's data grids. They need the role developer,
+// and have model.MaxObjectsTime in addition to Config.Timeout.
+type Objects struct{ c *Client }
+
+// List returns a page of objects, without their entries.
+func (s Objects) List(ctx context.Context, key string, q model.ObjectQuery) (model.ObjectPage, error) {
+	page, err := s.c.core.ListObjects(ctx, key, q)
+	if err != nil {
+		return page, outward(ctx, err)
+	}
+	return page, nil
+}
+
+// Get returns an object.
+func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o model.Object, _ error) {
+	line, err := s.c.core.ObjectLine(ctx, key, ref)
+	if err != nil {
+		return o, outward(ctx, err)
+	}
+	if err := json.Unmarshal(line, &o); err != nil {
+		return o, fmt.Errorf("decode object %s: %w", ref.ID, err)
+	}
+	return o, nil
+}
+
+// Export writes all objects to w, as oprc-pm objects export does, and returns their number. The
+// output is whole only if Export returns no error. It takes [InCluster], and has no time limit.
+func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Option) (int, error) {
+	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "export")
+	if err := k.with(opts); err != nil {
+		return 0, err
+	}
+	export, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"))
+	if err != nil {
+		return 0, outward(ctx, err)
+	}
+	defer func() { _ = export.Close() }() // only read
+	var end lastLine
+	if _, err := io.Copy(io.MultiWriter(w, &end), export); err != nil {
+		return 0, fmt.Errorf("the export was interrupted: %w", err)
+	}
+	return end.count()
+}
+
+// lastLine keeps the start of the last line of an export, and counts the lines before it.
+type lastLine struct {
+	text   []byte
+	before int
+	ended  bool
+}
+
+// Write implements io.Writer.
+func (l *lastLine) Write(p []byte) (int, error) {
+	const longest = 16 << 10 // of a line with an error
+	for _, b := range p {
+		if l.ended {
+			l.text, l.before = l.text[:0], l.before+1
+		}
+		if l.ended = b == '\n'; len(l.text) < longest {
+			l.text = append(l.text, b)
+		}
+	}
+	return len(p), nil
+}
+
+// count returns the number of objects, if the export is whole.
+func (l *lastLine) count() (int, error) {
+	var end struct {
+		Count *int   `json:"count"`
+		Error string `json:"error"`
+	}
+	switch err := json.Unmarshal(l.text, &end); {
+	case end.Error != "":
+		return 0, fmt.Errorf("the export failed: %s", end.Error)
+	case err != nil || end.Count == nil || *end.Count != l.before-1:
+		return 0, fmt.Errorf("the export was cut off in line %d", l.before+1)
+	}
+	return *end.Count, nil
+}
+
+// Import writes up to model.MaxObjectsPerRequest objects, and reads each back. It goes on after an
+// object that fails, so check the result's Failed. A repetition does no harm. It takes [InCluster]
+// and [Overwrite].
+func (s Objects) Import(ctx context.Context, key string, batch []model.Object, opts ...Option) (result model.ImportResult, _ error) {
+	k := write(http.MethodPost, useCluster|useOverwrite, nil, core.Deployments, key, "import")
+	if err := k.with(opts); err != nil {
+		return result, err
+	}
+	var lines []byte
+	for _, o := range batch {
+		lines = append(o.AppendJSON(lines), '\n')
+	}
+	result, err := s.c.core.ImportObjects(ctx, key, k.Query.Get("cluster"), lines, k.Query.Has("overwrite"))
+	if err != nil {
+		return result, outward(ctx, err)
+	}
+	return result, nil
+}

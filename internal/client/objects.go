@@ -1,0 +1,84 @@
+package client
+
+import (
+	"context"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// exportStall is how long an export may stand still. The node gives up on a silent data grid
+	// sooner, and says why.
+	exportStall = 10 * time.Minute
+	// slowUpload is the rate, in bytes per second, at which a batch of an import still arrives in time.
+	slowUpload = 256 << 10
+)
+
+// given returns the parameters that have a value.
+func given(query url.Values) url.Values {
+	maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
+	return query
+}
+
+// ListObjects returns a page of a deployment's objects.
+func (c *Client) ListObjects(ctx context.Context, key string, q model.ObjectQuery) (page model.ObjectPage, _ error) {
+	query := given(url.Values{"cluster": {q.Cluster}, "prefix": {q.Prefix}, "collection": {q.Collection}, "cursor": {q.Cursor}})
+	if q.Partition != nil {
+		query.Set("partition", strconv.FormatUint(uint64(*q.Partition), 10))
+	}
+	if q.Limit != 0 {
+		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "objects"), Query: query, Wait: model.MaxObjectsTime})
+	if err == nil {
+		err = response.Decode(&page)
+	}
+	return page, err
+}
+
+// ObjectLine returns an object as a line of an export, with its newline.
+func (c *Client) ObjectLine(ctx context.Context, key string, ref model.ObjectRef) ([]byte, error) {
+	query := given(url.Values{"cluster": {ref.Cluster}, "collection": {ref.Collection}, "id": {ref.ID}})
+	if ref.Partition != 0 {
+		query.Set("partition", strconv.FormatUint(uint64(ref.Partition), 10))
+	}
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Resource(Deployments, key, "object"), Query: query, Wait: model.MaxObjectsTime})
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}
+
+// OpenExport starts the export of a deployment's objects. cluster may be "". The caller checks that
+// the last line is the right count, and closes the export.
+func (c *Client) OpenExport(ctx context.Context, key, cluster string) (io.ReadCloser, error) {
+	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}}), onlyReads: true}
+	response, err := c.Stream(ctx, r, exportStall)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}
+
+// ImportObjects writes a batch of objects, which are lines without the first and last line of an
+// export. cluster may be "". A batch that may have arrived is repeated too, also at another server.
+func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines []byte, overwrite bool) (result model.ImportResult, _ error) {
+	query := given(url.Values{"cluster": {cluster}})
+	if overwrite {
+		query.Set("overwrite", "true")
+	}
+	response, err := c.Do(ctx, Request{
+		Method: http.MethodPost, Path: Resource(Deployments, key, "import"), Query: query, Body: lines,
+		Header: http.Header{"Content-Type": {model.ContentTypeObjects}}, Wait: model.MaxObjectsTime + time.Duration(len(lines)/slowUpload)*time.Second,
+	})
+	if err == nil {
+		err = response.Decode(&result)
+	}
+	return result, err
+}
