@@ -48,6 +48,9 @@ func (g Gateway) call(ctx context.Context, method, path string, body []byte) ([]
 		status, answer, err := g.send(ctx, method, path, body)
 		switch {
 		case err != nil:
+		case status == http.StatusNotFound && bytes.Contains(answer, []byte("NO_QUERYABLE")):
+			// The gateway could not ask any data grid, so the object may well exist.
+			status, err = 0, errors.New("the gateway reaches no data grid")
 		case status == http.StatusNotFound, status == http.StatusBadRequest && bytes.Contains(answer, []byte("INVALID_OBJECT_ID")):
 			err = errNotFound
 		case status/100 != 2:
@@ -91,11 +94,19 @@ func (g Gateway) page(ctx context.Context, p Partition, cursor string) (ids []st
 	if ids, next, err = g.list(ctx, p, cursor); err != nil || next != "" {
 		return ids, next, err
 	}
-	if _, err := g.read(ctx, p.path()+"/any"); err != nil {
-		return nil, "", fmt.Errorf("partition %d of %s does not answer: %w", p.Number, p.Collection, err)
+	if err := g.probe(ctx, p); err != nil {
+		return nil, "", err
 	}
 	more, next, err := g.list(ctx, p, cursor)
 	return append(ids, more...), next, err
+}
+
+// probe checks that a partition answers, by reading an object that hardly exists.
+func (g Gateway) probe(ctx context.Context, p Partition) error {
+	if _, err := g.read(ctx, p.path()+"/oprc-pm-probe"); err != nil {
+		return fmt.Errorf("partition %d of %s does not answer: %w", p.Number, p.Collection, err)
+	}
+	return nil
 }
 
 func (g Gateway) list(ctx context.Context, p Partition, cursor string) (ids []string, next string, err error) {

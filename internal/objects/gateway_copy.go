@@ -27,13 +27,16 @@ const (
 	// Unreadable: the source lists the object but does not return it. It was deleted in the
 	// meantime, or the gateway can't address its id.
 	Unreadable
+	// Refused: the gateway refuses a request for this object, and answers others.
+	Refused
 )
 
 // Parallel is how many objects are copied at once.
 const Parallel = 8
 
-// Copy copies all objects of a partition. It calls report for each object, never concurrently.
-func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o Outcome)) error {
+// Copy copies all objects of a partition. It calls report for each object, never concurrently;
+// cause is set with Refused. Only a failure of the whole partition ends it.
+func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, report func(id string, o Outcome, cause error)) error {
 	var reporting sync.Mutex
 	for cursor := ""; ; {
 		ids, next, err := g.page(ctx, from, cursor)
@@ -45,13 +48,21 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 		slices.Sort(ids)
 		for _, id := range slices.Compact(ids) { // a page may list an id twice
 			group.Go(func() error {
-				outcome, err := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
-				if err == nil {
-					reporting.Lock()
-					defer reporting.Unlock()
-					report(id, outcome)
+				outcome, cause := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
+				if cause != nil {
+					// The status can't tell an outage from the refusal of one object: a gateway
+					// may answer a large one with 413, with 502, or by closing the connection.
+					for _, p := range []Partition{from, to} {
+						if err := g.probe(ctx, p); err != nil {
+							return err
+						}
+					}
+					outcome = Refused
 				}
-				return err
+				reporting.Lock()
+				defer reporting.Unlock()
+				report(id, outcome, cause)
+				return nil
 			})
 		}
 		if err := group.Wait(); err != nil || next == "" {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -92,4 +93,47 @@ func TestObjectsCopy(t *testing.T) {
 	contains(t, copyTo(exitFailure, "from"), "both deployments have the collection p.C")
 	contains(t, copyTo(exitFailure, "small"), "needs at least 1 collection of 2 partitions")
 	contains(t, cli(t, server, "", "objects", "copy", "from", "to").want(t, exitUsage).err, "--gateway")
+}
+
+// Fault: the gateway refuses single objects, or drops the connection while it gets one.
+// Expected: the copy goes on with later pages and partitions, names them, and exits with 1. It stops
+// if the gateway refuses everything, and warns if it lists nothing.
+func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
+	t.Parallel()
+	server := startNode(t)
+	cli(t, server, `{name: p, classes: [{key: C}], deployments: [
+  {key: from, class_key: C, odgm: {partition_count: 2}},
+  {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}}]}`, "apply", "-f", "-").want(t, exitOK)
+	g := &fakeGateway{objects: map[string]map[string]any{}}
+	var closed atomic.Bool
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch request := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/api/class/"); {
+		case closed.Load() && strings.Contains(request, " disk/"):
+			w.WriteHeader(http.StatusForbidden)
+		case request == "PUT disk/0/objects/o0":
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		case request == "GET p.C/0/objects/o4":
+			w.WriteHeader(http.StatusUnprocessableEntity)
+		case request == "PUT disk/1/objects/o1":
+			_, _ = w.Write([]byte("{"))
+			w.(http.Flusher).Flush()
+			panic(http.ErrAbortHandler)
+		default:
+			g.ServeHTTP(w, r)
+		}
+	}))
+	defer gateway.Close()
+	copyAll := func(code int) string {
+		t.Helper()
+		r := cli(t, server, "", "objects", "copy", "--gateway", gateway.URL, "from", "to").want(t, code)
+		return r.out + r.err
+	}
+	contains(t, copyAll(exitOK), "0 objects copied", "the gateway lists no objects")
+	for i := range 10 {
+		g.swap(fmt.Sprintf("p.C/%d/objects/o%d", i%2, i), map[string]any{"v": i})
+	}
+	contains(t, copyAll(exitFailure), "7 objects copied", "3 objects not copied", "without --gateway",
+		`"o0" not copied: PUT /api/class/disk/0/objects/o0: the gateway answers 413`, `"o4" not copied: GET`, `"o1" not copied: PUT`)
+	closed.Store(true)
+	contains(t, copyAll(exitFailure), "partition 0 of disk does not answer", "403", "repeat the command to continue")
 }
