@@ -1,14 +1,14 @@
 // Package kube accesses the Kubernetes namespace in which a platform's CRM creates its units. The
 // CRM itself can only create and delete a unit. Through the CRM's resource, the ClassRuntime, and
 // the Deployments derived from it, this package changes a unit in place, observes its pods, and
-// stops it cleanly. It also takes the calls of users to a unit's data grid.
+// stops it cleanly. It also calls methods, and reads and writes objects, for users.
 //
 // Guarantees: no change stops a data grid that holds objects in memory, and no call deletes a claim
 // that may hold or lead to objects. A pod that has ended counts as gone. The package owns the few
 // fields that it sets and leaves all others to the CRM. Every call is idempotent and writes nothing
 // if the state is already correct. Every error has a kind (use errors.Is with ErrNotFound and the
-// others). Invoke and RunningGrid are the exceptions: a method runs at most once for each Invoke, and
-// what they say about the data grid is a *model.Error.
+// others). Invoke, RunningGrid and OpenShard are the exceptions: a method runs at most once for each
+// Invoke, and what they say about the data grid is a *model.Error.
 //
 // The package also tells a control plane node whether its StatefulSet is scaling it away.
 //

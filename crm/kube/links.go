@@ -26,6 +26,9 @@ const (
 	linkIdle = 30 * time.Second
 	// linkPatience is how long a kept link may be silent before a new one takes its place.
 	linkPatience = 2 * time.Second
+	// linkWindow is how much a data grid may send in one round trip. streamWindow is how much of one
+	// answer it may send before we accept the answer's size; gRPC then allows the rest at once.
+	linkWindow, streamWindow = 16 << 20, 256 << 10
 )
 
 // link is one connection to one process of a data grid. It never reconnects, because a new
@@ -154,6 +157,9 @@ func (n *Namespace) dialLink(ctx context.Context, grid model.RunningGrid) (*link
 	}
 	var used atomic.Bool
 	conn, err := grpc.NewClient("passthrough:///"+grid.Pod, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		// An export may reach a link late, and gRPC would close the connection after 30 idle minutes.
+		grpc.WithIdleTimeout(0),
+		grpc.WithStaticConnWindowSize(linkWindow), grpc.WithStaticStreamWindowSize(streamWindow),
 		// Without a copy of the request, gRPC cannot send it again.
 		grpc.WithDisableRetry(), grpc.WithDefaultCallOptions(grpc.ForceCodec(bytesCodec{}), grpc.MaxRetryRPCBufferSize(0)),
 		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {

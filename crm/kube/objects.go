@@ -12,7 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 // Shard is a partition of a collection of objects.
@@ -27,7 +28,7 @@ type Objects map[string]uint64
 // The calls that data grids answer about themselves, with their protobuf field numbers. One returns
 // a list (1) of all shards, each with collection (1), partition (2), id (3) and number of objects
 // (4). The other takes a collection (1), partition (2), id prefix (3), limit (4) and cursor (5),
-// and returns objects with id (1), version (2) and next cursor (4).
+// and returns objects with id (1), version (2), number of entries (3) and next cursor (4).
 const (
 	statsMethod = "/oprc.DataService/Stats"
 	listMethod  = "/oprc.DataService/ListObjects"
@@ -123,35 +124,48 @@ func (g *DataGrid) Objects(ctx context.Context, of Shard, prefix string) (Object
 func (g *DataGrid) page(ctx context.Context, of Shard, prefix string, cursor []byte, into Objects) (next []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	request := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), of.Collection)
-	request = protowire.AppendVarint(protowire.AppendTag(request, 2, protowire.VarintType), uint64(of.Partition))
+	page, next, err := listObjects(ctx, g.conn, of, prefix, cursor, listPage)
+	if err != nil && status.Code(err) != codes.NotFound { // it has no such shard
+		return nil, g.explain(err)
+	}
+	for _, o := range page {
+		into[o.ID] = o.Version
+	}
+	return next, nil
+}
+
+// listObjects returns a whole page and the cursor of the next one, or an error of gRPC.
+func listObjects(ctx context.Context, conn *grpc.ClientConn, of Shard, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error) {
+	request := of.request()
 	if prefix != "" {
-		request = protowire.AppendString(protowire.AppendTag(request, 3, protowire.BytesType), prefix)
+		request = appendText(request, 3, prefix)
 	}
-	request = protowire.AppendVarint(protowire.AppendTag(request, 4, protowire.VarintType), listPage)
-	if cursor != nil {
-		request = protowire.AppendBytes(protowire.AppendTag(request, 5, protowire.BytesType), cursor)
+	request = appendNumber(request, 4, uint64(limit))
+	if len(cursor) > 0 {
+		request = appendText(request, 5, cursor)
 	}
-	stream, err := g.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, listMethod, grpc.ForceCodec(bytesCodec{}))
-	if err == nil {
-		err = stream.SendMsg(&request)
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, listMethod, grpc.ForceCodec(bytesCodec{}))
+	if err != nil {
+		return nil, nil, err
 	}
-	if err == nil {
-		err = stream.CloseSend()
+	// If the stream has ended already, SendMsg gives io.EOF, and only RecvMsg gives the cause.
+	if err := stream.SendMsg(&request); err != nil && !errors.Is(err, io.EOF) {
+		return nil, nil, err
 	}
-	for err == nil {
+	for err = stream.CloseSend(); err == nil; {
 		var answer []byte
+		var o model.ObjectSummary
 		if err = stream.RecvMsg(&answer); err == nil {
-			next, err = readObject(answer, into)
+			o, next, err = readSummary(answer)
+		}
+		if o != (model.ObjectSummary{}) { // not just a cursor; a module can write an empty id
+			page = append(page, o)
 		}
 	}
-	switch {
-	case errors.Is(err, io.EOF):
-		return next, nil
-	case status.Code(err) == codes.NotFound: // it has no such shard
-		return nil, nil
+	if !errors.Is(err, io.EOF) {
+		return nil, nil, err
 	}
-	return nil, g.explain(err)
+	return page, next, nil
 }
 
 func (g *DataGrid) explain(err error) error {

@@ -1,6 +1,10 @@
 package kube
 
-import "google.golang.org/protobuf/encoding/protowire"
+import (
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/oprc/oprc-pm/model"
+)
 
 // This file encodes and decodes the few data grid messages that this package needs.
 
@@ -19,26 +23,38 @@ func (bytesCodec) Unmarshal(data []byte, v any) error {
 	return nil
 }
 
-// readObject reads one object of a list. If it is the last of its page, it also returns the next
-// cursor.
-func readObject(answer []byte, into Objects) (next []byte, err error) {
-	var id string
-	var version uint64
+// appendText appends a field that holds a string, bytes or a message.
+func appendText[T string | []byte](message []byte, number protowire.Number, text T) []byte {
+	message = protowire.AppendTag(message, number, protowire.BytesType)
+	return append(protowire.AppendVarint(message, uint64(len(text))), text...)
+}
+
+func appendNumber(message []byte, number protowire.Number, value uint64) []byte {
+	return protowire.AppendVarint(protowire.AppendTag(message, number, protowire.VarintType), value)
+}
+
+// request returns the fields with which every request about objects begins.
+func (s Shard) request() []byte {
+	return appendNumber(appendText(nil, 1, s.Collection), 2, uint64(s.Partition))
+}
+
+// readSummary reads one object of a list. If it is the last of its page, it also returns the next
+// cursor. A cursor can also come alone, with an empty id.
+func readSummary(answer []byte) (o model.ObjectSummary, next []byte, err error) {
 	err = eachField(answer, func(number protowire.Number, value uint64, text []byte) error {
 		switch number {
 		case 1:
-			id = string(text)
+			o.ID = string(text)
 		case 2:
-			version = value
+			o.Version = value
+		case 3:
+			o.Entries = value
 		case 4:
-			next = text
+			next = append([]byte(nil), text...) // nil if it is empty
 		}
 		return nil
 	})
-	if id != "" {
-		into[id] = version
-	}
-	return next, err
+	return o, next, err
 }
 
 // readStats reads the response of statsMethod. If a partition has several shards, the fullest

@@ -1,0 +1,176 @@
+package kube
+
+import (
+	"errors"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// This file encodes and decodes an object. These are its protobuf field numbers:
+//
+//	object            triggers (3), a map of values (4)
+//	value             data (1), type (2)
+//	triggers          a map of function triggers (1), a map of data triggers (3)
+//	function trigger  targets on completion (1) and on error (2)
+//	data trigger      targets on creation (1), update (2) and deletion (3)
+//	target            collection (1), partition (2), method (4), a map of options (5), object (6)
+//	item of a map     key (1), value (2)
+
+const crdtMapType = 1
+
+func encodeObject(o model.Object) (message []byte) {
+	if o.Triggers != nil {
+		var triggers []byte
+		for name, t := range o.Triggers.Functions {
+			triggers = appendItem(triggers, 1, name, encodeTargets(t.OnComplete, t.OnError))
+		}
+		for key, t := range o.Triggers.Data {
+			triggers = appendItem(triggers, 3, key, encodeTargets(t.OnCreate, t.OnUpdate, t.OnDelete))
+		}
+		message = appendText(message, 3, triggers)
+	}
+	var value []byte
+	for key, v := range o.Entries {
+		value = appendText(value[:0], 1, v.Data)
+		if v.CRDTMap {
+			value = appendNumber(value, 2, crdtMapType)
+		}
+		message = appendItem(message, 4, key, value)
+	}
+	return message
+}
+
+// encodeTargets encodes the lists of a trigger as the fields 1, 2 and so on.
+func encodeTargets(lists ...[]model.TriggerTarget) (message []byte) {
+	for i, list := range lists {
+		for _, t := range list {
+			target := appendText(Shard{t.Collection, t.Partition}.request(), 4, t.Method)
+			for name, value := range t.Options {
+				target = appendItem(target, 5, name, []byte(value))
+			}
+			if t.Object != nil {
+				target = appendText(target, 6, *t.Object)
+			}
+			message = appendText(message, protowire.Number(i+1), target)
+		}
+	}
+	return message
+}
+
+func appendItem(message []byte, number protowire.Number, key string, value []byte) []byte {
+	size := 2 + protowire.SizeBytes(len(key)) + protowire.SizeBytes(len(value)) // each tag has one byte
+	message = protowire.AppendVarint(protowire.AppendTag(message, number, protowire.BytesType), uint64(size))
+	return appendText(appendText(message, 1, key), 2, value)
+}
+
+// readObject reads the answer of getMethod. The values of the result point into it.
+func readObject(answer []byte) (model.Object, error) {
+	object, _, err := readPair(answer)
+	if err == nil && object == nil {
+		err = errors.New("it holds no object")
+	}
+	if err != nil {
+		return model.Object{}, err
+	}
+	o := model.Object{Entries: map[string]model.ObjectValue{}}
+	var triggers model.ObjectTriggers
+	err = eachField(object, func(number protowire.Number, _ uint64, text []byte) error {
+		switch number {
+		case 3:
+			return readTriggers(text, &triggers)
+		case 4:
+			return readItem(text, &o.Entries, readValue)
+		}
+		return nil
+	})
+	if len(triggers.Functions)+len(triggers.Data) > 0 {
+		o.Triggers = &triggers
+	}
+	return o, err
+}
+
+func readValue(message []byte) (v model.ObjectValue, err error) {
+	err = eachField(message, func(number protowire.Number, value uint64, text []byte) error {
+		switch number {
+		case 1:
+			v.Data = text[:len(text):len(text)]
+		case 2:
+			v.CRDTMap = value == crdtMapType
+		}
+		return nil
+	})
+	return v, err
+}
+
+func readTriggers(message []byte, into *model.ObjectTriggers) error {
+	return eachField(message, func(number protowire.Number, _ uint64, item []byte) error {
+		switch number {
+		case 1:
+			return readItem(item, &into.Functions, func(text []byte) (model.FunctionTrigger, error) {
+				lists, err := readTargets(text)
+				return model.FunctionTrigger{OnComplete: lists[1], OnError: lists[2]}, err
+			})
+		case 3:
+			return readItem(item, &into.Data, func(text []byte) (model.DataTrigger, error) {
+				lists, err := readTargets(text)
+				return model.DataTrigger{OnCreate: lists[1], OnUpdate: lists[2], OnDelete: lists[3]}, err
+			})
+		}
+		return nil
+	})
+}
+
+// readTargets returns the lists of a trigger by their field numbers.
+func readTargets(message []byte) (map[protowire.Number][]model.TriggerTarget, error) {
+	lists := map[protowire.Number][]model.TriggerTarget{}
+	err := eachField(message, func(list protowire.Number, _ uint64, target []byte) error {
+		var t model.TriggerTarget
+		err := eachField(target, func(number protowire.Number, value uint64, text []byte) error {
+			switch number {
+			case 1:
+				t.Collection = string(text)
+			case 2:
+				t.Partition = uint32(value)
+			case 4:
+				t.Method = string(text)
+			case 5:
+				return readItem(text, &t.Options, func(text []byte) (string, error) { return string(text), nil })
+			case 6:
+				t.Object = new(string(text))
+			}
+			return nil
+		})
+		lists[list] = append(lists[list], t)
+		return err
+	})
+	return lists, err
+}
+
+// readItem adds an item to a map, which it creates if necessary.
+func readItem[V any](item []byte, into *map[string]V, read func([]byte) (V, error)) error {
+	key, value, err := readPair(item)
+	if err != nil {
+		return err
+	}
+	if *into == nil {
+		*into = map[string]V{}
+	}
+	(*into)[string(key)], err = read(value)
+	return err
+}
+
+// readPair returns the fields 1 and 2 of a message. One that is absent is nil.
+func readPair(message []byte) (first, second []byte, err error) {
+	err = eachField(message, func(number protowire.Number, _ uint64, text []byte) error {
+		switch number {
+		case 1:
+			first = text
+		case 2:
+			second = text
+		}
+		return nil
+	})
+	return first, second, err
+}
