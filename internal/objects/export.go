@@ -1,0 +1,215 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// namedMissing is how many of the objects that an export lacks its error names.
+const namedMissing = 5
+
+// Exporter reads all objects of the partitions that it is given, one partition after the other. It
+// goes on after an object that cannot be read, so the export is whole only if Err returns nil.
+type Exporter struct {
+	emit    func(model.Object) error
+	missing int
+	named   []string
+}
+
+// NewExporter returns an Exporter that calls emit for each object, on the goroutine that calls
+// Partition.
+func NewExporter(emit func(model.Object) error) *Exporter { return &Exporter{emit: emit} }
+
+// Err names the objects that could not be read.
+func (e *Exporter) Err() error {
+	if e.missing == 0 {
+		return nil
+	}
+	list := strings.Join(e.named, "; ")
+	if more := e.missing - len(e.named); more > 0 {
+		list += fmt.Sprintf("; and %d more", more)
+	}
+	return model.Errorf(model.CodeClusterFailed, "the export lacks %s that cannot be read: %s", model.Counted(e.missing, "object"), list)
+}
+
+// Partition emits the objects of a partition in the order of their ids, with the collection and the
+// partition that are given. Its holders copy objects to each other and may lag, so it takes each id
+// that any of them lists, from the first that has it. After an error the export must end.
+func (e *Exporter) Partition(ctx context.Context, collection string, partition uint32, holders []Shard) error {
+	if len(holders) == 0 {
+		return model.Errorf(model.CodeConflict, "no data grid holds partition %d of %s", partition, collection)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	group, ctx := errgroup.WithContext(ctx)
+	defer func() { cancel(); _ = group.Wait() }()
+	// The queue keeps the order, and bounds both the calls and the objects that wait in memory.
+	queue := make(chan *reading, inFlight-2)
+	group.Go(func() error {
+		defer close(queue)
+		return startReadings(ctx, group, holders, queue)
+	})
+	for r := range queue {
+		<-r.done
+		why, err := r.finish(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil:
+			return err
+		case r.found:
+			r.object.Collection, r.object.Partition = collection, partition
+			if err := e.emit(r.object); err != nil {
+				return err
+			}
+		case why != "":
+			if e.missing++; e.missing <= namedMissing {
+				e.named = append(e.named, fmt.Sprintf("%.200q in partition %d of %s (%s)", r.id, partition, collection, why))
+			}
+		}
+	}
+	return group.Wait()
+}
+
+// idPage is a page of one holder's ids.
+type idPage struct {
+	shard Shard
+	// cursor leads to this page.
+	cursor []byte
+	// rest are the objects that have not been taken from it yet.
+	rest []model.ObjectSummary
+	last bool
+}
+
+// advance moves past the id of the previous reading, if there is one, and on to further pages. rest
+// is then empty only at the end. A data grid repeats an id if another continues it with a zero byte.
+func (p *idPage) advance(ctx context.Context, pages <-chan idPage, previous *reading) error {
+	for {
+		for previous != nil && len(p.rest) > 0 && p.rest[0].ID == previous.id {
+			p.rest = p.rest[1:]
+		}
+		if len(p.rest) > 0 || p.last {
+			return nil
+		}
+		select {
+		case *p = <-pages:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// listAll sends all pages of a shard. It lists the next page while the receiver works on one.
+func listAll(ctx context.Context, shard Shard, pages chan<- idPage) error {
+	for cursor := []byte(nil); ; {
+		page, next, err := shard.List(ctx, "", cursor, fullPage)
+		if err != nil {
+			return err
+		}
+		if next != nil && bytes.Equal(next, cursor) {
+			return model.Errorf(model.CodeClusterFailed, "the data grid lists the same page again and again")
+		}
+		select {
+		case pages <- idPage{shard: shard, cursor: cursor, rest: page, last: next == nil}:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		if cursor = next; next == nil {
+			return nil
+		}
+	}
+}
+
+// startReadings merges the ids of all holders, and starts and queues one reading for each.
+func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, queue chan<- *reading) error {
+	pages, heads := make([]chan idPage, len(holders)), make([]idPage, len(holders))
+	for i, shard := range holders {
+		pages[i] = make(chan idPage)
+		group.Go(func() error { return listAll(ctx, shard, pages[i]) })
+	}
+	for previous := (*reading)(nil); ; {
+		r := &reading{done: make(chan struct{})}
+		for i := range heads {
+			head := &heads[i]
+			switch err := head.advance(ctx, pages[i], previous); {
+			case err != nil:
+				return err
+			case len(head.rest) == 0:
+			case r.listed == nil || head.rest[0].ID < r.id:
+				r.id, r.listed = head.rest[0].ID, []idPage{*head}
+			case head.rest[0].ID == r.id:
+				r.listed = append(r.listed, *head)
+			}
+		}
+		if r.listed == nil {
+			return nil
+		}
+		if previous != nil && r.id < previous.id {
+			return model.Errorf(model.CodeClusterFailed, "the data grid lists %q after %q, which is out of order", r.id, previous.id)
+		}
+		previous = r
+		group.Go(func() error { r.start(ctx); return nil })
+		select {
+		case queue <- r:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// reading is the read of one listed object.
+type reading struct {
+	id string
+	// listed are the pages that have the id, in the order of the holders.
+	listed []idPage
+
+	// done is closed when start has set the members below.
+	done   chan struct{}
+	object model.Object
+	found  bool
+	err    error
+}
+
+// start reads the object in the usual case: it is small, and the first holder has it.
+func (r *reading) start(ctx context.Context) {
+	defer close(r.done)
+	if addressable(r.id) {
+		r.object, r.found, r.err = r.listed[0].shard.Get(ctx, r.id, smallObject)
+	}
+}
+
+// finish handles all other cases, for one object at a time. If the object is not found after that, it
+// returns why, or nothing for an object that has been deleted since it was listed.
+func (r *reading) finish(ctx context.Context) (why string, err error) {
+	if _, refused := refusal(r.err); r.found || r.err != nil && !refused {
+		return "", r.err
+	}
+	if !addressable(r.id) {
+		return "the data grid reads only ids of 1 to 160 characters of a-z0-9._:-", nil
+	}
+	for _, at := range r.listed {
+		r.object, r.found, err = at.shard.Get(ctx, r.id, model.MaxObjectBytes)
+		if message, refused := refusal(err); refused {
+			why = message
+			continue
+		}
+		if r.found || err != nil {
+			return "", err
+		}
+		// The cursor and the full page spare the data grid most of the search.
+		page, _, err := at.shard.List(ctx, r.id, at.cursor, fullPage)
+		if err != nil {
+			return "", err
+		}
+		if slices.ContainsFunc(page, func(o model.ObjectSummary) bool { return o.ID == r.id }) {
+			why = "the data grid lists it, but does not return it"
+		}
+	}
+	return why, nil
+}
