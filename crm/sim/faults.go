@@ -48,6 +48,8 @@ type Faults struct {
 	// SlowStats: the data grids of a platform never finish counting their objects, as on a large
 	// volume.
 	SlowStats bool `json:"slow_stats,omitempty"`
+	// Objects is the fault of the calls about objects on a platform.
+	Objects ObjectFault `json:"objects,omitzero"`
 }
 
 // UnitFault is a fault of the units that match all of its patterns. Patterns use the syntax of
@@ -89,7 +91,7 @@ func (f Faults) Validate() error {
 	if f.Status != 0 && !validStatus(f.Status) {
 		errs = append(errs, errors.New("status must be between 200 and 599"))
 	}
-	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented), f.Volumes.Validate())
+	errs = append(errs, validateCalls("calls", f.Calls), validateCalls("unimplemented", f.Unimplemented), f.Volumes.Validate(), f.Objects.validate())
 	for i, u := range f.Units {
 		if err := u.validate(); err != nil {
 			errs = append(errs, fmt.Errorf("units[%d]: %w", i, err))

@@ -27,7 +27,7 @@ func TestCallsFailAsInTheDataGrid(t *testing.T) {
 		v, clock := startPlatform(t)
 		pod := startModule(t, v, clock.advance, c.module)
 		clock.advance(c.after)
-		result, err := v.platform.Call(pod, "shop.Cart", model.Call{Method: c.method, Object: "o", Payload: []byte(c.payload)})
+		result, err := processOf(t, v, pod).Call("shop.Cart", model.Call{Method: c.method, Object: "o", Payload: []byte(c.payload)})
 		if got := fmt.Sprintf("%s %s %v", result.Status, result.Payload, err); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -21,6 +23,21 @@ import (
 // forwardProtocol is the port-forward protocol that client-go uses.
 const forwardProtocol = "portforward.k8s.io"
 
+const (
+	// maxGridRequest is the size of the largest request that a data grid or a gateway takes. Answers
+	// have no limit.
+	maxGridRequest = 4 << 20
+	// maxRead is how much the simulator reads of a request to refuse it in the data grid's words.
+	maxRead = 256 << 20
+)
+
+// forward is a port-forward. It reaches one process of a data grid, and never its successor.
+type forward struct {
+	pod    string
+	grid   platform.Process
+	caller shown
+}
+
 // serveForward forwards the port of a pod. Only the gRPC port of a data grid is open; it answers
 // queries about objects, and calls.
 func serveForward(w http.ResponseWriter, r *http.Request) {
@@ -28,12 +45,13 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	x := newExchange(protocolKube, callKubeForward, "", r.Header.Get)
 	x.call.Object = "pods/" + pod
 	x.shown.verified = r.TLS != nil && len(r.TLS.VerifiedChains) > 0
-	x.do = func(call *Call) (answer, error) {
+	var grid platform.Process
+	x.do = func(call *Call) (_ answer, err error) {
 		if r.PathValue("namespace") != s.cfg.Name {
 			return answer{}, &refusal{http.StatusForbidden, "Forbidden", "pods is forbidden: there are no rights in that namespace"}
 		}
-		unit, err := s.platform.GridOf(pod)
-		call.Unit = unit
+		grid, err = s.platform.Process(pod)
+		call.Unit = grid.Unit
 		if refused := (*platform.Refusal)(nil); errors.As(err, &refused) {
 			return answer{}, &refusal{refused.Status, refused.Reason, refused.Message}
 		}
@@ -59,126 +77,63 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
-		s.serveGrid(pod, x.shown, stream)
+		s.serveGrid(forward{pod, grid, x.shown}, stream)
 	case <-conn.CloseChan():
 	}
 }
 
-// serveGrid responds like a data grid until the stream closes.
-func (s *Sim) serveGrid(pod string, caller shown, stream httpstream.Stream) {
-	cluster, listener := s.platform, newOneConn(stream)
-	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
+// serveGrid responds like a data grid until the stream closes or the data grid ends.
+func (s *Sim) serveGrid(f forward, stream httpstream.Stream) {
+	listener := newOneConn(stream)
+	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.MaxRecvMsgSize(maxRead), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
 		if err := call.RecvMsg(&request); err != nil {
 			return err
 		}
-		switch method, _ := grpc.MethodFromServerStream(call); method {
-		case "/oprc.DataService/Stats":
-			if s.faults.get().SlowStats {
-				<-call.Context().Done()
-			}
-			stats := gridStats(cluster.Shards(pod))
-			return call.SendMsg(&stats)
-		case "/oprc.DataService/GetValue":
-			return getValue(cluster, pod, request, call)
-		case "/oprc.DataService/Capabilities":
-			answer := protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), protowire.EncodeBool(cluster.ReportsPipeline(pod)))
-			return call.SendMsg(&answer)
-		case "/oprc.DataService/ListObjects":
-			return listObjects(cluster, pod, request, call)
-		case "/oprc.OprcFunction/InvokeFn", "/oprc.OprcFunction/InvokeObj":
-			err := s.serveCall(pod, caller, request, call)
-			if errors.Is(err, errCut) && call.Context().Err() == nil {
-				_ = listener.Close()
-				<-call.Context().Done()
-			}
-			return err
+		method, _ := grpc.MethodFromServerStream(call)
+		answer, err := s.answerGrid(call.Context(), f, method, request)
+		if (errors.Is(err, errCut) || errors.Is(err, platform.ErrEnded)) && call.Context().Err() == nil {
+			_ = listener.Close()
+			<-call.Context().Done()
 		}
-		return status.Error(codes.Unimplemented, "the simulated data grid does not do this")
+		for i := 0; i < len(answer) && err == nil; i++ {
+			err = call.SendMsg((*[]byte)(&answer[i]))
+		}
+		return err
 	}))
-	_ = server.Serve(listener) // it returns when the listener closes
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(listener) }) // it returns when the listener closes
+	select {
+	case <-listener.over:
+	case <-f.grid.Ended:
+	}
 	server.Stop()
+	serving.Wait()
 }
 
-// gridStats encodes a data grid's response about its shards.
-func gridStats(shards []platform.ShardCount) []byte {
-	var answer []byte
-	for _, s := range shards {
-		var shard []byte
-		shard = protowire.AppendString(protowire.AppendTag(shard, 1, protowire.BytesType), s.Collection)
-		shard = protowire.AppendVarint(protowire.AppendTag(shard, 2, protowire.VarintType), uint64(s.Partition))
-		shard = protowire.AppendVarint(protowire.AppendTag(shard, 3, protowire.VarintType), s.Shard)
-		shard = protowire.AppendVarint(protowire.AppendTag(shard, 4, protowire.VarintType), uint64(s.Count))
-		answer = protowire.AppendBytes(protowire.AppendTag(answer, 1, protowire.BytesType), shard)
+// answerGrid returns the messages with which a data grid answers a call.
+func (s *Sim) answerGrid(ctx context.Context, f forward, method string, request []byte) ([]message, error) {
+	if len(request) > maxGridRequest {
+		return nil, status.Errorf(codes.OutOfRange, "Error, decoded message length too large: found %d bytes, the limit is: %d bytes", len(request), maxGridRequest)
 	}
-	return answer
-}
-
-// listObjects sends a page of a shard's objects.
-func listObjects(cluster *platform.Cluster, pod string, request []byte, call grpc.ServerStream) error {
-	var collection, prefix, cursor string
-	var partition, limit uint64
-	for len(request) > 0 {
-		number, kind, length := protowire.ConsumeTag(request)
-		if length < 0 {
-			return status.Error(codes.InvalidArgument, "the request is damaged")
+	switch name := strings.TrimPrefix(method, "/oprc.DataService/"); {
+	case objectCalls[name] != nil:
+		if err := s.beforeObjects(ctx, f.grid.Unit, name); err != nil {
+			return nil, err
 		}
-		request = request[length:]
-		var text []byte
-		var value uint64
-		if kind == protowire.BytesType {
-			text, length = protowire.ConsumeBytes(request)
-		} else {
-			value, length = protowire.ConsumeVarint(request)
+		return serveObjects(f.grid, objectCalls[name], request)
+	case name == "Stats":
+		if s.faults.get().SlowStats {
+			<-ctx.Done()
 		}
-		if length < 0 {
-			return status.Error(codes.InvalidArgument, "the request is damaged")
-		}
-		request = request[length:]
-		switch number {
-		case 1:
-			collection = string(text)
-		case 2:
-			partition = value
-		case 3:
-			prefix = string(text)
-		case 4:
-			limit = value
-		case 5:
-			cursor = string(text)
-		}
+		return gridStats(f.grid)
+	case name == "Capabilities":
+		reports, err := f.grid.ReportsPipeline()
+		return []message{message{}.optional(4, protowire.EncodeBool(reports))}, err
+	case method == "/oprc.OprcFunction/InvokeFn", method == "/oprc.OprcFunction/InvokeObj":
+		return s.serveCall(ctx, f, request)
 	}
-	page, more, known := cluster.Objects(pod, collection, uint32(partition), prefix, cursor, int(min(max(1, limit), 1000)))
-	if !known {
-		return status.Error(codes.NotFound, "not found shard")
-	}
-	for i, object := range page {
-		var answer []byte
-		answer = protowire.AppendString(protowire.AppendTag(answer, 1, protowire.BytesType), object.ID)
-		answer = protowire.AppendVarint(protowire.AppendTag(answer, 2, protowire.VarintType), uint64(object.Version))
-		if more && i == len(page)-1 {
-			answer = protowire.AppendString(protowire.AppendTag(answer, 4, protowire.BytesType), object.ID)
-		}
-		if err := call.SendMsg(&answer); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// bytesCodec passes messages through in their wire format.
-type bytesCodec struct{}
-
-// Name implements encoding.Codec.
-func (bytesCodec) Name() string { return "proto" }
-
-// Marshal implements encoding.Codec.
-func (bytesCodec) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
-
-// Unmarshal implements encoding.Codec.
-func (bytesCodec) Unmarshal(data []byte, v any) error {
-	*v.(*[]byte) = append([]byte(nil), data...)
-	return nil
+	return nil, status.Error(codes.Unimplemented, "the simulated data grid does not do this")
 }
 
 // oneConn is a listener with a single connection, a stream. It closes when the stream does.

@@ -67,7 +67,7 @@ func runSaves(ctx context.Context, p *Platform, save func() error, logger *slog.
 				logger.Error("the simulated platform was not saved", "err", err)
 			}
 		}
-		// Saving blocks all calls, so a large platform is saved less often.
+		// A large platform is saved less often, so that saving takes at most a fifth of the time.
 		timer.Reset(max(keepInterval, 4*time.Since(began)))
 	}
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,11 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
 )
@@ -74,19 +68,6 @@ func (s *Sim) fetchModule(ctx context.Context, address string) (start []byte, fa
 		}
 	}
 	return nil, "failed to read response body from " + address
-}
-
-// getValue answers a read of one entry. Simulated objects have no entries, so the answer only tells
-// whether the shard is open. The request begins with the collection (1) and the partition (2).
-func getValue(cluster *platform.Cluster, pod string, request []byte, call grpc.ServerStream) error {
-	for _, open := range cluster.Shards(pod) {
-		start := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), open.Collection)
-		start = protowire.AppendVarint(protowire.AppendTag(start, 2, protowire.VarintType), uint64(open.Partition))
-		if bytes.HasPrefix(request, start) {
-			return call.SendMsg(new([]byte))
-		}
-	}
-	return status.Error(codes.NotFound, "not found shard")
 }
 
 // exampleDomains are reserved for examples and tests (RFC 2606).

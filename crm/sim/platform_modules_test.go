@@ -33,6 +33,15 @@ func startModule(t *testing.T, v *Server, advance func(time.Duration), module st
 	return pods[0].(map[string]any)["metadata"].(map[string]any)["name"].(string)
 }
 
+func processOf(t *testing.T, v *Server, pod string) platform.Process {
+	t.Helper()
+	grid, err := v.platform.Process(pod)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return grid
+}
+
 func moduleServer(t *testing.T) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -58,8 +67,8 @@ func TestShardsOpenAfterTheyCompile(t *testing.T) {
 		pod := startModule(t, v, clock.advance, module)
 		for want := range 3 {
 			v.download(t.Context())
-			if got := len(v.platform.Shards(pod)); got != want {
-				t.Errorf("%s: got %d open shards, want %d", module, got, want)
+			if got, err := processOf(t, v, pod).Stats(); err != nil || len(got) != want {
+				t.Errorf("%s: got %d open shards, %v, want %d", module, len(got), err, want)
 			}
 			clock.advance(5 * time.Second)
 		}

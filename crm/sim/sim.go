@@ -133,6 +133,9 @@ type Sim struct {
 	vitals Vitals
 	auth   Auth
 	rng    *rand.Rand
+	// objectCalls counts for ObjectFault.After, under version countedFaults of the faults.
+	objectCalls   int
+	countedFaults uint64
 }
 
 // New returns a simulated CRM. It does no I/O: the first request, or Run, reads the state

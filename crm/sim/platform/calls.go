@@ -11,12 +11,17 @@ import (
 // Simulated is in every answer to a call, so that nobody takes it for the answer of their code.
 const Simulated = "the simulator runs no code"
 
+// callsKey is the entry in which every method counts, as a class in TypeScript stores a field.
+const callsKey = "calls"
+
+func callsEntry(calls int) Entry { return Entry{Key: callsKey, Data: []byte(strconv.Itoa(calls))} }
+
 // callAnswer is the payload of a call that succeeded.
 type callAnswer struct {
 	Simulated string `json:"simulated"`
 	Method    string `json:"method"`
 	Object    string `json:"object,omitempty"`
-	// Calls counts the writes of the object, including this call.
+	// Calls counts the calls on the object, including this one.
 	Calls int `json:"calls,omitempty"`
 	// The payload is in Data if it is JSON, and otherwise in Bytes.
 	Data  json.RawMessage `json:"data,omitempty"`
@@ -30,12 +35,18 @@ func Failed(status model.CallStatus, message string) model.CallResult {
 	return model.CallResult{Status: status, Payload: payload}
 }
 
-// Call runs a method in the data grid of a pod, as a call to its gRPC port does. A call on an object
-// writes it. An error is one that the data grid reports as a status of gRPC.
-func (c *Cluster) Call(pod, collection string, call model.Call) (model.CallResult, error) {
-	c.platform.enter()
-	defer c.platform.mu.Unlock()
-	s := c.openShare(pod, collection, call.Partition)
+// Call runs a method, as a call to the data grid's gRPC port does. A call on an object counts in its
+// entry "calls", and does not normalise the id. A Refusal is an error that the data grid reports as a
+// status of gRPC.
+func (g Process) Call(collection string, call model.Call) (result model.CallResult, err error) {
+	err = g.do(func() error {
+		result, err = g.cluster.call(g.open(collection, call.Partition), collection, call)
+		return err
+	})
+	return result, err
+}
+
+func (c *Cluster) call(s *share, collection string, call model.Call) (model.CallResult, error) {
 	if s == nil {
 		return model.CallResult{}, notFound("the shard is not open here, so the call would go to any class named %s", collection)
 	}
@@ -61,12 +72,13 @@ func (c *Cluster) Call(pod, collection string, call model.Call) (model.CallResul
 		answer.Image = runs.image
 	}
 	if call.Object != "" {
-		if _, held := s.objects[call.Object]; !held && c.platform.objects >= maxObjects {
-			return Failed(model.CallSystemError, "that is more than the simulated data grids hold"), nil
+		at := address{call.Partition, call.Object}
+		before, _ := s.objects[at].Entry(callsKey)
+		_ = json.Unmarshal(before.Data, &answer.Calls) // anything but a whole number counts as 0
+		answer.Calls++
+		if err := c.platform.write(s, at, s.objects[at].with(callsEntry(answer.Calls))); err != nil {
+			return Failed(model.CallSystemError, err.Error()), nil //nolint:nilerr // the method fails, not the call
 		}
-		// Unlike a real data grid, the model finds the partition of an object by its id.
-		answer.Calls = s.objects[call.Object].writes + 1
-		c.platform.write(s, call.Object, []byte(`{"calls":`+strconv.Itoa(answer.Calls)+`}`), false)
 	}
 	c.log(runs, "invoked %q on object %q", call.Method, call.Object)
 	if answer.Bytes = call.Payload; json.Valid(call.Payload) {
@@ -74,17 +86,4 @@ func (c *Cluster) Call(pod, collection string, call model.Call) (model.CallResul
 	}
 	payload, err := json.Marshal(answer)
 	return model.CallResult{Status: model.CallOkay, Payload: payload}, err
-}
-
-// openShare returns what the data grid of a pod holds of a collection, or nil unless the partition
-// is open there.
-func (c *Cluster) openShare(pod, collection string, partition uint32) *share {
-	if p := c.pods[pod]; p != nil && !p.ended {
-		for _, s := range p.grid {
-			if s.Name == collection && len(s.shards[partition]) > 0 {
-				return s
-			}
-		}
-	}
-	return nil
 }

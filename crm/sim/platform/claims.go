@@ -127,7 +127,11 @@ func (c *Cluster) collect(v *claim) {
 	delete(c.claims, v.name)
 	for _, f := range v.folders {
 		lost := c.platform.lost[f.collection]
-		lost.Objects += len(f.objects)
+		for _, state := range f.objects {
+			if !state.deleted {
+				lost.Objects++
+			}
+		}
 		c.platform.lost[f.collection] = lost
 	}
 }

@@ -9,7 +9,7 @@ import (
 // folder is what one shard has written to a volume.
 type folder struct {
 	collection string
-	objects    map[string]object
+	objects    map[address]object
 	locked     bool
 }
 
@@ -31,33 +31,23 @@ func (c *Cluster) openDisk(s *share) {
 			continue
 		}
 		p.claim.folders[name], s.folders[partition] = f, f
-		for id, state := range f.objects {
+		for at, state := range f.objects {
 			state.fromDisk = true
-			c.platform.store(s, id, state)
+			c.platform.store(s, at, state)
 		}
-		f.locked, f.objects = true, map[string]object{}
+		f.locked, f.objects = true, map[address]object{}
 	}
 }
 
 // closeDisk leaves the objects of a stopping data grid on its volume.
 func (c *Cluster) closeDisk(s *share) {
-	for id, state := range s.objects {
-		if f := s.folders[s.partition(id)]; f != nil {
-			if !state.deleted {
-				f.objects[id] = state
-			}
-			c.platform.forget(s, id)
+	for at, state := range s.objects {
+		if f := s.folders[at.partition]; f != nil {
+			f.objects[at] = state
+			c.platform.forget(s, at)
 		}
 	}
 	for _, f := range s.folders {
 		f.locked = false
 	}
-}
-
-// ReportsPipeline reports whether a data grid's pod has the capability event_pipeline_v2.
-func (c *Cluster) ReportsPipeline(pod string) bool {
-	c.platform.enter()
-	defer c.platform.mu.Unlock()
-	p := c.pods[pod]
-	return p != nil && !p.old && p.set.spec.env("ODGM_EVENT_PIPELINE_ENABLED") == "true"
 }

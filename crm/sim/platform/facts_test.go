@@ -148,10 +148,16 @@ func TestFact2ChangedObjectsMayRevert(t *testing.T) {
 	l.enter()
 	for _, s := range l.grids["s.C"] { // as clients did that reached the new one
 		if s.cluster == b {
-			for i := range 90 {
-				l.write(s, "o"+string(rune('0'+i%10)), []byte("late"), false)
+			late := func(id string) {
+				at := address{0, id}
+				if err := b.Gateway().putting([]byte("late"))(s, at, s.objects[at]); err != nil {
+					t.Error(err)
+				}
 			}
-			l.write(s, "new", []byte("x"), false)
+			for i := range 90 {
+				late("o" + string(rune('0'+i%10)))
+			}
+			late("new")
 		}
 	}
 	l.mu.Unlock()

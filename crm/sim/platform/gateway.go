@@ -5,13 +5,11 @@ import (
 	"slices"
 )
 
-// Limits on what data grids hold, across all clusters.
-const (
-	maxObjects = 500_000
-	maxData    = 4 << 10
-)
+// dataKey is the entry that Put writes and Get reads.
+const dataKey = "data"
 
-// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS).
+// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS). Its methods
+// take no partition: see locate.
 type Gateway struct{ cluster *Cluster }
 
 // Gateway returns the cluster's gateway.
@@ -25,15 +23,34 @@ type Answer struct {
 	Image string `json:"image"`
 }
 
-// route picks the data grid for a query about an object. It prefers a data grid in this cluster,
+// locate returns the address of an id: in the first partition that knows it, or else in one that its
+// hash picks.
+func (g Gateway) locate(class, id string) address {
+	var picked uint32
+	var known []uint32
+	for _, s := range g.cluster.platform.grids[class] {
+		picked = s.partition(id)
+		for partition := range s.ids {
+			if _, held := s.objects[address{partition, id}]; held {
+				known = append(known, partition)
+			}
+		}
+	}
+	if len(known) > 0 {
+		picked = slices.Min(known)
+	}
+	return address{picked, id}
+}
+
+// route picks the data grid for a query about a partition. It prefers a data grid in this cluster,
 // even one that has just started and has no objects yet, and then the oldest.
-func (g Gateway) route(class, id string) (*share, error) {
+func (g Gateway) route(class string, partition uint32) (*share, error) {
 	if g.cluster.blind[class] {
 		return nil, unreachable("%s: the gateway asks a data grid that is gone", class)
 	}
 	var best *share
 	for _, s := range g.cluster.platform.grids[class] {
-		if len(s.shards[s.partition(id)]) > 0 && (best == nil || s.cluster == g.cluster && best.cluster != g.cluster) {
+		if len(s.shards[partition]) > 0 && (best == nil || s.cluster == g.cluster && best.cluster != g.cluster) {
 			best = s
 		}
 	}
@@ -43,53 +60,61 @@ func (g Gateway) route(class, id string) (*share, error) {
 	return best, nil
 }
 
-// Put writes an object.
-func (g Gateway) Put(class, id string, data []byte) error {
-	return g.write(class, id, data, false, false)
-}
-
-// Update writes an object that exists.
-func (g Gateway) Update(class, id string, data []byte) error {
-	return g.write(class, id, data, false, true)
-}
-
-// Delete removes an object.
-func (g Gateway) Delete(class, id string) error { return g.write(class, id, nil, true, true) }
-
-func (g Gateway) write(class, id string, data []byte, deletes, exists bool) error {
-	p := g.cluster.platform
-	p.enter()
-	defer p.mu.Unlock()
-	s, err := g.route(class, id)
+// on calls fn with the platform locked, and with the state of an object, which may not exist.
+func (g Gateway) on(class, id string, fn func(s *share, at address, state object) error) error {
+	id, err := normalID(id)
 	if err != nil {
 		return err
 	}
-	present, held := s.objects[id]
-	switch held = held && !present.deleted; {
-	case exists && !held:
-		return notFound("%s: there is no object %q", class, id)
-	case id == "":
-		return badRequest("an object needs an id")
-	case len(data) > maxData || !held && p.objects >= maxObjects:
-		return &Refusal{Status: 507, Reason: "InsufficientStorage", Message: "that is more than the simulated data grids hold"}
-	}
-	p.write(s, id, slices.Clone(data), deletes)
-	return nil
-}
-
-// Get reads an object.
-func (g Gateway) Get(class, id string) ([]byte, error) {
 	g.cluster.platform.enter()
 	defer g.cluster.platform.mu.Unlock()
-	s, err := g.route(class, id)
+	at := g.locate(class, id)
+	s, err := g.route(class, at.partition)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	state, held := s.objects[id]
-	if !held || state.deleted {
-		return nil, notFound("%s: there is no object %q", class, id)
+	return fn(s, at, s.objects[at])
+}
+
+// onVisible is on for an object that must exist.
+func (g Gateway) onVisible(class, id string, fn func(s *share, at address, state object) error) error {
+	return g.on(class, id, func(s *share, at address, state object) error {
+		if !state.visible() {
+			return notFound("%s: there is no object %q", class, id)
+		}
+		return fn(s, at, state)
+	})
+}
+
+func (g Gateway) putting(data []byte) func(s *share, at address, state object) error {
+	return func(s *share, at address, state object) error {
+		return g.cluster.platform.write(s, at, state.with(Entry{Key: dataKey, Data: slices.Clone(data)}))
 	}
-	return slices.Clone(state.data), nil
+}
+
+// Put writes the entry "data" of an object.
+func (g Gateway) Put(class, id string, data []byte) error { return g.on(class, id, g.putting(data)) }
+
+// Update is Put for an object that exists.
+func (g Gateway) Update(class, id string, data []byte) error {
+	return g.onVisible(class, id, g.putting(data))
+}
+
+// Delete hides an object for good.
+func (g Gateway) Delete(class, id string) error {
+	return g.onVisible(class, id, func(s *share, at address, state object) error {
+		return g.cluster.platform.write(s, at, state.hidden())
+	})
+}
+
+// Get reads the entry "data" of an object, or nil if it has none.
+func (g Gateway) Get(class, id string) (data []byte, err error) {
+	err = g.onVisible(class, id, func(_ *share, _ address, state object) error {
+		entry, _ := state.Entry(dataKey)
+		data = slices.Clone(entry.Data)
+		return nil
+	})
+	return data, err
 }
 
 // List returns the ids of a class's objects, sorted. A data grid that assigned its own shards lists
@@ -98,23 +123,23 @@ func (g Gateway) List(class string) ([]string, error) {
 	p := g.cluster.platform
 	p.enter()
 	defer p.mu.Unlock()
-	if _, err := g.route(class, ""); err != nil && (g.cluster.blind[class] || len(p.grids[class]) == 0) {
+	if _, err := g.route(class, 0); err != nil && (g.cluster.blind[class] || len(p.grids[class]) == 0) {
 		return nil, err
 	}
-	ids, seen := []string{}, map[string]bool{}
+	ids, seen := []string{}, map[address]bool{}
 	for _, holder := range p.grids[class] {
-		for id := range holder.objects {
-			if seen[id] {
+		for at := range holder.objects {
+			if seen[at] {
 				continue
 			}
-			seen[id] = true
-			s, err := g.route(class, id)
+			seen[at] = true
+			s, err := g.route(class, at.partition)
 			if err != nil {
 				return nil, err
 			}
-			if state, held := s.objects[id]; held && !state.deleted {
-				for range s.shards[s.partition(id)] {
-					ids = append(ids, id)
+			if s.objects[at].visible() {
+				for range s.shards[at.partition] {
+					ids = append(ids, at.id)
 				}
 			}
 		}
@@ -128,7 +153,8 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 	p := g.cluster.platform
 	p.enter()
 	defer p.mu.Unlock()
-	s, err := g.route(class, id)
+	partition := g.locate(class, id).partition
+	s, err := g.route(class, partition)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -142,7 +168,7 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 		return Answer{}, notFound("%s: no function is bound to %q", class, binding)
 	}
 	switch r := s.Invocations.Routes[i]; {
-	case s.lacksModule(s.partition(id), r):
+	case s.lacksModule(partition, r):
 		return Answer{}, unreachable("%s: WASM module not loaded for fn_id=%s", class, binding)
 	case r.module != "":
 		return Answer{Cluster: s.cluster.name, Unit: text(s.pod.labels(), ownerLabel), Image: r.module}, nil

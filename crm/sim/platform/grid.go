@@ -3,6 +3,7 @@ package platform
 import (
 	"encoding/json"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,11 +28,12 @@ type share struct {
 	// copies: it may exchange objects with other data grids. joined: it has received objects from
 	// them, or was the first.
 	copies, joined bool
-	objects        map[string]object
-	// number is the number of its latest write. sent records what it and the others held when it
-	// last copied to them.
-	number uint64
-	sent   map[*share][2]uint64
+	objects        map[address]object
+	// ids are those of objects, by partition.
+	ids map[uint32]sortedIDs
+	// unsent holds the objects that changed here or in another data grid since it last copied to that
+	// one. It lacks those to which it has to copy everything.
+	unsent map[*share]map[address]bool
 	// began is when it started; from then on it copies at a fixed interval. copying means that a
 	// copy is scheduled.
 	began   time.Time
@@ -40,18 +42,6 @@ type share struct {
 	folders map[uint32]*folder
 	// modules are those that its shards have compiled.
 	modules map[loadedModule]bool
-}
-
-// object is one state of an object. Deleted objects are remembered as long as another data grid
-// could bring them back.
-type object struct {
-	data []byte
-	// writes counts the writes that led to this state, and last is the number of the latest.
-	writes  int
-	last    uint64
-	deleted bool
-	// fromDisk: it was read at startup and has not been exchanged since.
-	fromDisk bool
 }
 
 // member is a node of the data grid that holds a collection.
@@ -83,8 +73,8 @@ func (c *Cluster) startGrid(p *pod) {
 	}
 	shard := uint64(1)
 	for _, one := range collections {
-		s := &share{collection: one, cluster: c, pod: p, shards: map[uint32][]uint64{}, objects: map[string]object{},
-			sent: map[*share][2]uint64{}, began: platform.time}
+		s := &share{collection: one, cluster: c, pod: p, shards: map[uint32][]uint64{}, objects: map[address]object{},
+			ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: platform.time}
 		assignments := one.Assignments
 		if len(assignments) == 0 {
 			assignments = ownAssignments(one, members, &shard)
@@ -150,6 +140,7 @@ func (s *share) meets(other *share) bool {
 	return false
 }
 
+// partition picks a partition for an id whose caller names none.
 func (s *share) partition(id string) uint32 {
 	hash := fnv.New32a()
 	hash.Write([]byte(id))
@@ -177,27 +168,32 @@ func (p *Platform) copyOut(s *share) {
 		return
 	}
 	for _, other := range p.grids[s.Name] {
-		if other == s || !s.meets(other) || s.sent[other] == [2]uint64{s.number, other.number} {
+		if other == s || !s.meets(other) {
 			continue
 		}
-		for id := range s.objects {
-			p.settle(s, other, id)
+		changed := maps.Keys(s.objects)
+		if unsent, known := s.unsent[other]; known {
+			changed = maps.Keys(unsent)
+		}
+		for at := range changed {
+			if _, held := s.objects[at]; held {
+				p.settle(s, other, at)
+			}
 		}
 		other.joined = other.joined || s.joined
-		s.sent[other] = [2]uint64{s.number, other.number}
+		s.unsent[other] = map[address]bool{}
 	}
-	p.forgetDeleted(s.Name)
 	p.copyLater(s)
 }
 
 // settle gives two data grids the same state of an object. New objects are kept. If the states
 // differ, the older one wins one time in three, and always if it comes from a disk.
-func (p *Platform) settle(a, b *share, id string) {
-	if !a.pairs(b, a.partition(id)) {
+func (p *Platform) settle(a, b *share, at address) {
+	if !a.pairs(b, at.partition) {
 		return
 	}
-	x, inA := a.objects[id]
-	y, inB := b.objects[id]
+	x, inA := a.objects[at]
+	y, inB := b.objects[at]
 	if x.last == y.last && !x.fromDisk && !y.fromDisk {
 		return
 	}
@@ -213,59 +209,6 @@ func (p *Platform) settle(a, b *share, id string) {
 		p.lost[a.Name] = lost
 	}
 	state.fromDisk = false
-	p.store(a, id, state)
-	p.store(b, id, state)
-}
-
-func (p *Platform) store(s *share, id string, state object) {
-	if _, exists := s.objects[id]; !exists {
-		p.objects++
-	}
-	s.objects[id] = state
-	s.number = max(s.number, state.last)
-}
-
-func (p *Platform) forget(s *share, id string) {
-	if _, exists := s.objects[id]; exists {
-		p.objects--
-		delete(s.objects, id)
-	}
-}
-
-// forgetDeleted forgets deleted objects once no data grid can bring them back.
-func (p *Platform) forgetDeleted(name string) {
-	for _, s := range p.grids[name] {
-		for id, state := range s.objects {
-			if state.deleted {
-				p.forgetDeletedOne(name, id)
-			}
-		}
-	}
-}
-
-// write stores a state in a data grid. With Raft, all replicas get it at once; otherwise they get
-// it with the next copy.
-func (p *Platform) write(s *share, id string, data []byte, deleted bool) {
-	p.number++
-	state := object{data: data, writes: s.objects[id].writes + 1, last: p.number, deleted: deleted}
-	partition := s.partition(id)
-	for _, other := range p.grids[s.Name] {
-		if other == s || s.ShardType == typeRaft && s.joined && other.joined && s.pairs(other, partition) {
-			p.store(other, id, state)
-		}
-	}
-	if deleted {
-		p.forgetDeletedOne(s.Name, id)
-	}
-}
-
-func (p *Platform) forgetDeletedOne(name, id string) {
-	for _, s := range p.grids[name] {
-		if state, held := s.objects[id]; held && !state.deleted {
-			return
-		}
-	}
-	for _, s := range p.grids[name] {
-		p.forget(s, id)
-	}
+	p.store(a, at, state)
+	p.store(b, at, state)
 }

@@ -179,3 +179,22 @@ func (l *lab) deployments(c *Cluster) string {
 	defer l.mu.Unlock()
 	return strings.Join(c.names(deployments), " ")
 }
+
+// process returns the data grid that runs in a pod.
+func (l *lab) process(c *Cluster, pod string) Process {
+	l.t.Helper()
+	g, err := c.Process(pod)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return g
+}
+
+func (l *lab) stats(c *Cluster, pod string) []ShardCount {
+	l.t.Helper()
+	counts, err := l.process(c, pod).Stats()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return counts
+}

@@ -35,7 +35,7 @@ func (p *Platform) Load(data []byte) error {
 		p.members[member{m.Collection, m.Node}] = true
 	}
 	for name, one := range all.Clusters {
-		if err := p.clusters[name].loadCluster(one); err != nil {
+		if err := p.clusters[name].loadCluster(one, all.Stores); err != nil {
 			return fmt.Errorf("cluster %s: %w", name, err)
 		}
 	}
@@ -50,7 +50,7 @@ func (p *Platform) Load(data []byte) error {
 	return nil
 }
 
-func (c *Cluster) loadCluster(all savedCluster) error {
+func (c *Cluster) loadCluster(all savedCluster, objects stores) error {
 	var errs []error
 	maps.Copy(c.blind, all.Blind)
 	for _, one := range all.Runtimes {
@@ -81,12 +81,13 @@ func (c *Cluster) loadCluster(all savedCluster) error {
 	for _, one := range all.Claims {
 		v := &claim{resource: one.load(claims), deleted: one.Deleted, folders: map[string]*folder{}}
 		for name, f := range one.Folders {
-			v.folders[name] = &folder{collection: f.Collection, objects: loadObjects(f.Objects), locked: f.Locked}
+			held, err := objects.load(f.savedObjects, func(string) uint32 { return 0 })
+			v.folders[name], errs = &folder{collection: f.Collection, objects: held, locked: f.Locked}, append(errs, err)
 		}
 		c.claims[v.name] = v
 	}
 	for _, one := range all.Pods {
-		errs = append(errs, c.loadPod(one))
+		errs = append(errs, c.loadPod(one, objects))
 	}
 	return errors.Join(errs...)
 }
@@ -104,7 +105,7 @@ func loadSet(one savedSet, owner *deployment) (*replicaSet, error) {
 	return set, err
 }
 
-func (c *Cluster) loadPod(one savedPod) (err error) {
+func (c *Cluster) loadPod(one savedPod, objects stores) (err error) {
 	p := &pod{
 		resource: one.load(pods), claim: c.claims[one.Claim], number: one.Number,
 		image: one.Image, waiting: one.Waiting, message: one.Message, crashed: one.Crashed, restarts: one.Restarts,
@@ -123,7 +124,9 @@ func (c *Cluster) loadPod(one savedPod) (err error) {
 	c.pods[p.name] = p
 	index(c.callable, text(p.labels(), "app"), p.name, p)
 	for _, held := range one.Grid {
-		c.loadShare(p, held)
+		if err := c.loadShare(p, held, objects); err != nil {
+			return err
+		}
 	}
 	c.resume(p)
 	return c.resumeLoader(p, one.Steps)
@@ -146,10 +149,10 @@ func (c *Cluster) resumeLoader(p *pod, steps []savedStep) error {
 	return nil
 }
 
-func (c *Cluster) loadShare(p *pod, one savedShare) {
+func (c *Cluster) loadShare(p *pod, one savedShare, objects stores) error {
 	s := &share{
 		collection: one.Collection, cluster: c, pod: p, shards: one.Shards, copies: one.Copies, joined: one.Joined,
-		objects: loadObjects(one.Objects), number: one.Number, sent: map[*share][2]uint64{}, began: one.Began,
+		objects: map[address]object{}, ids: map[uint32]sortedIDs{}, unsent: map[*share]map[address]bool{}, began: one.Began,
 	}
 	if one.Modules != nil {
 		s.modules = map[loadedModule]bool{}
@@ -167,15 +170,40 @@ func (c *Cluster) loadShare(p *pod, one savedShare) {
 	}
 	p.grid = append(p.grid, s)
 	c.platform.grids[s.Name] = append(c.platform.grids[s.Name], s)
-	c.platform.objects += len(s.objects)
+	held, err := objects.load(one.savedObjects, func(id string) uint32 {
+		if len(s.shards) > 0 && len(s.shards[0]) == 0 {
+			return s.partition(id)
+		}
+		return 0 // where a call looks by default
+	})
+	for at, state := range held {
+		c.platform.store(s, at, state)
+	}
+	return err
 }
 
-func loadObjects(all map[string]savedObject) map[string]object {
-	objects := make(map[string]object, len(all))
-	for id, o := range all {
-		objects[id] = object{data: o.Data, writes: o.Writes, last: o.Last, deleted: o.Deleted, fromDisk: o.FromDisk}
+// load returns the objects of a data grid or a folder. place picks the partition of a plainObject.
+func (s stores) load(from savedObjects, place func(id string) uint32) (map[address]object, error) {
+	objects := map[address]object{}
+	for id, o := range from.Objects {
+		state := object{writes: o.Writes, last: o.Last, deleted: o.Deleted, fromDisk: o.FromDisk}
+		switch {
+		case string(o.Data) == fmt.Sprintf(`{"calls":%d}`, o.Writes): // a method wrote it
+			state.Entries = []Entry{callsEntry(o.Writes)}
+		case !o.Deleted:
+			state.Entries = []Entry{{Key: dataKey, Data: o.Data}}
+		}
+		objects[address{place(id), id}] = state
 	}
-	return objects
+	if from.Store < 0 || from.Store > len(s) {
+		return nil, fmt.Errorf("store %d of objects is missing", from.Store)
+	}
+	if from.Store > 0 {
+		for _, o := range s[from.Store-1] {
+			objects[address{o.Partition, o.ID}] = object{o.Contents, o.Writes, o.Last, o.Deleted, o.FromDisk}
+		}
+	}
+	return objects, nil
 }
 
 // resume schedules the next step of a loaded pod: it ends, starts or becomes available.

@@ -66,9 +66,12 @@ func (c *Cluster) endGrid(ending *pod) {
 		}
 		ended := EndedGrid{At: p.time, Cluster: c.name, Unit: text(ending.labels(), ownerLabel), Pod: ending.name, Class: s.Name}
 		lost := p.lost[s.Name]
-		for id, state := range s.objects {
-			p.objects--
-			objects, writes := lostWith(state, id, rest)
+		for _, other := range rest {
+			delete(other.unsent, s)
+		}
+		for at, state := range s.objects {
+			p.forget(s, at)
+			objects, writes := lostWith(state, at, rest)
 			lost.Objects += objects
 			lost.Writes += writes
 			ended.Lost += objects
@@ -87,15 +90,18 @@ func (c *Cluster) endGrid(ending *pod) {
 			c.blind[s.Name] = true
 		}
 	}
-	ending.grid = nil
+	if ending.gridEnded != nil {
+		close(ending.gridEnded)
+	}
+	ending.grid, ending.gridEnded = nil, nil
 }
 
 // lostWith counts the objects and writes that are lost with a state of an object if only rest
 // remains.
-func lostWith(state object, id string, rest []*share) (objects, writes int) {
+func lostWith(state object, at address, rest []*share) (objects, writes int) {
 	var best object
 	for _, other := range rest {
-		if theirs, held := other.objects[id]; held && theirs.last > best.last {
+		if theirs, held := other.objects[at]; held && theirs.last > best.last {
 			best = theirs
 		}
 	}

@@ -148,9 +148,9 @@ func (c *Cluster) openShard(step loadStep) {
 	s := step.share
 	s.shards[step.partition] = append(s.shards[step.partition], step.shard)
 	c.trace(s.pod, "INFO", "oprc_odgm::shard::manager", fmt.Sprintf("Successfully created shard: %d (type: %s)", step.shard, s.ShardType))
-	clear(s.sent)
+	clear(s.unsent)
 	for _, each := range c.platform.grids[s.Name] {
-		delete(each.sent, s) // earlier copies left this partition out
+		delete(each.unsent, s) // earlier copies left this partition out
 		c.platform.copyLater(each)
 	}
 }

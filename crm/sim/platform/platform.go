@@ -101,7 +101,8 @@ type Platform struct {
 	members map[member]bool
 	lost    map[string]Losses
 	ended   []EndedGrid
-	objects int
+	// objects and bytes are what the running data grids hold.
+	objects, bytes int
 }
 
 // New returns a platform. It panics if cfg is invalid.

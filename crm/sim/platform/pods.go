@@ -31,6 +31,8 @@ type pod struct {
 	orphan bool
 	// grid is what a data grid's pod holds, while it runs.
 	grid []*share
+	// gridEnded is closed and dropped when the data grid ends. The first Process creates it.
+	gridEnded chan struct{}
 	// loader opens its shards, if it has modules.
 	loader *loader
 	// early: the class was not available yet when the pod was told to stop.

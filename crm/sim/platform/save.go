@@ -21,6 +21,17 @@ type saved struct {
 	Members  []savedMember
 	Lost     map[string]Losses
 	Ended    []EndedGrid
+	// Stores hold the objects of data grids and folders. They are apart from the rest, so that Save
+	// can encode them while calls go on.
+	Stores stores `json:",omitempty"`
+}
+
+// savedObjects are the objects of a data grid or a folder.
+type savedObjects struct {
+	// Store is an index into Stores, plus 1.
+	Store int
+	// Objects is what releases saved whose objects had neither entries nor a partition.
+	Objects map[string]plainObject `json:",omitempty"`
 }
 
 type savedMember struct {
@@ -75,8 +86,8 @@ type savedClaim struct {
 
 type savedFolder struct {
 	Collection string
-	Objects    map[string]savedObject
-	Locked     bool
+	savedObjects
+	Locked bool
 }
 
 type savedPod struct {
@@ -107,9 +118,8 @@ type savedShare struct {
 	Collection     collection
 	Shards         map[uint32][]uint64
 	Copies, Joined bool
-	Objects        map[string]savedObject
-	Number         uint64
-	Began          time.Time
+	savedObjects
+	Began time.Time
 	// Folders names the folder of each partition in the pod's claim.
 	Folders map[uint32]string
 	// Modules holds the URLs that each shard has compiled. It is nil for a class without modules.
@@ -117,6 +127,15 @@ type savedShare struct {
 }
 
 type savedObject struct {
+	Partition uint32 `json:",omitempty"`
+	ID        string
+	Contents
+	Writes            int
+	Last              uint64
+	Deleted, FromDisk bool `json:",omitempty"`
+}
+
+type plainObject struct {
 	Data              []byte
 	Writes            int
 	Last              uint64
@@ -133,6 +152,17 @@ func (p *Platform) Changes() uint64 {
 // Save encodes the clusters with all their resources, logs and objects, for Load. It leaves out
 // pods that have ended.
 func (p *Platform) Save() ([]byte, error) {
+	var objects stores
+	rest, err := p.saveRest(&objects)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err := json.Marshal(objects)
+	return slices.Concat(rest[:len(rest)-len("}")], []byte(`,"Stores":`), encoded, []byte("}")), err
+}
+
+// saveRest encodes everything but the objects, whose states it only collects.
+func (p *Platform) saveRest(objects *stores) ([]byte, error) {
 	p.enter()
 	defer p.mu.Unlock()
 	all := saved{Format: savedFormat, Time: p.time, Number: p.number, Clusters: map[string]savedCluster{}, Lost: p.lost, Ended: p.ended}
@@ -140,12 +170,12 @@ func (p *Platform) Save() ([]byte, error) {
 		all.Members = append(all.Members, savedMember{m.collection, m.node})
 	}
 	for name, c := range p.clusters {
-		all.Clusters[name] = c.save()
+		all.Clusters[name] = c.save(objects)
 	}
 	return json.Marshal(all)
 }
 
-func (c *Cluster) save() savedCluster {
+func (c *Cluster) save(objects *stores) savedCluster {
 	all := savedCluster{Blind: c.blind}
 	for _, r := range c.runtimes {
 		all.Runtimes = append(all.Runtimes, savedRuntime{
@@ -163,13 +193,13 @@ func (c *Cluster) save() savedCluster {
 	for _, v := range c.claims {
 		one := savedClaim{savedResource: v.save(), Deleted: v.deleted, Folders: map[string]savedFolder{}}
 		for name, f := range v.folders {
-			one.Folders[name] = savedFolder{f.collection, saveObjects(f.objects), f.locked}
+			one.Folders[name] = savedFolder{f.collection, objects.add(f.objects), f.locked}
 		}
 		all.Claims = append(all.Claims, one)
 	}
 	for _, p := range c.pods {
 		if !p.ended {
-			all.Pods = append(all.Pods, savePod(p))
+			all.Pods = append(all.Pods, savePod(p, objects))
 		}
 	}
 	return all
@@ -181,7 +211,7 @@ func (r *resource) save() savedResource {
 
 func saveSet(set *replicaSet) savedSet { return savedSet{set.save(), set.hash, set.revision} }
 
-func savePod(p *pod) savedPod {
+func savePod(p *pod, objects *stores) savedPod {
 	one := savedPod{
 		savedResource: p.save(), Set: saveSet(p.set), Deployment: p.set.owner.name, Number: p.number,
 		Image: p.image, Waiting: p.waiting, Message: p.message, Crashed: p.crashed, Restarts: p.restarts,
@@ -198,7 +228,7 @@ func savePod(p *pod) savedPod {
 	for _, s := range p.grid {
 		held := savedShare{
 			Collection: s.collection, Shards: s.shards, Copies: s.copies, Joined: s.joined,
-			Objects: saveObjects(s.objects), Number: s.number, Began: s.began, Folders: map[uint32]string{},
+			savedObjects: objects.add(s.objects), Began: s.began, Folders: map[uint32]string{},
 		}
 		if s.modules != nil {
 			held.Modules = map[uint64][]string{}
@@ -219,10 +249,14 @@ func savePod(p *pod) savedPod {
 	return one
 }
 
-func saveObjects(objects map[string]object) map[string]savedObject {
-	all := make(map[string]savedObject, len(objects))
-	for id, o := range objects {
-		all[id] = savedObject{o.data, o.writes, o.last, o.deleted, o.fromDisk}
+// stores are the Stores of a saved platform.
+type stores [][]savedObject
+
+func (s *stores) add(objects map[address]object) savedObjects {
+	all := make([]savedObject, 0, len(objects))
+	for at, o := range objects {
+		all = append(all, savedObject{at.partition, at.id, o.Contents, o.writes, o.last, o.deleted, o.fromDisk})
 	}
-	return all
+	*s = append(*s, all)
+	return savedObjects{Store: len(*s)}
 }

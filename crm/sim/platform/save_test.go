@@ -40,12 +40,12 @@ func TestLoadedDataGridGoesOnCompiling(t *testing.T) {
 	l := newLab(t, Config{})
 	l.deploy(l.cluster("a"), unit("m", "", withOCIModule))
 	pod := l.names(l.cluster("a"), "m-odgm")
-	if got := l.cluster("a").Shards(pod); len(got) != 1 {
+	if got := l.stats(l.cluster("a"), pod); len(got) != 1 {
 		t.Fatalf("got shards %v, want the first of two", got)
 	}
 	l = l.restart()
 	l.wait(time.Minute)
-	if got := l.cluster("a").Shards(pod); len(got) != 2 {
+	if got := l.stats(l.cluster("a"), pod); len(got) != 2 {
 		t.Errorf("got shards %v, want both", got)
 	}
 	for _, id := range []string{"o1", "o2"} { // one in each partition
@@ -74,14 +74,14 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 		cmpopts.IgnoreFields(Platform{}, "cfg", "mu", "due", "scheduled", "rng"),
 		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "turn"),
 		cmpopts.IgnoreFields(pod{}, "loader"), // it has finished
-		cmpopts.IgnoreFields(share{}, "sent"),
+		cmpopts.IgnoreFields(share{}, "unsent"),
 		cmpopts.SortSlices(func(a, b route) bool { return a.binding < b.binding }),
 	); diff != "" {
 		t.Errorf("(-loaded +saved):\n%s", diff)
 	}
 	// The comparison takes a nil map for an empty one, but a data grid tells by that whether it has modules.
 	b = next.cluster("b")
-	if _, err := b.Call(next.names(b, "w-odgm"), "s.C", model.Call{Method: "echo"}); err != nil {
+	if _, err := next.process(b, next.names(b, "w-odgm")).Call("s.C", model.Call{Method: "echo"}); err != nil {
 		t.Errorf("call a container: %v", err)
 	}
 }
