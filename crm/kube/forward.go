@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -23,6 +24,8 @@ const (
 	forwardProtocol = "portforward.k8s.io"
 	// forwardPings is the time between pings, which keep proxies from closing an idle connection.
 	forwardPings = 10 * time.Second
+	// goodbyeTimeout is how long closing a port-forward waits for the API server.
+	goodbyeTimeout = time.Second
 )
 
 // forwards is the resource of port-forwards, as roles name it.
@@ -124,11 +127,23 @@ func openPort(conn streaming.Connection, port int64) (net.Conn, error) {
 // podConn adapts a stream to net.Conn. It leaves deadlines to the caller; gRPC does not need them.
 type podConn struct {
 	streaming.Stream
-	all streaming.Connection
+	all     streaming.Connection
+	closing sync.Once
 }
 
-// Close also closes the connection to the API server.
-func (c *podConn) Close() error { return c.all.Close() }
+// Close also closes the connection to the API server. The library first writes a goodbye, without a
+// deadline. If the server has stopped reading, that write goes on alone until TCP gives up.
+func (c *podConn) Close() error {
+	c.closing.Do(func() {
+		closed, done := context.WithTimeout(context.Background(), goodbyeTimeout)
+		go func() {
+			defer done()
+			_ = c.all.Close()
+		}()
+		<-closed.Done()
+	})
+	return nil
+}
 
 type podAddr struct{}
 

@@ -4,10 +4,13 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+	"k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
 
 	"github.com/oprc/oprc-pm/internal/testleak"
 )
@@ -45,4 +48,45 @@ func TestForwardEndsWithItsCaller(t *testing.T) {
 	}
 	_ = listener.Close()
 	server.Wait()
+}
+
+// cloggable is a connection whose writes can block, like those to a peer that has stopped reading.
+type cloggable struct {
+	net.Conn
+	clogged atomic.Bool
+	over    <-chan struct{}
+}
+
+func (c *cloggable) Write(p []byte) (int, error) {
+	if c.clogged.Load() {
+		<-c.over
+	}
+	return c.Conn.Write(p)
+}
+
+// Fault: the API server stops reading while a large object fills the buffers of a port-forward.
+// Expected: Close returns, so the request of the user can end with its error.
+func TestACloggedForwardCanBeClosed(t *testing.T) {
+	t.Parallel()
+	near, far := net.Pipe()
+	defer near.Close()
+	server, err := spdy.NewServerConnection(far, httpstream.NoOpNewStreamHandler)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Close() })
+	wire := &cloggable{Conn: near, over: t.Context().Done()}
+	client, err := spdy.NewClientConnection(wire)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := openPort(client, 80)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wire.clogged.Store(true)
+	_ = conn.Close()
+	if _, err := conn.Read(make([]byte, 1)); err == nil {
+		t.Error("a read succeeded after Close")
+	}
 }

@@ -30,8 +30,8 @@ const (
 	// listTimeout is long because a data grid reads the rest of the shard several times for each page.
 	listTimeout = 5 * time.Minute
 	// A call for one object gets objectTimeout, and a second more for every slowRate bytes that it may
-	// carry. Many such calls share a port-forward.
-	objectTimeout = 30 * time.Second
+	// carry. Many such calls share a port-forward, and a listing can hold them up.
+	objectTimeout = time.Minute
 	slowRate      = 256 << 10
 )
 

@@ -42,7 +42,7 @@ func (t *tunnel) Write(p []byte) (int, error) {
 
 // Close says goodbye first, or else the API server would log an error.
 func (t *tunnel) Close() error {
-	_ = t.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(time.Second))
+	_ = t.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(goodbyeTimeout))
 	return t.Conn.Close()
 }
 
