@@ -79,7 +79,7 @@ func (o Object) appendJSON(line []byte, asText bool) []byte {
 		line = append(line, '}')
 	}
 	if o.Triggers != nil {
-		// With this option for UTF-8, no value of the type can fail.
+		// Only invalid UTF-8 could make this fail.
 		triggers, _ := json.Marshal(o.Triggers, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 		line = append(append(line, `,"triggers":`...), triggers...)
 	}
@@ -152,6 +152,10 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 	}
 	if err == nil {
 		return nil
+	}
+	// A fault of the syntax comes first, because it can be the cause of the others.
+	if _, malformed := jsontext.NewDecoder(bytes.NewBuffer(data)).ReadValue(); malformed != nil {
+		err = malformed
 	}
 	var syntactic *jsontext.SyntacticError
 	switch {

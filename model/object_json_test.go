@@ -104,27 +104,27 @@ func TestObjectAsPeopleWriteIt(t *testing.T) {
 func TestObjectRefusals(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
-		``:                                      "ends too early",
-		`{"id":"a"`:                             "ends too early",
-		`null`:                                  "expected an object",
-		`{"id":"a"}{}`:                          "something follows",
-		`{"entries":{}}`:                        `no "id"`,
-		`{"id":1e+21}`:                          "a string or an integer",
-		`{"id":["a"]}`:                          "a string or an integer",
-		`{"id":"a b"}`:                          `the id "a b" is not valid`,
-		"{\"id\":\"\u212a\"}":                   "is not valid", // its lower case is k
-		`{"id":"a","id":"b"}`:                   `"id" is given twice`,
-		`{"id":"a","count":5}`:                  `belong in "entries"`,
-		`{"id":"a","Entries":{}}`:               `did you mean`,
-		`{"id":"a","entries":[]}`:               `"entries" must be an object`,
-		`{"id":"a","partition":-1}`:             `"partition" must be`,
-		`{"id":"a","collection":1}`:             `"collection" must be`,
-		`{"id":"a","text":{"k":5}}`:             "must be a string",
-		`{"id":"a","base64":{"k":"?"}}`:         "is not base64",
-		`{"text":{"k":""},"entries":{"k":1}}`:   `"k" is given twice`,
-		`{"id":"a","triggers":{"on":1}}`:        `"triggers/on" is unknown`,
-		"{\"id\":\"a\",\"text\":{\"\xe9\":\"\"": "save the file as UTF-8",
-		"{\n\"id\":\"a\",\n}":                   "malformed JSON",
+		``:                                        "ends too early",
+		`{"id":"a"`:                               "ends too early",
+		`null`:                                    "expected an object",
+		`{"id":"a"}{}`:                            "something follows",
+		`{"entries":{}}`:                          `no "id"`,
+		`{"id":1e+21}`:                            "a string or an integer",
+		`{"id":["a"]}`:                            "a string or an integer",
+		`{"id":"a b"}`:                            `the id "a b" is not valid`,
+		"{\"id\":\"\u212a\"}":                     "is not valid", // its lower case is k
+		`{"id":"a","id":"b"}`:                     `"id" is given twice`,
+		`{"id":"a","count":5}`:                    `belong in "entries"`,
+		`{"id":"a","Entries":{}}`:                 `did you mean`,
+		`{"id":"a","entries":[]}`:                 `"entries" must be an object`,
+		`{"id":"a","partition":-1}`:               `"partition" must be`,
+		`{"id":"a","collection":1}`:               `"collection" must be`,
+		`{"id":"a","text":{"k":5}}`:               "must be a string",
+		`{"id":"a","base64":{"k":"?"}}`:           "is not base64",
+		`{"text":{"k":""},"entries":{"k":1}}`:     `"k" is given twice`,
+		`{"id":"a","triggers":{"on":1}}`:          `"triggers/on" is unknown`,
+		"{\"id\":\"a\",\"text\":{\"\xe9\":\"\"}}": "save the file as UTF-8",
+		"{\n\"id\":\"a\",\n}":                     "malformed JSON",
 	} {
 		var refusal *Error
 		if err := new(Object).UnmarshalJSON([]byte(in)); !errors.As(err, &refusal) || refusal.Code != CodeInvalid || !strings.Contains(err.Error(), want) {

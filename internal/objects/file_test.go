@@ -115,6 +115,7 @@ func TestFileRefusalsNameLineAndCause(t *testing.T) {
 		firstLine + `{"count":2}`:              `jq -c 'select(.id)'`,
 		firstLine + x + `{"error":"no\npod"}`:  `line 3: the export has failed after 1 object: "no\npod"`,
 		x + `{"count":1}`:                      "line 2: a count without",
+		firstLine + `{"count":0,}`:             "line 2: malformed JSON",
 		wholeExport + wholeExport:              "line 6: another export begins here",
 		x + wholeExport:                        "line 2: another export begins here",
 		wholeExport + x:                        "line 6: an object follows the count",
