@@ -165,7 +165,8 @@ func metricNames(tr *tree) map[string]string {
 				return true
 			}
 			for _, name := range metricPattern.FindAllString(text, -1) {
-				if found[name] == "" && !strings.HasSuffix(name, "::") { // that is a Rust module of the platform
+				// No metrics: a Rust module of the platform, and the member that begins an export of objects.
+				if found[name] == "" && !strings.HasSuffix(name, "::") && name != "oprc_pm_export" {
 					found[name] = tr.at(lit.Pos())
 				}
 			}
