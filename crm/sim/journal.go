@@ -13,7 +13,7 @@ type Call struct {
 	At  time.Time `json:"at"`
 	// Name is health, deploy, status, record, records or delete. gRPC adds check (HealthService)
 	// and topology. Calls to a platform's Kubernetes are kube-get, kube-list, kube-patch or
-	// kube-delete. The execution of a method is invoke.
+	// kube-delete. The execution of a method is invoke. See also ObjectHeld.
 	Name string `json:"name"`
 	// Protocol is http, grpc or kubernetes.
 	Protocol string `json:"protocol"`

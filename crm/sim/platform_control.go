@@ -11,7 +11,7 @@ import (
 // through the cluster's gateway, and checks what was lost.
 //
 //	GET    /sim/objects/{class}                      the ids of the objects
-//	PUT    /sim/objects/{class}/{id}                 writes an object; the body is its content
+//	PUT    /sim/objects/{class}/{id}                 writes an object; the body is its entry "data"
 //	PATCH  /sim/objects/{class}/{id}                 the same, but only if it exists
 //	GET    /sim/objects/{class}/{id}  DELETE
 //	POST   /sim/objects/{class}/{id}/invoke/{name}   calls a function; returns the image that responded

@@ -27,6 +27,7 @@ var platformRoutes = sync.OnceValue(func() http.Handler {
 	mux.HandleFunc("GET /apis/security.openshift.io", serveOpenShift)
 	addControl(mux)
 	addPlatformControl(mux)
+	addGateway(mux)
 	mux.HandleFunc("/", noKubeRoute)
 	return mux
 })

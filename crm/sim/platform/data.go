@@ -38,6 +38,23 @@ func (g Process) Shard(collection string, partition uint32) Shard {
 	}}
 }
 
+// Shard returns a partition of a collection, in whichever data grid of that name the gateway finds.
+func (g Gateway) Shard(collection string, partition uint32) Shard {
+	p := g.cluster.platform
+	return Shard{p, partition, func(fn func(s *share) error) error {
+		p.enter()
+		defer p.mu.Unlock()
+		s, err := g.route(collection, partition)
+		if err != nil {
+			return err
+		}
+		return fn(s)
+	}}
+}
+
+// Partition returns the number of the partition.
+func (h Shard) Partition() uint32 { return h.partition }
+
 // on calls fn with the state of an object, whose last is 0 if it was never written.
 func (h Shard) on(id string, fn func(s *share, at address, state object) error) error {
 	id, err := normalID(id)

@@ -8,8 +8,8 @@ import (
 // dataKey is the entry that Put writes and Get reads.
 const dataKey = "data"
 
-// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS). Its methods
-// take no partition: see locate.
+// Gateway is how clients reach the objects of a cluster, by class (PACKAGE.CLASS). Only Shard
+// takes a partition; see locate for the other methods.
 type Gateway struct{ cluster *Cluster }
 
 // Gateway returns the cluster's gateway.
