@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -14,6 +15,8 @@ type Invoker interface {
 	RunningGrid(ctx context.Context, id string) (model.RunningGrid, error)
 	// Invoke runs a method, at most once.
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
+	// OpenShard connects to a shard that the data grid has opened. The caller must close it.
+	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error)
 }
 
 var _ Invoker = (*platformClient)(nil)
@@ -33,6 +36,12 @@ func (c *platformClient) RunningGrid(ctx context.Context, id string) (model.Runn
 func (c *platformClient) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
 	result, err := c.namespace.Invoke(ctx, grid, collection, call)
 	return result, c.explainCall(err)
+}
+
+// OpenShard implements Invoker.
+func (c *platformClient) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (*kube.OpenedShard, error) {
+	shard, err := c.namespace.OpenShard(ctx, grid, collection, partition)
+	return shard, c.explainCall(err)
 }
 
 func (c *platformClient) explainCall(err error) error {

@@ -178,7 +178,7 @@ func (s *Server) handlePutArtifact(rq request) error {
 	if err := s.started(); err != nil {
 		return err
 	}
-	body, size := rq.uploadBody()
+	body, size := rq.uploadBody(transferTimeout)
 	size, err = s.deps.Modules.Put(s.base, id, size, body)
 	var other *modules.MismatchError
 	switch {

@@ -61,6 +61,9 @@ func (s *Server) audit(rq request, r *servedRoute) {
 	}
 	record := rq.record(r, event)
 	record.Status = rq.ctx.Response.StatusCode()
+	if count, counted := rq.ctx.UserValue(auditedObjects{}).(int); counted {
+		record.Objects = &count
+	}
 	if r.verb == access.Write {
 		// For a read, the index shows how recent the response is.
 		record.Index, _ = strconv.ParseUint(string(rq.ctx.Response.Header.PeekBytes(headerIndex)), 10, 64)
@@ -88,6 +91,12 @@ func (rq request) isAbout(name string) {
 		rq.ctx.SetUserValue(auditedName{}, name)
 	}
 }
+
+// auditedObjects is the key under which a request keeps how many objects it has sent or written.
+type auditedObjects struct{}
+
+// countObjects sets the number of objects for the audit record.
+func (rq request) countObjects(count int) { rq.ctx.SetUserValue(auditedObjects{}, count) }
 
 // auditedName returns the name of the object that a request changed, or else the name in its path.
 func (rq request) auditedName(r *servedRoute) string {

@@ -15,11 +15,15 @@ import (
 // Data grids find each other by the names of their collections, and know no projects. So a name that
 // matches a collection of another project could reach that project's objects.
 
-// checkCollection refuses a collection of a deployment if it could reach another project.
-func (rq request) checkCollection(d *model.Deployment, name string) error {
-	problems, err := rq.collectionProblems(map[string]string{name: d.Project})
-	if err == nil && problems[name] != "" {
-		err = model.Errorf(model.CodeConflict, "%s; give it another name in odgm.collections", problems[name])
+// checkCollections refuses collections of a deployment if one could reach another project.
+func (rq request) checkCollections(d *model.Deployment, names ...string) error {
+	projects := map[string]string{}
+	for _, name := range names {
+		projects[name] = d.Project
+	}
+	problems, err := rq.collectionProblems(projects)
+	if err == nil && len(problems) > 0 {
+		err = model.Errorf(model.CodeConflict, "%s; give it another name in odgm.collections", slices.Min(slices.Collect(maps.Values(problems))))
 	}
 	return err
 }
@@ -97,7 +101,7 @@ func storedCollections(document []byte) ([]string, error) {
 	return d.Collections(), err
 }
 
-// warnCollections warns about the collections that checkCollection would refuse. That costs a scan,
+// warnCollections warns about the collections that checkCollections would refuse. That costs a scan,
 // so it checks only names that users chose. On an error, only the warning is lost.
 func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) {
 	projects := map[string]string{}
@@ -126,6 +130,6 @@ func (rq request) warnCollections(index uint64, stored []storage.PutDeployment) 
 	}
 	problems, _ := rq.collectionProblems(projects)
 	for _, problem := range slices.Sorted(maps.Values(problems))[:min(len(problems), maxWarnings)] {
-		rq.warn(problem + "; oprc-pm invoke refuses such a collection")
+		rq.warn(problem + "; oprc-pm invoke and oprc-pm objects refuse such a collection")
 	}
 }

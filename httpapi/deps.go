@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"
@@ -60,6 +61,8 @@ type Kubernetes interface {
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.
 	Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error)
+	// OpenShard connects to a shard that a data grid has opened. The caller must close it.
+	OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error)
 }
 
 // Deps is what the API serves.

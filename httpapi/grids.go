@@ -14,12 +14,25 @@ import (
 
 // This file is the way from a deployment to the data grid that serves it.
 
-// Limits of the concurrent requests to data grids through one node. A request beyond them is refused
-// at once, so a class that hangs holds only its own slots (I8, I10).
-const gridRequestsPerDeployment, gridRequestsPerProject, gridRequestsPerNode = 8, 64, 128
+// gridLimits limit the concurrent requests of one kind to data grids through one node. A request
+// beyond them is refused at once, so a class that hangs holds only its own slots (I8, I10).
+type gridLimits struct {
+	perDeployment, perProject, perNode int
+	// what names the requests, and advice tells a refused caller what to do.
+	what, advice string
+}
 
-// gridSlots counts the running requests to data grids. The zero value is ready for use.
+// Each kind has its own slots, so that exports delay no call, and an import no listing.
+var (
+	callLimits     = gridLimits{8, 64, 128, "calls", "try again, or send them to the platform's gateway"}
+	readLimits     = gridLimits{8, 32, 64, "listings and reads of objects", "try again"}
+	transferLimits = gridLimits{4, 16, 32, "exports and imports", "try again when one has ended"}
+)
+
+// gridSlots counts the running requests of one kind to data grids.
 type gridSlots struct {
+	gridLimits
+
 	// mu guards the other fields. The maps have no zero entries.
 	mu                      sync.Mutex
 	byDeployment, byProject map[string]int
@@ -30,14 +43,14 @@ type gridSlots struct {
 func (s *gridSlots) take(project, key string) (leave func(), _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	const full = "%s already has %d calls in progress; try again, or send them to the platform's gateway"
+	const full = "%s already has %d %s in progress; %s"
 	switch {
-	case s.byDeployment[key] >= gridRequestsPerDeployment:
-		return nil, model.Errorf(model.CodeThrottled, full, "deployment "+key, gridRequestsPerDeployment)
-	case s.byProject[project] >= gridRequestsPerProject:
-		return nil, model.Errorf(model.CodeThrottled, full, "project "+project, gridRequestsPerProject)
-	case s.all >= gridRequestsPerNode:
-		return nil, model.Errorf(model.CodeThrottled, full, "this node", gridRequestsPerNode)
+	case s.byDeployment[key] >= s.perDeployment:
+		return nil, model.Errorf(model.CodeThrottled, full, "deployment "+key, s.perDeployment, s.what, s.advice)
+	case s.byProject[project] >= s.perProject:
+		return nil, model.Errorf(model.CodeThrottled, full, "project "+project, s.perProject, s.what, s.advice)
+	case s.all >= s.perNode:
+		return nil, model.Errorf(model.CodeThrottled, full, "this node", s.perNode, s.what, s.advice)
 	case s.byDeployment == nil:
 		s.byDeployment, s.byProject = map[string]int{}, map[string]int{}
 	}
@@ -68,7 +81,7 @@ type servingGrid struct {
 
 // reachGrid finds the data grid of the deployment in the path, if the caller is a developer in its
 // project. cluster may be "" if there is only one. If it succeeds, leave must be called. Before a
-// collection is used, checkCollection must accept it.
+// collection is used, checkCollections must accept it.
 func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid, err error) {
 	var units []model.UnitStatus
 	if g.deployment, units, err = rq.developerDeployment(); err != nil {
@@ -77,11 +90,11 @@ func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid,
 	if g.unit, err = servingUnit(g.deployment.Key, units, cluster); err != nil {
 		return g, err
 	}
-	if g.unit.Phase != model.UnitRunning && !g.unit.Served {
+	if !hasRun(g.unit) {
 		// The dispatcher would replace this data grid without asking, with all that was written to it.
 		return g, g.explain(model.GridNotReady("the deployment does not run in cluster %s yet", g.unit.Cluster))
 	}
-	if g.leave, err = rq.s.gridSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), g.deployment.Key); err != nil {
+	if g.leave, err = rq.s.callSlots.take(cmp.Or(g.deployment.Project, model.DefaultProject), g.deployment.Key); err != nil {
 		rq.s.metrics.throttled.Inc()
 		return g, err
 	}
@@ -92,9 +105,12 @@ func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid,
 	return g, nil
 }
 
-// servingUnit picks the unit that serves in a cluster. While one unit replaces another, that is the
-// old one, until the new one runs.
-func servingUnit(key string, units []model.UnitStatus, cluster string) (model.UnitStatus, error) {
+// hasRun reports whether a unit runs or has run, so that its data grid may hold objects.
+func hasRun(u model.UnitStatus) bool { return u.Phase == model.UnitRunning || u.Served }
+
+// servingUnits returns the unit that serves in each cluster. While one unit replaces another, that is
+// the old one, until the new one runs.
+func servingUnits(units []model.UnitStatus) map[string]model.UnitStatus {
 	rank := func(u model.UnitStatus) int {
 		switch {
 		case u.Phase == model.UnitRunning:
@@ -110,6 +126,12 @@ func servingUnit(key string, units []model.UnitStatus, cluster string) (model.Un
 			best[u.Cluster] = u
 		}
 	}
+	return best
+}
+
+// servingUnit picks the unit that serves in a cluster, which may be "" if there is only one.
+func servingUnit(key string, units []model.UnitStatus, cluster string) (model.UnitStatus, error) {
+	best := servingUnits(units)
 	clusters := slices.Sorted(maps.Keys(best))
 	switch unit, there := best[cluster]; {
 	case there:
@@ -144,9 +166,14 @@ func (g *servingGrid) explain(err error) error {
 func (g *servingGrid) checkPartition(c model.GridCollection, partition uint32) error {
 	switch {
 	case partition >= c.Partitions:
-		return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", partition, c.Name, model.Counted(int(c.Partitions), "partition"))
+		return noPartition(c.Name, c.Partitions, partition)
 	case !slices.Contains(c.Held, partition):
 		return model.Errorf(model.CodeConflict, "cluster %s does not hold partition %d: choose another one with --cluster (the query parameter cluster)", g.Cluster, partition)
 	}
 	return nil
+}
+
+// noPartition is the error for a partition beyond those of a collection.
+func noPartition(collection string, partitions, asked uint32) error {
+	return model.Errorf(model.CodeInvalid, "there is no partition %d: collection %s has %s, numbered from 0", asked, collection, model.Counted(int(partitions), "partition"))
 }

@@ -30,7 +30,7 @@ func (s *Server) handleInvoke(rq request) error {
 	}
 	defer g.leave()
 	collection := g.Collections[0]
-	if err := rq.checkCollection(&g.deployment, collection.Name); err != nil {
+	if err := rq.checkCollections(&g.deployment, collection.Name); err != nil {
 		return err
 	}
 	if err := rq.fitCall(&g, collection, &call); err != nil {
@@ -140,12 +140,15 @@ func (rq request) methodsOf(g *servingGrid, c model.GridCollection) []string {
 	})
 }
 
+// neverAPage is the content security policy of a response that holds what users wrote.
+const neverAPage = "default-src 'none'; sandbox"
+
 // answerPayload responds with the payload of a method, unchanged. It comes from our origin, so a
 // browser must never show it as a page.
 func (rq request) answerPayload(result model.CallResult) {
 	h := &rq.ctx.Response.Header
 	h.Set(model.HeaderCallStatus, string(result.Status))
-	h.Set(fasthttp.HeaderContentSecurityPolicy, "default-src 'none'; sandbox")
+	h.Set(fasthttp.HeaderContentSecurityPolicy, neverAPage)
 	h.SetContentType("application/octet-stream")
 	if json.Valid(result.Payload) {
 		h.SetContentType(contentJSON)

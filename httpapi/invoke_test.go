@@ -139,7 +139,7 @@ func TestCollectionsThatReachOtherProjects(t *testing.T) {
 		return w.do(w.developer[word], "PUT", "/api/v1/deployments/"+word+"-d", fmt.Sprintf(
 			`{"key":"%[1]s-d","package_name":"%[1]s-p","class_key":"%[1]s","target_envs":["east"],"odgm":{"collections":[%q]}}`, word, collection), 200)
 	}
-	const warning = "invoke refuses such a collection"
+	const warning = "objects refuse such a collection"
 	if got := name(foreignWord, "carts"); strings.Contains(got, warning) {
 		t.Errorf("got %s for the first deployment with the name", got)
 	}
@@ -226,17 +226,17 @@ func TestCallsGoToTheUnitThatServes(t *testing.T) {
 
 func TestOneProjectCannotTakeAllSlots(t *testing.T) {
 	t.Parallel()
-	var s gridSlots
+	s := gridSlots{gridLimits: callLimits}
 	var leaves []func()
 	fill := func(project string) (taken int) {
-		for i := range gridRequestsPerNode {
+		for i := range s.perNode {
 			if leave, err := s.take(project, fmt.Sprint(project, i)); err == nil {
 				leaves, taken = append(leaves, leave), taken+1
 			}
 		}
 		return taken
 	}
-	if a, b, c := fill("a"), fill("b"), fill("c"); a != gridRequestsPerProject || b == 0 || a+b+c != gridRequestsPerNode {
+	if a, b, c := fill("a"), fill("b"), fill("c"); a != s.perProject || b == 0 || a+b+c != s.perNode {
 		t.Errorf("three projects got %d, %d and %d slots", a, b, c)
 	}
 	for _, leave := range leaves {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/valyala/fasthttp"
@@ -36,15 +37,10 @@ func (rq request) developerDeployment() (d model.Deployment, units []model.UnitS
 	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
 	defer ctx.release()
 	now := rq.standing() // the caller's rights may have changed in this view
-	if err := now.check(ctx); err != nil {
+	if err := rq.stillDeveloper(ctx, &now, &d); err != nil {
 		return d, nil, err
 	}
 	project := cmp.Or(d.Project, model.DefaultProject)
-	if c := now.caller; c != nil && rq.s.cfg.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.route.resource, rq.route.verb) {
-		rq.s.metrics.refusals[whyNoRight].Inc()
-		return d, nil, model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
-			project, shell.Quote(c.Principal))
-	}
 	if wanted := rq.ctx.Request.Header.Peek(headerProject); rq.route.verb == access.Write && len(wanted) > 0 && string(wanted) != project {
 		return d, nil, model.Errorf(model.CodeForbidden, "deployment %q is in project %s, and the request is limited to %s by --project, OPRC_PROJECT or the header %s",
 			key, project, printable(wanted), headerProject)
@@ -53,6 +49,20 @@ func (rq request) developerDeployment() (d model.Deployment, units []model.UnitS
 		return d, nil, model.Errorf(model.CodeConflict, "this node has no access to Kubernetes")
 	}
 	return d, units, nil
+}
+
+// stillDeveloper checks that the caller has the route's right now, in the project of a deployment.
+func (rq request) stillDeveloper(ctx context.Context, now *standing, d *model.Deployment) error {
+	if err := now.check(ctx); err != nil {
+		return err
+	}
+	project := cmp.Or(d.Project, model.DefaultProject)
+	if c := now.caller; c != nil && rq.s.cfg.Auth == config.AuthEnforce && !(c.Rights|c.Projects[project]).Has(rq.route.resource, rq.route.verb) {
+		rq.s.metrics.refusals[whyNoRight].Inc()
+		return model.Errorf(model.CodeForbidden, "this needs the role developer in project %s: an admin can give it (oprc-pm access grant developer %s --project %[1]s)",
+			project, shell.Quote(c.Principal))
+	}
+	return nil
 }
 
 func (rq request) logQuery() (q model.LogQuery, err error) {

@@ -58,7 +58,9 @@ type Server struct {
 	// proxies are the networks of server.trusted_proxies.
 	proxies atomic.Pointer[[]netip.Prefix]
 
-	gridSlots gridSlots
+	callSlots, readSlots, transferSlots gridSlots
+	// largeObjects holds the places of largeTurn.
+	largeObjects chan struct{}
 
 	// restoring is held while a backup is restored through this node.
 	restoring sync.Mutex
@@ -114,6 +116,8 @@ func New(cfg Config, deps Deps) *Server {
 	s := &Server{cfg: cfg, deps: deps, origins: newOriginPolicy(cfg.CORSAllowOrigin), public: newPublicAddress(cfg.PublicURL), shares: newShares()}
 	s.base, s.stop = context.WithCancelCause(context.Background())
 	s.watches = newWatchHub()
+	s.callSlots.gridLimits, s.readSlots.gridLimits, s.transferSlots.gridLimits = callLimits, readLimits, transferLimits
+	s.largeObjects = make(chan struct{}, largeObjectsPerNode)
 	s.decoding, s.chunked = newDecodeQueues(), &chunkedLimits{}
 	s.gateway, s.scripts = newGateway(cfg.Gateway), newScripting(cfg)
 	if hasPages(cfg.StaticDir) {

@@ -154,7 +154,7 @@ func tenantsSeeTheirProjectsOnly(t *testing.T, w *tenants) {
 			if strings.Contains(string(own.Response.Body()), foreignWord) || strings.Contains(told, foreignWord) {
 				t.Errorf("%s tells a %s of another project:\n%s\n%s", r.name, role, own.Response.Body(), told)
 			}
-			if !r.has(forTenants) || r.resource == access.Access && role != "admin" || r.resource == access.Logs && role == "viewer" {
+			if !r.has(forTenants) || r.resource == access.Access && role != "admin" || (r.resource == access.Logs || r.resource == access.Objects) && role == "viewer" {
 				if got := own.Response.StatusCode(); got != 403 && got != 404 {
 					t.Errorf("%s is for all projects, and a %s of one gets status %d", r.name, role, got)
 				}

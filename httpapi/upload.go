@@ -18,9 +18,9 @@ import (
 )
 
 // fasthttp reads a whole body into memory before it calls a handler, and can stream only for all
-// routes or for none. So the server tells it that the upload of a module has no body, and takes
-// over the connection. The request then passes the usual middleware, its handler reads the body
-// from the connection, and the connection is closed. Nothing is stored for a caller who is refused.
+// routes or for none. So the server tells it that the upload of a module or of objects has no body,
+// and takes over the connection. The request then passes the usual middleware, its handler reads the
+// body from the connection, and the connection is closed. Nothing is stored for a caller who is refused.
 
 // headerUpload carries the length of an upload from detachUpload to withUploads, and whether its
 // client waits for 100 Continue. detachUpload replaces whatever a client sends in it.
@@ -29,8 +29,14 @@ const headerUpload = "X-Oprc-Upload"
 // transferTimeout limits the upload or download of a module, however steadily it moves.
 const transferTimeout = time.Hour
 
-// isUpload reports whether a request uploads a module.
+// isUpload reports whether a request uploads a module or imports objects.
 func (s *Server) isUpload(header *fasthttp.RequestHeader) bool {
+	if header.IsPost() {
+		path, _, _ := bytes.Cut(s.ownPath(header.RequestURI()), []byte("?"))
+		rest, ours := bytes.CutPrefix(path, []byte("/api/v1/deployments/"))
+		_, operation, _ := bytes.Cut(rest, []byte("/"))
+		return ours && string(operation) == "import"
+	}
 	return header.IsPut() && bytes.HasPrefix(s.ownPath(header.RequestURI()), []byte(artifactPath))
 }
 
@@ -67,7 +73,7 @@ func (s *Server) withUploads(handle fasthttp.RequestHandler) fasthttp.RequestHan
 		ctx.HijackSetNoResponse(true)
 		ctx.Hijack(func(conn net.Conn) {
 			defer s.noteConn(ctx.Conn(), fasthttp.StateClosed)
-			u := &upload{conn: conn, body: io.LimitReader(conn, size), size: size, waits: waits, cfg: &s.cfg, end: time.Now().Add(transferTimeout)}
+			u := &upload{conn: conn, body: io.LimitReader(conn, size), size: size, waits: waits, cfg: &s.cfg}
 			if size < 0 {
 				u.body = httputil.NewChunkedReader(conn)
 			}
@@ -91,12 +97,16 @@ type upload struct {
 	// ended is true once the body was read to its end, or failed.
 	ended bool
 	cfg   *Config
+	// The whole body may take limit, which lasts until end.
+	limit time.Duration
 	end   time.Time
 }
 
-// uploadBody returns the body of an upload, and its size or a negative number.
-func (rq request) uploadBody() (io.Reader, int64) {
+// uploadBody returns the body of an upload, and its size or a negative number. It must arrive within
+// limit.
+func (rq request) uploadBody(limit time.Duration) (io.Reader, int64) {
 	if u, ok := rq.ctx.UserValue(uploadKey{}).(*upload); ok {
+		u.limit, u.end = limit, time.Now().Add(limit)
 		return u, u.size
 	}
 	body := rq.ctx.PostBody() // isUpload does not recognize every spelling of the path
@@ -118,7 +128,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	case err == nil, errors.Is(err, io.EOF) && u.read >= u.size:
 		return n, err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return n, model.Errorf(codeRequestTimeout, "the body paused for more than %s, or took more than %s", u.cfg.ReadTimeout, transferTimeout)
+		return n, model.Errorf(codeRequestTimeout, "the body paused for more than %s, or took more than %s", u.cfg.ReadTimeout, u.limit)
 	}
 	return n, model.Errorf(model.CodeInvalid, "the body broke off after %d bytes", u.read)
 }

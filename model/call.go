@@ -122,12 +122,20 @@ var ErrGridNotReady = errors.New("the data grid is not ready")
 // GridCollection is a collection of a running data grid.
 type GridCollection struct {
 	Name string
+	// ShardType is in lower case.
+	ShardType string
 	// Partitions counts the partitions in all clusters. Held lists those of this data grid, in order.
 	Partitions uint32
 	Held       []uint32
 	// Methods are its routes, by the name of the binding.
 	Methods map[string]GridMethod
 }
+
+// ShardTypeRaft is the type of shards that agree on every write.
+const ShardTypeRaft = "raft"
+
+// Copies reports whether the data grids that hold a partition copy its objects to each other.
+func (c GridCollection) Copies() bool { return c.ShardType == "mst" || c.ShardType == ShardTypeRaft }
 
 // GridMethod is how a data grid runs a method.
 type GridMethod struct {

@@ -72,7 +72,7 @@ func TestCollectionsOfADataGrid(t *testing.T) {
 	}
 	got, err := spec.collections()
 	want := []model.GridCollection{
-		{Name: "shop.Cart", Partitions: 3, Held: []uint32{0, 2}, Methods: map[string]model.GridMethod{"add": {Module: true}, "ping": {Stateless: true}}},
+		{Name: "shop.Cart", ShardType: "mst", Partitions: 3, Held: []uint32{0, 2}, Methods: map[string]model.GridMethod{"add": {Module: true}, "ping": {Stateless: true}}},
 		{Name: "other", Partitions: 2, Held: []uint32{0, 1}, Methods: map[string]model.GridMethod{}},
 	}
 	if diff := cmp.Diff(got, want); err != nil || diff != "" {

@@ -43,6 +43,7 @@ func (n *Namespace) RunningGrid(ctx context.Context, id string) (model.RunningGr
 type collectionSettings struct {
 	Name        string                  `json:"name"`
 	Partitions  uint32                  `json:"partition_count"`
+	ShardType   string                  `json:"shard_type"`
 	Assignments []model.ShardAssignment `json:"shard_assignments"`
 	Invocations struct {
 		Routes map[string]struct {
@@ -70,7 +71,7 @@ func (s *podSpec) collections() ([]model.GridCollection, error) {
 	self, nameless := strconv.ParseUint(node, 10, 64)
 	collections := make([]model.GridCollection, len(settings))
 	for i, one := range settings {
-		c := model.GridCollection{Name: one.Name, Partitions: min(max(1, one.Partitions), model.MaxPartition+1), Methods: map[string]model.GridMethod{}}
+		c := model.GridCollection{Name: one.Name, ShardType: strings.ToLower(one.ShardType), Partitions: min(max(1, one.Partitions), model.MaxPartition+1), Methods: map[string]model.GridMethod{}}
 		for p := range c.Partitions {
 			// Without an assignment, the data grid chooses its shards itself, and only it can tell.
 			if nameless != nil || int(p) >= len(one.Assignments) || slices.Contains(one.Assignments[p].Replica, self) {

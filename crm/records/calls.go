@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -22,6 +23,17 @@ func (r *Reader) RunningGrid(ctx context.Context, unit model.UnitStatus) (model.
 func (r *Reader) Invoke(ctx context.Context, grid model.RunningGrid, collection string, call model.Call) (model.CallResult, error) {
 	return askGrid(r, grid.Cluster, func(c crm.Invoker) (model.CallResult, error) {
 		return c.Invoke(ctx, grid, collection, call)
+	})
+}
+
+// OpenShard connects to a shard of a data grid. The caller must close it.
+func (r *Reader) OpenShard(ctx context.Context, grid model.RunningGrid, collection string, partition uint32) (objects.Shard, error) {
+	return askGrid(r, grid.Cluster, func(c crm.Invoker) (objects.Shard, error) {
+		shard, err := c.OpenShard(ctx, grid, collection, partition)
+		if err != nil {
+			return nil, err
+		}
+		return shard, nil
 	})
 }
 

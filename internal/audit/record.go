@@ -15,7 +15,7 @@ type Event string
 // The events.
 const (
 	// Change is a request that changes something, or tried to. If unrecorded changes are forbidden,
-	// an Intent is written before it.
+	// an Intent is written before it. An export of objects counts as a change, and always has an Intent.
 	Change Event = "change"
 	Intent Event = "intent"
 	// Denied is a request that was refused because of its caller.
@@ -56,6 +56,8 @@ type Record struct {
 	// Status is the response status, and Index is the change's index in the control plane's log.
 	Status int    `json:"status,omitempty"`
 	Index  uint64 `json:"index,omitempty"`
+	// Objects is how many objects an export has sent, or an import may have written.
+	Objects *int `json:"objects,omitempty"`
 	// Lost is how many records are missing before a Gap.
 	Lost uint64 `json:"lost,omitempty"`
 	// Previous is the hash of the previous line. It is empty in the first line.

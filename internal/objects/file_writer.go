@@ -20,7 +20,7 @@ type Header struct {
 	Collections []string `json:"collections"`
 }
 
-// Writer writes an export. It buffers its output until Finish or Fail.
+// Writer writes an export. It buffers its output until Flush, Finish or Fail.
 type Writer struct {
 	out   *bufio.Writer
 	first string
@@ -51,6 +51,9 @@ func (w *Writer) Write(o model.Object) error {
 	_, err := w.out.Write(append(line, '\n'))
 	return err
 }
+
+// Flush sends the lines so far.
+func (w *Writer) Flush() error { return w.out.Flush() }
 
 // Count is the number of objects so far.
 func (w *Writer) Count() int { return w.count }

@@ -1,0 +1,86 @@
+package httpapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// A large object is in memory whole, and in several forms. So the requests of a node take turns with
+// them (I10).
+const (
+	// smallObjectBytes is the size of an object, or of a batch, that needs no turn.
+	smallObjectBytes = 4 << 20
+	// largeObjectsPerNode is how many requests can have a turn.
+	largeObjectsPerNode = 2
+	// largeTransferTimeout limits the transfer of a large object, so that a slow client ends its turn.
+	largeTransferTimeout = 10 * time.Minute
+)
+
+// largeTurn is one request's turn with large objects.
+type largeTurn struct {
+	// places has an element for each request of the node that has a turn.
+	places chan struct{}
+
+	// mu guards until, which is zero without a turn. It is held during the wait, so that the
+	// goroutines of a request share one turn.
+	mu    sync.Mutex
+	until time.Time
+}
+
+// take waits for the turn, unless the request has it.
+func (t *largeTurn) take(ctx context.Context) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.until.IsZero() {
+		return nil
+	}
+	select {
+	case t.places <- struct{}{}:
+		t.until = time.Now().Add(largeTransferTimeout)
+		return nil
+	case <-ctx.Done():
+		return model.Errorf(model.CodeThrottled, "this node is busy with other large objects; try again")
+	}
+}
+
+// deadline returns when the next piece of a transfer must be through.
+func (t *largeTurn) deadline(patience time.Duration) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.until.IsZero() {
+		return time.Now().Add(patience)
+	}
+	return within(patience, t.until)
+}
+
+// end ends the turn, if the request has it.
+func (t *largeTurn) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.until.IsZero() {
+		t.until = time.Time{}
+		<-t.places
+	}
+}
+
+// boundedShard is a shard that takes the turn before it reads a large object.
+type boundedShard struct {
+	objects.Shard
+	turn *largeTurn
+}
+
+// Get implements objects.Shard.
+func (s boundedShard) Get(ctx context.Context, id string, maxBytes int) (model.Object, bool, error) {
+	o, found, err := s.Shard.Get(ctx, id, min(maxBytes, smallObjectBytes))
+	if maxBytes <= smallObjectBytes || model.CodeOf(err) != model.CodeTooLarge {
+		return o, found, err
+	}
+	if err := s.turn.take(ctx); err != nil {
+		return o, false, err
+	}
+	return s.Shard.Get(ctx, id, maxBytes)
+}

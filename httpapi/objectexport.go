@@ -1,0 +1,205 @@
+package httpapi
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"net/http/httputil"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/httpapi/conns"
+	"github.com/oprc/oprc-pm/internal/audit"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// An export's handler writes to the connection itself, and returns when the export has ended. So the
+// audit log, the metrics and the trace get its real outcome, although the client got 200 long before.
+
+// exportFlushEvery is how often a slow export sends what it has.
+const exportFlushEvery = 250 * time.Millisecond
+
+var (
+	errExportUnread   = model.Errorf(codeRequestTimeout, "the client has stopped reading the export")
+	errExportShutdown = model.Errorf(model.CodeUnavailable, "this node is shutting down; export again")
+)
+
+// clusterChoice reads the cluster of an export or import.
+func (rq request) clusterChoice() (string, error) {
+	if err := rq.refuseEmpty("cluster"); err != nil {
+		return "", err
+	}
+	return rq.queryName("cluster")
+}
+
+// handleExportObjects streams all objects of a deployment.
+func (s *Server) handleExportObjects(rq request) error {
+	cluster, err := rq.clusterChoice()
+	if err := cmp.Or(err, rq.checkSpelling()); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(s.base)
+	defer cancel(nil)
+	defer context.AfterFunc(s.watches.ctx, func() { cancel(errExportShutdown) })()
+	m, err := rq.reachShards(ctx, &s.transferSlots, cluster, false)
+	if err != nil {
+		return err
+	}
+	defer m.close()
+	if err := rq.checkCollections(&m.deployment, collectionNames(m.collections)...); err != nil {
+		return err
+	}
+	shards, err := m.openAll(ctx)
+	if err != nil {
+		return m.cause(ctx, err)
+	}
+	if s.deps.Audit != nil && !s.deps.Audit.Intends() {
+		s.deps.Audit.Note(rq.record(rq.route, audit.Intent)) // the node may die before the end
+	}
+	body := rq.startExport(m.large, cancel)
+	file := objects.NewWriter(body, m.deployment.Key, collectionNames(m.collections))
+	if err = rq.writeExport(ctx, m, shards, file); err == nil {
+		err = file.Finish()
+	} else {
+		err = m.cause(ctx, err)
+		told := asModelError(err)
+		if told.Code == model.CodeInternal {
+			told = model.Errorf(told.Code, "internal error; the log of node %s has the cause under the request id %s", s.deps.NodeName, rq.id())
+		}
+		_ = file.Fail(model.Errorf(told.Code, "%s", told.Message)) // the client may be gone
+	}
+	rq.countObjects(file.Count())
+	body.finish(err == nil)
+	return err
+}
+
+// heldShard is a shard in all its holders.
+type heldShard struct {
+	shardName
+	holders []objects.Shard
+}
+
+// openAll opens every shard in all its holders.
+func (m *shardMap) openAll(ctx context.Context) ([]heldShard, error) {
+	var all []heldShard
+	for _, name := range shardsOf(m.collections, nil) {
+		grids, err := m.holders(name.collection, name.partition)
+		if err != nil {
+			return nil, err
+		}
+		held := heldShard{shardName: name}
+		for _, g := range grids {
+			shard, err := m.open(ctx, g, name.collection, name.partition)
+			if err != nil {
+				return nil, err
+			}
+			held.holders = append(held.holders, shard)
+		}
+		all = append(all, held)
+	}
+	return all, nil
+}
+
+// writeExport writes all lines but the last. It returns nil only if they hold every object.
+func (rq request) writeExport(ctx context.Context, m *shardMap, shards []heldShard, file *objects.Writer) error {
+	allowed, flushed := rq.standing(), time.Now()
+	exporter := objects.NewExporter(func(o model.Object) error {
+		defer m.large.end()
+		if err := rq.stillDeveloper(ctx, &allowed, &m.deployment); err != nil {
+			return err
+		}
+		if err := file.Write(o); err != nil || time.Since(flushed) < exportFlushEvery {
+			return err
+		}
+		flushed = time.Now()
+		return file.Flush()
+	})
+	for _, shard := range shards {
+		// The first page of a large shard takes long.
+		if err := file.Flush(); err != nil {
+			return err
+		}
+		if err := exporter.Partition(ctx, shard.collection, shard.partition, shard.holders); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(m.confirm(ctx), exporter.Err())
+}
+
+// exportBody is the body of an export. Only a client that stalls is dropped.
+type exportBody struct {
+	conn     net.Conn
+	patience time.Duration
+	turn     *largeTurn
+	out      *bufio.Writer
+	// chunks is nil for HTTP/1.0, where the body ends with the connection.
+	chunks   io.WriteCloser
+	watching sync.WaitGroup
+}
+
+// startExport takes over the connection. It calls gone if the client closes it. finish must follow.
+func (rq request) startExport(turn *largeTurn, gone context.CancelCauseFunc) *exportBody {
+	b := &exportBody{conn: rq.ctx.Conn(), patience: rq.s.cfg.WriteTimeout, turn: turn}
+	b.out = bufio.NewWriterSize(b.conn, flushBytes)
+	rq.ctx.HijackSetNoResponse(true)
+	rq.ctx.Hijack(func(net.Conn) {}) // the library only has to close the connection
+	conns.LimitSendBuffer(b.conn)
+
+	rq.keepPrivate(model.ContentTypeObjects)
+	rq.warnUnknown("query parameter", rq.unknownParameters(), func(name string) string { return model.Suggestion(name, rq.asked.names) })
+	h := &rq.ctx.Response.Header
+	h.Set(fasthttp.HeaderContentDisposition, "attachment")
+	h.Set("X-Accel-Buffering", "no")
+	h.SetConnectionClose()
+	if rq.ctx.Request.Header.IsHTTP11() {
+		h.SetContentLength(-1)
+		b.chunks = httputil.NewChunkedWriter(b.out)
+	} else {
+		h.SetContentLength(identityLength)
+	}
+	_, _ = b.out.Write(h.Header()) // Flush returns the error
+
+	// A client sends nothing after its request, so the end of its input means that it has gone.
+	b.conn.SetReadDeadline(time.Time{})
+	b.watching.Go(func() {
+		_, _ = io.CopyN(io.Discard, b.conn, flushBytes)
+		gone(errExportUnread)
+	})
+	return b
+}
+
+// Write implements io.Writer.
+func (b *exportBody) Write(p []byte) (int, error) {
+	var to io.Writer = b.out
+	if b.chunks != nil {
+		to = b.chunks
+	}
+	for piece := range slices.Chunk(p, flushBytes) {
+		b.conn.SetWriteDeadline(b.turn.deadline(b.patience))
+		if _, err := to.Write(piece); err != nil || b.out.Flush() != nil {
+			return 0, errExportUnread
+		}
+	}
+	return len(p), nil
+}
+
+// finish ends the body. One that is not whole breaks off, so that curl and proxies notice it too.
+func (b *exportBody) finish(whole bool) {
+	switch {
+	case whole && b.chunks != nil:
+		// The client has the count by now, or notices that it has not.
+		_ = b.chunks.Close()
+		_, _ = b.out.WriteString("\r\n")
+		_ = b.out.Flush()
+	case !whole && b.chunks == nil:
+		conns.ResetOnClose(b.conn)
+	}
+	b.conn.SetReadDeadline(time.Unix(1, 0))
+	b.watching.Wait()
+}

@@ -1,0 +1,204 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// maxBatchBytes limits the body of an import: one line of the greatest length, and its end.
+const maxBatchBytes = model.MaxObjectLineBytes + 2
+
+// shardBatch is the part of a batch that belongs to one shard.
+type shardBatch struct {
+	shardName
+	objects []model.Object
+	shard   objects.Shard
+}
+
+// handleImportObjects writes a batch of objects. Its body comes as an upload, so that nothing is
+// kept for a caller who is refused.
+func (s *Server) handleImportObjects(rq request) error {
+	cluster, err := rq.clusterChoice()
+	overwrite, _, badSwitch := rq.queryBool("overwrite")
+	if err := cmp.Or(err, rq.refuseEmpty("overwrite"), badSwitch, rq.checkSpelling()); err != nil {
+		return err
+	}
+	reaching, cancel := rq.objectsDeadline()
+	defer cancel()
+	m, err := rq.reachShards(reaching, &s.transferSlots, cluster, true)
+	if err != nil {
+		return err
+	}
+	defer m.close()
+	lines, err := rq.readBatch(reaching, m.large)
+	if err != nil {
+		return err
+	}
+	batches, err := m.splitBatch(lines)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := rq.objectsDeadline() // the upload may have taken long
+	defer cancel()
+	if err := rq.openBatches(ctx, m, batches); err != nil {
+		return err
+	}
+	result := model.ImportResult{Failed: []model.ImportFailure{}, DataGrids: m.processes()}
+	for _, b := range batches {
+		rq.countObjects(result.Written + len(b.objects)) // after an error, any of them may be written
+		part, err := objects.Import(ctx, b.shard, b.objects, overwrite)
+		if err != nil {
+			return m.cause(ctx, err)
+		}
+		result.Written, result.Unchanged = result.Written+part.Written, result.Unchanged+part.Unchanged
+		result.Failed = append(result.Failed, part.Failed...)
+	}
+	rq.countObjects(result.Written)
+	if err := cmp.Or(m.confirm(ctx), rq.confirmStaying(m)); err != nil {
+		return err
+	}
+	return rq.answerValue(result)
+}
+
+// readBatch reads the body. It reads a large one only when the request has its turn.
+func (rq request) readBatch(ctx context.Context, turn *largeTurn) ([]byte, error) {
+	tooLarge := model.Errorf(model.CodeTooLarge, "the body exceeds %d bytes; send fewer objects at a time", maxBatchBytes)
+	body, size := rq.uploadBody(largeTransferTimeout)
+	if size > maxBatchBytes {
+		return nil, tooLarge
+	}
+	var lines bytes.Buffer
+	lines.Grow(int(min(max(size, 0), smallObjectBytes)) + bytes.MinRead)
+	if _, err := lines.ReadFrom(io.LimitReader(body, smallObjectBytes+1)); err != nil || lines.Len() <= smallObjectBytes {
+		return lines.Bytes(), err
+	}
+	if err := turn.take(ctx); err != nil {
+		return nil, err
+	}
+	lines.Grow(max(int(size)-lines.Len(), 0) + bytes.MinRead)
+	if _, err := lines.ReadFrom(io.LimitReader(body, int64(maxBatchBytes+1-lines.Len()))); err != nil {
+		return nil, err
+	}
+	if lines.Len() > maxBatchBytes {
+		return nil, tooLarge
+	}
+	return lines.Bytes(), nil
+}
+
+// splitBatch checks all lines of a batch, and groups the objects by shard.
+func (m *shardMap) splitBatch(lines []byte) ([]*shardBatch, error) {
+	type place struct {
+		shardName
+		id string
+	}
+	var batches []*shardBatch
+	byShard, seen, number := map[shardName]*shardBatch{}, map[place]int{}, 0
+	for line := range bytes.Lines(lines) {
+		if number++; len(bytes.TrimSpace(line)) == 0 {
+			continue
+		}
+		o, err := m.parseObject(line)
+		at := place{shardName{o.Collection, o.Partition}, o.ID}
+		switch {
+		case err == nil && seen[at] > 0:
+			err = model.Errorf(model.CodeInvalid, "object %q is in line %d too", o.ID, seen[at])
+		case len(seen) == model.MaxObjectsPerRequest:
+			return nil, model.Errorf(model.CodeTooLarge, "the body has more than %d objects; send fewer at a time", model.MaxObjectsPerRequest)
+		}
+		if err != nil {
+			known := asModelError(err)
+			problem := model.Problem{Path: "body", Message: known.Message, Line: number}
+			if len(known.Problems) > 0 {
+				problem.Message = known.Problems[0].Message
+			}
+			return nil, model.Invalid([]model.Problem{problem})
+		}
+		if seen[at] = number; byShard[at.shardName] == nil {
+			byShard[at.shardName] = &shardBatch{shardName: at.shardName}
+			batches = append(batches, byShard[at.shardName])
+		}
+		byShard[at.shardName].objects = append(byShard[at.shardName].objects, o)
+	}
+	return batches, nil
+}
+
+// parseObject reads a line, and fills in the name of its collection.
+func (m *shardMap) parseObject(line []byte) (o model.Object, _ error) {
+	if err := o.UnmarshalJSON(line); err != nil {
+		return o, err
+	}
+	c, err := m.collection(o.Collection)
+	if o.Collection = c.Name; err == nil && o.Partition >= c.Partitions {
+		err = noPartition(c.Name, c.Partitions, o.Partition)
+	}
+	return o, err
+}
+
+// openBatches opens the shards of all batches, if the caller may write there and the objects will stay.
+func (rq request) openBatches(ctx context.Context, m *shardMap, batches []*shardBatch) error {
+	names := make([]string, len(batches))
+	for i, b := range batches {
+		names[i] = b.collection
+	}
+	if err := rq.checkCollections(&m.deployment, names...); err != nil {
+		return err
+	}
+	for _, b := range batches {
+		var err error
+		if b.shard, err = m.openOne(ctx, b.collection, b.partition); err != nil {
+			return err
+		}
+	}
+	return rq.confirmStaying(m)
+}
+
+// confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
+// may end them without asking. Their objects would be lost in silence.
+func (rq request) confirmStaying(m *shardMap) error {
+	d, units, err := rq.developerDeployment()
+	rq.ctx.Response.Header.DelBytes(headerIndex) // the audit log would take it for the index of a change
+	if err != nil {
+		return err
+	}
+	if d.ObservedGeneration < d.Generation {
+		return model.Errorf(model.CodeUnavailable, "the deployment has just changed; try again")
+	}
+	waits := slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Reason == model.ReasonObjectsAtStake })
+	rollout := d.RolloutStatus
+	changing := rollout != nil && rollout.Phase == model.RolloutProgressing && d.Condition != model.DeploymentRunning && !waits
+	serving := servingUnits(units)
+	for _, g := range m.used {
+		var why string
+		switch now := serving[g.unit.Cluster]; {
+		case now.ID != g.unit.ID, changing && now.Revision != rollout.Revision:
+			why = "a change is under way that may end the data grid in cluster %s"
+		case !hasRun(now):
+			why = "the deployment does not run in cluster %s yet"
+		default:
+			continue
+		}
+		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.unit.Cluster, shell.Quote(d.Key))
+	}
+	return nil
+}
+
+// processes returns a short hash of the processes of the data grids.
+func (m *shardMap) processes() string {
+	all := make([]string, len(m.grids))
+	for i, g := range m.grids {
+		all[i] = g.unit.Cluster + " " + g.Process
+	}
+	slices.Sort(all)
+	sum := sha256.Sum256(fmt.Append(nil, all))
+	return hex.EncodeToString(sum[:6])
+}
