@@ -77,13 +77,13 @@ func serveForward(w http.ResponseWriter, r *http.Request) {
 	defer conn.Close()
 	select {
 	case stream := <-ports:
-		s.serveGrid(forward{pod, grid, x.shown}, stream)
+		s.serveGrid(r.Context(), forward{pod, grid, x.shown}, stream)
 	case <-conn.CloseChan():
 	}
 }
 
-// serveGrid responds like a data grid until the stream closes or the data grid ends.
-func (s *Sim) serveGrid(f forward, stream httpstream.Stream) {
+// serveGrid responds like a data grid until the stream closes, the data grid ends or ctx is done.
+func (s *Sim) serveGrid(ctx context.Context, f forward, stream httpstream.Stream) {
 	listener := newOneConn(stream)
 	server := grpc.NewServer(grpc.ForceServerCodec(bytesCodec{}), grpc.MaxRecvMsgSize(maxRead), grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
 		var request []byte
@@ -106,6 +106,7 @@ func (s *Sim) serveGrid(f forward, stream httpstream.Stream) {
 	select {
 	case <-listener.over:
 	case <-f.grid.Ended:
+	case <-ctx.Done(): // an HTTP server that stops does not close a connection that was upgraded
 	}
 	server.Stop()
 	serving.Wait()

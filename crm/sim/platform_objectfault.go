@@ -73,13 +73,13 @@ func (s *Sim) beforeObjects(ctx context.Context, unit, method string) error {
 	if f.Hold {
 		s.journal.add(Call{At: s.cfg.Now().UTC(), Name: ObjectHeld, Protocol: protocolKube, Unit: unit})
 	}
-	for ; f.Hold && !f.Cut; f = m.Objects.of(method) {
+	for ; f.Hold && !f.Cut && !m.Refuse; f = m.Objects.of(method) {
 		if err := m.wait(ctx); err != nil {
 			return err
 		}
 		m = s.faults.watch()
 	}
-	if f.Cut {
+	if f.Cut || m.Refuse {
 		return errCut
 	}
 	return nil

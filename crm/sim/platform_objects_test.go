@@ -182,6 +182,7 @@ func TestHeldCallEndsWithItsPortForward(t *testing.T) {
 	}{
 		"released": {func(g gridClient) error { g.SetFaults(Faults{}); return nil }, codes.OK},
 		"cut":      {func(g gridClient) error { g.SetFaults(Faults{Objects: ObjectFault{Cut: true}}); return nil }, codes.Unavailable},
+		"refused":  {func(g gridClient) error { g.SetFaults(Faults{Refuse: true}); return nil }, codes.Unavailable},
 		"crashed":  {func(g gridClient) error { return g.CrashGrid("u1") }, codes.Unavailable},
 		"evicted":  {func(g gridClient) error { return g.EvictGrid("u1") }, codes.Unavailable},
 	} {
