@@ -54,7 +54,7 @@ var rooms = []room{
 	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "crm/plan", "internal/ownersocket", "internal/wait"}},
 	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/manifest", "internal/wait", "model", "storage"}},
 	{path: "internal/export", about: "the file that an export is, and documents in any number", mayImport: []string{"model", "storage", "storage/backup"}},
-	{path: "internal/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}},
+	{path: "internal/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
 	{path: "internal/manifest", about: "what somebody applies: the documents of a text as one set, and how they differ from what is stored", mayImport: []string{"internal/export", "model"}},
 	{path: "internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
 	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
