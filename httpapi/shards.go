@@ -90,7 +90,7 @@ func (m *shardMap) find(ctx context.Context, units []model.UnitStatus) error {
 		if m.ask(ctx, units[:1]); m.silent != nil {
 			return m.silent
 		}
-		if units = units[1:]; !slices.ContainsFunc(m.grids[0].Collections, func(c model.GridCollection) bool { return len(c.Held) < int(c.Partitions) }) {
+		if units = units[1:]; m.grids[0].holdsAll() {
 			return nil
 		}
 	}
@@ -125,6 +125,11 @@ func (m *shardMap) ask(ctx context.Context, units []model.UnitStatus) {
 	}
 }
 
+// holdsAll reports whether a data grid holds every partition of its collections.
+func (g *servingGrid) holdsAll() bool {
+	return !slices.ContainsFunc(g.Collections, func(c model.GridCollection) bool { return len(c.Held) < int(c.Partitions) })
+}
+
 // failure explains an error of a data grid, and names its cluster.
 func (g *servingGrid) failure(err error) error {
 	err = g.explain(err)
@@ -135,9 +140,11 @@ func (g *servingGrid) failure(err error) error {
 	return err
 }
 
-// offerCopies adds the way around a data grid that has failed, if another one has copies.
+// offerCopies adds the way around a data grid that has failed, if another one has copies of everything.
 func (m *shardMap) offerCopies(err error, failed *servingGrid) error {
-	at := slices.IndexFunc(m.grids, func(g *servingGrid) bool { return g != failed && hasRun(g.unit) && g.Collections[0].Copies() })
+	at := slices.IndexFunc(m.grids, func(g *servingGrid) bool {
+		return g != failed && hasRun(g.unit) && g.holdsAll() && g.Collections[0].Copies()
+	})
 	known, is := errors.AsType[*model.Error](err)
 	if at < 0 || !is || m.cluster != "" {
 		return err

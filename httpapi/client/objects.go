@@ -49,10 +49,8 @@ func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Op
 	}
 	defer func() { _ = export.Close() }() // only read
 	var end lastLine
-	if _, err := io.Copy(io.MultiWriter(w, &end), export); err != nil {
-		return 0, fmt.Errorf("the export was interrupted: %w", err)
-	}
-	return end.count()
+	_, err = io.Copy(io.MultiWriter(w, &end), export)
+	return end.count(err)
 }
 
 // lastLine keeps the start of the last line of an export, and counts the lines before it.
@@ -76,8 +74,8 @@ func (l *lastLine) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// count returns the number of objects, if the export is whole.
-func (l *lastLine) count() (int, error) {
+// count returns the number of objects, if the export is whole. broken is why its transfer failed, or nil.
+func (l *lastLine) count(broken error) (int, error) {
 	var end struct {
 		Count *int   `json:"count"`
 		Error string `json:"error"`
@@ -85,6 +83,8 @@ func (l *lastLine) count() (int, error) {
 	switch err := json.Unmarshal(l.text, &end); {
 	case end.Error != "":
 		return 0, fmt.Errorf("the export failed: %s", end.Error)
+	case broken != nil:
+		return 0, fmt.Errorf("the export was interrupted: %w", broken)
 	case err != nil || end.Count == nil || *end.Count != l.before-1:
 		return 0, fmt.Errorf("the export was cut off in line %d", l.before+1)
 	}
