@@ -92,10 +92,11 @@ func WriteNew(path string, perm fs.FileMode, write func(io.Writer) error) error 
 	return nil
 }
 
-// isOpen reports whether a path refers to a file that a process has open.
+// isOpen reports whether a path refers to a file that a process has open. /dev/shm is an
+// ordinary directory.
 func isOpen(path string) bool {
 	absolute, err := filepath.Abs(path)
-	return err == nil && (strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/"))
+	return err == nil && !strings.HasPrefix(absolute, "/dev/shm/") && (strings.HasPrefix(absolute, "/dev/") || strings.HasPrefix(absolute, "/proc/"))
 }
 
 // writeInto writes directly into an existing file. It appends to a file that a process has open.

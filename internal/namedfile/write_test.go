@@ -166,3 +166,14 @@ func TestWriteNew(t *testing.T) {
 		t.Errorf("left behind: %v, %v", entries, err)
 	}
 }
+
+// Fault: a file in /dev/shm was taken for a descriptor, so a second backup was appended to the first.
+// Expected: it is replaced like any other file.
+func TestSharedMemoryHoldsOrdinaryFiles(t *testing.T) {
+	t.Parallel()
+	for path, want := range map[string]bool{"/dev/shm/a": false, "/dev/shm/a/b": false, "/dev/stdout": true, "/dev/fd/3": true, "/proc/self/fd/3": true} {
+		if got := isOpen(path); got != want {
+			t.Errorf("%s: got %t, want %t", path, got, want)
+		}
+	}
+}
