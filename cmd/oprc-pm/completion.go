@@ -116,3 +116,13 @@ func (p *program) completeNames(collection string) cobra.CompletionFunc {
 		return p.resourceNames(cmd.Context(), k, ""), cobra.ShellCompDirectiveNoFileComp
 	}
 }
+
+// completeFirst completes the first n arguments with the names of one kind.
+func (p *program) completeFirst(n int, collection string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) >= n {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return p.completeNames(collection)(cmd, args, begun)
+	}
+}

@@ -17,7 +17,7 @@ import (
 // which include their subcommands; nil stands for all commands that have the flag.
 var neverEmpty = map[string][]string{
 	// These limit a deletion or a right.
-	"cluster":   {"delete", "invoke"},
+	"cluster":   {"delete", "invoke", "objects"},
 	"peers":     nil,
 	"prune-tag": nil,
 	"project": {
@@ -34,6 +34,7 @@ var neverEmpty = map[string][]string{
 	"artifacts": nil, "data-dir": nil, "filename": nil, "from": nil, "from-backup": nil, "from-export": nil, "grants-file": nil,
 	"join": nil, "kube-context": nil, "kube-namespace": nil, "namespace": nil, "profile": nil, "server": nil,
 	"service-account": nil, "storage": nil, "to": nil,
+	"collection": {"objects"},
 	"dir":        {"tls"},
 	"kubeconfig": {"cluster", "gitops", "tls"},
 	"node":       {"cluster"},

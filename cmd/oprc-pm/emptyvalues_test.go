@@ -19,7 +19,7 @@ var harmlessWhenEmpty = map[string][]string{
 	"filters what is shown": {
 		"get --before", "get --by", "get --class", "get --cluster", "get --condition", "get --deployment", "get --env", "get --kind",
 		"get --name", "get --name-pattern", "get --package", "get --reason", "get --since", "get --status", "get --tag", "get --text",
-		"get --type", "logs --cluster", "debug --node", "rehearse --drain", "rehearse --lose",
+		"get --type", "logs --cluster", "objects list --prefix", "debug --node", "rehearse --drain", "rehearse --lose",
 	},
 	"the command only reads": {
 		"get --project", "describe --project", "tree --project", "logs --project", "diff --project", "plan --project", "rehearse --project",

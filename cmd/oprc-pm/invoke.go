@@ -44,13 +44,8 @@ needs access to Kubernetes (see clusters access).`,
 		Example: `  oprc-pm invoke counter increment --object c1 --data 5
   oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
   echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge`,
-		Args: usageArgs(cobra.ExactArgs(2)),
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-			if len(args) > 0 {
-				return nil, cobra.ShellCompDirectiveNoFileComp
-			}
-			return p.completeNames(client.Deployments)(cmd, args, begun)
-		},
+		Args:              usageArgs(cobra.ExactArgs(2)),
+		ValidArgsFunction: p.completeFirst(1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			call.Method = args[1]
 			if call.Object != "" {

@@ -14,6 +14,7 @@ var argumentKinds = map[string][]string{
 	"rollout status": {"deployment"}, "rollout history": {"deployment"}, "rollout undo": {"deployment"},
 	"rollout pause": {"deployment"}, "rollout resume": {"deployment"}, "rollout restart": {"deployment"},
 	"plan": {"deployment"}, "logs": {"deployment"}, "invoke": {"deployment", "method"}, "objects copy": {"deployment"},
+	"objects list": {"deployment"}, "objects get": {"deployment", "object"}, "objects export": {"deployment"}, "objects import": {"deployment"},
 	"cordon": {"cluster"}, "uncordon": {"cluster"}, "drain": {"cluster"}, "create cluster": {"cluster"}, "clusters access": {"cluster"},
 	"cluster remove": {"node"}, "cluster transfer-leader": {"node"},
 	"project create": {"project"}, "project set": {"project"}, "project delete": {"project"}, "project move": {"package"},

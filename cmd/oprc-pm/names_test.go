@@ -16,6 +16,8 @@ func TestNamesAreTakenAsPrinted(t *testing.T) {
 		"rollout pause {deployment/}none", "rollout resume {deployment/}none", "rollout restart {deployment/}none",
 		"plan {deployment/}none", "logs {deployment/}none --cluster {cluster/}east",
 		"objects copy {deployment/}shop-d {deployment/}none --gateway http://127.0.0.1:1",
+		"objects list {deployment/}none --cluster {cluster/}east", "objects get {deployment/}none {object/}c1", "objects export {deployment/}none",
+		"objects import {deployment/}none -f -",
 		"cordon {cluster/}none", "uncordon {cluster/}none", "drain {cluster/}none", "clusters access {cluster/}east",
 		"create cluster {cluster/}east --url http://127.0.0.1:1", "rehearse --lose {cluster/}none", "rehearse --drain {cluster/}none",
 		"cluster remove {node/}none", "cluster transfer-leader {member/}none", "cluster log-level debug --node {node/}none",

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"net/url"
-
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
@@ -10,52 +8,48 @@ import (
 )
 
 func (p *program) objectsCommand() *cobra.Command {
-	const example = `  oprc-pm objects copy cart cart-disk --gateway http://gateway.example.org`
-	var gateway string
-	var overwrite bool
-	copying := p.clientFlags(&cobra.Command{
-		Use:   "copy FROM TO",
-		Short: "Copy the objects of one deployment to another",
-		Long: `Copy the objects of one deployment to another, through the platform's gateway.
-Collections are paired in order, and objects keep their partitions and ids. Each copy is
-read back to verify it. FROM is only read, so you can interrupt and repeat the command.
+	cmd := group(&cobra.Command{
+		Use:   "objects",
+		Short: "Show, save and move the objects of a deployment",
+		Long: `Show, save and move the objects of a deployment. You need the developer role in its
+project, and the control plane needs access to Kubernetes (see clusters access).
 
-To move a class from memory to a volume:
-  1. Set state_spec.persistent: true on the class. Running units don't change.
-  2. Apply a second deployment, in one cluster, with different odgm.collections.
-  3. Stop the writers, and copy.
-  4. Point the callers at the new collection, and delete the first deployment.
-
-To shorten the downtime, copy once in advance and use --overwrite in step 3. Note that
-the command never deletes objects or entries in TO. Triggers are copied, and may fire.`,
-		Example:           example,
-		Args:              usageArgs(cobra.ExactArgs(2)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if u, err := url.Parse(gateway); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-				return usagef("name the platform's gateway: --gateway http://HOST:PORT")
-			}
-			return p.copyThroughGateway(cmd.Context(), args[0], args[1], gateway, overwrite)
-		},
+To move a class from memory to a volume, under the same name:
+  1. Stop the writers, because later writes are lost.
+  2. oprc-pm objects export NAME -f objects.jsonl
+  3. oprc-pm delete deployment NAME --wait
+  4. Set state_spec.persistent: true on the class, and apply the file with --wait.
+  5. oprc-pm objects import NAME -f objects.jsonl`,
+		Example: `  oprc-pm objects list cart
+  oprc-pm objects get cart ann
+  oprc-pm objects export cart -f cart.jsonl
+  oprc-pm objects import cart -f cart.jsonl`,
 	})
-	copying.Flags().StringVar(&gateway, "gateway", "", "URL of the platform's gateway (required)")
-	copying.Flags().BoolVar(&overwrite, "overwrite", false, "replace objects that have a different value in TO")
-	cmd := group(&cobra.Command{Use: "objects", Short: "Copy objects between deployments", Example: example})
-	cmd.AddCommand(copying)
+	cmd.AddCommand(p.objectsListCommand(), p.objectsGetCommand(), p.objectsExportCommand(), p.objectsImportCommand(), p.objectsCopyCommand())
 	return cmd
+}
+
+// objectsFlags sets up a command whose first argument is the deployment that holds the objects.
+func (p *program) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Command {
+	cmd.ValidArgsFunction = p.completeFirst(1, client.Deployments)
+	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
+	flagCompletion(cmd, "cluster", p.completeNames(client.Clusters))
+	return p.clientFlags(cmd)
 }
 
 // objectsFields are the lines of describe that say where the objects of a deployment are.
 func objectsFields(d model.Deployment) []string {
+	save := "to save them: oprc-pm objects export " + d.Key + " -f FILE"
 	switch {
 	case d.VolumeClaim != "":
-		return []string{"Objects", "on claim " + d.VolumeClaim + ", which outlives the pods and the deployment"}
+		return []string{"Objects", "on claim " + d.VolumeClaim + ", which outlives the pods and the deployment", "", save}
 	case d.Status == nil || d.Status.ObjectPlaces == 0:
 		return nil
 	}
 	return []string{
 		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + "; they end with the last pod that has them",
-		"", "to move them to a volume: apply a second deployment of a persistent class, then",
-		"", "oprc-pm objects copy " + d.Key + " SECOND, then switch the callers (--help has the steps)",
+		"", save,
+		"", "to move them to a volume: export them, delete the deployment, apply it as persistent,",
+		"", "and import them (oprc-pm objects --help has the steps)",
 	}
 }

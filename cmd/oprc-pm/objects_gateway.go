@@ -5,50 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/model"
 )
-
-// partitionPairs reads two deployments, and pairs each partition of the first with its target.
-func (p *program) partitionPairs(ctx context.Context, from, to string) (pairs [][2]objects.Partition, err error) {
-	c, err := p.client()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	var collections [2][]string
-	partitions := [2]uint32{1, 1}
-	for i, key := range []string{from, to} {
-		d, err := c.GetDeployment(ctx, key)
-		if err != nil {
-			return nil, fmt.Errorf("read deployment/%s: %w", key, err)
-		}
-		if waitsForObjects(d) {
-			return nil, fmt.Errorf("a change of deployment/%s waits, so its document may not name all that it holds: apply the former file first", key)
-		}
-		if key == to && d.VolumeClaim == "" {
-			p.warn("deployment/"+to, "it keeps its objects in memory")
-		}
-		if collections[i] = d.Collections(); d.ODGM != nil && d.ODGM.PartitionCount != nil {
-			partitions[i] = *d.ODGM.PartitionCount
-		}
-	}
-	if len(collections[1]) < len(collections[0]) || partitions[1] < partitions[0] {
-		return nil, fmt.Errorf("deployment/%s needs at least %s of %s", to, model.Counted(len(collections[0]), "collection"), model.Counted(int(partitions[0]), "partition"))
-	}
-	for i, name := range collections[0] {
-		if slices.Contains(collections[1], name) {
-			return nil, fmt.Errorf("both deployments have the collection %s, so the gateway cannot tell them apart: give deployment/%s other odgm.collections", name, to)
-		}
-		for n := range partitions[0] {
-			pairs = append(pairs, [2]objects.Partition{{Collection: name, Number: n}, {Collection: collections[1][i], Number: n}})
-		}
-	}
-	return pairs, nil
-}
 
 // copyThroughGateway is objects copy with --gateway.
 func (p *program) copyThroughGateway(ctx context.Context, from, to, gateway string, overwrite bool) error {

@@ -92,7 +92,7 @@ func TestObjectsCopy(t *testing.T) {
 	contains(t, copyTo(exitFailure, "to"), `"listed-only": the gateway lists it`)
 	contains(t, copyTo(exitFailure, "from"), "both deployments have the collection p.C")
 	contains(t, copyTo(exitFailure, "small"), "needs at least 1 collection of 2 partitions")
-	contains(t, cli(t, server, "", "objects", "copy", "from", "to").want(t, exitUsage).err, "--gateway")
+	contains(t, cli(t, server, "", "objects", "copy", "from", "to", "--gateway", "").want(t, exitUsage).err, "--gateway")
 }
 
 // Fault: the gateway refuses single objects, or drops the connection while it gets one.

@@ -68,7 +68,7 @@ func TestPersistentClass(t *testing.T) {
 	if got := run(exitOK, second, "apply -f - --wait=1m"); strings.Count(got, grant) != 1 {
 		t.Errorf("want the warning once, got:\n%s", got)
 	}
-	contains(t, run(exitOK, "", "describe deployment E"), "oprc-pm objects copy E SECOND")
+	contains(t, run(exitOK, "", "describe deployment E"), "oprc-pm objects export E -f FILE", "delete the deployment, apply it as persistent")
 	contains(t, run(exitConflict, "", "rollout restart E"), "would lose them")
 }
 

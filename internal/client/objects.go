@@ -82,3 +82,9 @@ func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines [
 	}
 	return result, err
 }
+
+// ObjectCollections returns the collections that the data grids of a deployment have. cluster may be "".
+func (c *Client) ObjectCollections(ctx context.Context, key, cluster string) ([]model.ObjectCollection, error) {
+	page, err := c.ListObjects(ctx, key, model.ObjectQuery{Cluster: cluster, Partition: new(uint32), Limit: 1})
+	return page.Collections, err
+}

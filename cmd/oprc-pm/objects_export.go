@@ -1,0 +1,140 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/namedfile"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/model"
+)
+
+func (p *program) objectsExportCommand() *cobra.Command {
+	var cluster, file string
+	cmd := p.objectsFlags(&cluster, &cobra.Command{
+		Use:   "export DEPLOYMENT [-f FILE]",
+		Short: "Write all objects of a deployment to a file",
+		Long: `Write all objects of a deployment as JSON Lines, one object a line. The first line names
+the deployment and its collections, and the last line counts the objects. Equal objects
+give equal files. objects import --help explains the lines.
+
+The command exits with 0 only if the export is whole, and only then does FILE appear or
+change. A new file is private to you. Prefer -f to >, which empties the file first.
+
+An export is no snapshot while writers run: each object is read at another time, and a
+new one may be missing. Stop the writers before you move or delete the deployment.
+
+An export may take any time, but fails if the node is silent for 10 minutes.`,
+		Example: `  oprc-pm objects export cart -f cart.jsonl
+  oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return p.exportObjects(cmd.Context(), args[0], cluster, file)
+		},
+	})
+	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
+	return cmd
+}
+
+func (p *program) exportObjects(ctx context.Context, key, cluster, file string) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	begun, export, where := p.now(), &objectExport{key: key, cluster: cluster}, ""
+	if p.isOutput(file) {
+		export.toDevice = p.writesToDevice()
+		err = p.receiveExport(ctx, c, export, p.out)
+	} else {
+		info, missing := os.Stat(file)
+		export.toDevice, where = missing == nil && info.Mode()&os.ModeCharDevice != 0, " to "+file
+		err = namedfile.Write(file, 0o600, func(w io.Writer) error { return p.receiveExport(ctx, c, export, w) })
+	}
+	if err != nil {
+		return fmt.Errorf("export the objects of deployment/%s: %w", key, err)
+	}
+	p.errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
+		humanize.IBytes(export.bytes.Load()), p.now().Sub(begun).Round(10*time.Millisecond))
+	if len(export.tooLarge) > 0 {
+		p.warnOfMistake("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
+			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
+	}
+	return nil
+}
+
+// objectExport is one export, and what has arrived of it.
+type objectExport struct {
+	key, cluster string
+	// toDevice: the export may go to a terminal.
+	toDevice bool
+
+	lines, bytes atomic.Uint64
+	count        int
+	// tooLarge names the entries that an import would refuse.
+	tooLarge []string
+}
+
+// receiveExport copies an export to w, and fails unless it is whole. An export that breaks is not
+// resumed, because no node could tell whether the data grid has restarted meanwhile.
+func (p *program) receiveExport(ctx context.Context, c *client.Client, e *objectExport, w io.Writer) error {
+	if e.toDevice {
+		w = &wholeLines{w: escaping{w}}
+	} else {
+		defer p.showProgress(func() string {
+			return fmt.Sprintf("%s exported, %s", model.Counted(int(max(e.lines.Load(), 1)-1), "object"), humanize.IBytes(e.bytes.Load()))
+		})()
+	}
+	body, err := c.OpenExport(ctx, e.key, e.cluster)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = body.Close() }() // only read
+	var writing error
+	e.count, err = objects.CheckExport(io.TeeReader(body, writerFunc(func(b []byte) (n int, _ error) {
+		e.lines.Add(uint64(bytes.Count(b, []byte("\n"))))
+		e.bytes.Add(uint64(len(b)))
+		if writing == nil {
+			n, writing = w.Write(b)
+		}
+		return n, writing
+	})), func(id, key string, size int) {
+		e.tooLarge = append(e.tooLarge, fmt.Sprintf("%.100q of object %s (%s)", key, id, humanize.IBytes(uint64(size))))
+	})
+	switch {
+	case writing != nil:
+		return writing
+	case err == nil || ctx.Err() != nil:
+		return err
+	case model.CodeOf(err) != model.CodeInvalid:
+		err = fmt.Errorf("the connection to the node failed after %s: %w", model.Counted(e.count, "object"), err)
+	}
+	// The reader takes a short export for invalid input, but this one is not the user's.
+	return &exitError{exitFailure, fmt.Errorf("%w\nthe export is not whole; repeat the command", err)}
+}
+
+// wholeLines passes on only complete lines, so that no write ends inside a character.
+type wholeLines struct {
+	w    io.Writer
+	held []byte
+}
+
+// Write implements io.Writer.
+func (l *wholeLines) Write(b []byte) (n int, err error) {
+	end := bytes.LastIndexByte(b, '\n') + 1
+	if end > 0 {
+		_, err = l.w.Write(append(l.held, b[:end]...))
+		l.held = l.held[:0]
+	}
+	l.held = append(l.held, b[end:]...)
+	return len(b), err
+}

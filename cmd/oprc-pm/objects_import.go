@@ -1,0 +1,246 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+const (
+	// batchBytes is the size of a request of an import. A larger object goes alone.
+	batchBytes = 1 << 20
+	// batchesAtOnce keeps the data grid busy while the next batch travels.
+	batchesAtOnce = 2
+	// batchAttempts limits how often a batch is tried at a data grid. Each pause is batchPause longer.
+	batchAttempts = 4
+	batchPause    = 500 * time.Millisecond
+)
+
+const importHelp = `Write the objects in a file to a deployment, and read each back. The file is an export,
+or JSON Lines, or a JSON array. All of it is checked first, so a faulty file or a cut-off
+export writes nothing. You can interrupt the command, and repeat it to go on.
+
+An object that exists with other contents is left alone. --overwrite replaces it, and
+also deletes its entries that the file lacks. No object is ever deleted. An import may
+fire triggers. The command names the objects that fail, imports the rest, and exits with 1.
+
+A line is one object, and needs only the id:
+  {"id": "c1", "entries": {"count": 5, "name": "Ann"}}
+
+  id          up to 160 letters, digits and ._:- or a whole number; stored in lower case
+  collection  default: the first
+  partition   default: 0
+  entries     values that are JSON, as the SDKs store fields; stored without spaces
+  text        other text, stored without quotes: {"note": "two words"}
+  base64      other bytes: {"photo": "/9j/4A=="}
+  crdt_maps   values of the type CRDT_MAP, in base64
+  triggers    {"data_trigger": {"KEY": {"on_create": [CALL], "on_update": …, "on_delete": …}},
+               "func_trigger": {"METHOD": {"on_complete": [CALL], "on_error": …}}}
+              A CALL has cls_id and fn_id, and may have partition_id, object_id and req_options.
+
+If the deployment has none of the collections that an export names, they are paired in order.`
+
+func (p *program) objectsImportCommand() *cobra.Command {
+	var file string
+	im := &objectImport{}
+	cmd := p.objectsFlags(&im.cluster, &cobra.Command{
+		Use:   "import DEPLOYMENT -f FILE",
+		Short: "Write the objects in a file to a deployment",
+		Long:  importHelp,
+		Example: `  oprc-pm objects import cart -f cart.jsonl
+  gunzip < cart.jsonl.gz | oprc-pm objects import cart -f - --overwrite`,
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if im.key = args[0]; file == "" {
+				return usagef("name the file with -f FILE, or standard input with -f -")
+			}
+			return p.importObjects(cmd.Context(), im, file)
+		},
+	})
+	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` to read, or - for standard input (required)")
+	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
+	return cmd
+}
+
+func (p *program) importObjects(ctx context.Context, im *objectImport, path string) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	file, err := p.openToReadTwice(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // only read
+	begun := p.now()
+	if im.source = path; path == "-" {
+		im.source = "standard input"
+	}
+	if err := p.sendObjects(ctx, c, im, file); err != nil {
+		return p.importStopped(ctx, im, "written", err)
+	}
+	p.printf("deployment/%s: %s written, %d unchanged (in %s)\n", im.key, model.Counted(im.tally.written, "object"), im.tally.unchanged,
+		p.now().Sub(begun).Round(10*time.Millisecond))
+	return im.tally.failures("imported")
+}
+
+// openToReadTwice opens a file. It copies standard input, or a pipe, to a temporary file.
+func (p *program) openToReadTwice(path string) (*os.File, error) {
+	source := p.in
+	if path != "-" {
+		file, err := os.Open(filepath.Clean(path))
+		if err != nil {
+			return nil, usagef("%v", err)
+		}
+		info, err := file.Stat()
+		if err == nil && info.Mode().IsRegular() {
+			return file, nil
+		}
+		defer func() { _ = file.Close() }() // only read
+		if err == nil && info.IsDir() {
+			return nil, usagef("%s is a directory; name a file", path)
+		}
+		source = file
+	}
+	spool, err := p.namelessFile()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := io.Copy(spool, source); err != nil {
+		return nil, errors.Join(fmt.Errorf("copy the input to a temporary file (see TMPDIR): %w", err), spool.Close())
+	}
+	return spool, nil
+}
+
+// namelessFile creates a private temporary file that ends with the process, however that ends.
+func (p *program) namelessFile() (*os.File, error) {
+	file, err := os.CreateTemp(p.getenv("TMPDIR"), "oprc-pm-objects-")
+	if err != nil {
+		return nil, fmt.Errorf("create a temporary file (see TMPDIR): %w", err)
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+// objectImport is one import.
+type objectImport struct {
+	key, cluster string
+	overwrite    bool
+	// source names the file in messages.
+	source string
+	// checked: the file is sound, so batches may have been sent.
+	checked bool
+	tally   importTally
+}
+
+// sendObjects checks a whole file, and then sends its objects. The tally has those that fail.
+func (p *program) sendObjects(ctx context.Context, c *client.Client, im *objectImport, file *os.File) error {
+	defer p.showProgress(im.tally.progress)()
+	collections, err := c.ObjectCollections(ctx, im.key, im.cluster)
+	if err != nil {
+		return err
+	}
+	checked, err := objects.CheckFile(fromStart(ctx, file), collections)
+	if err != nil {
+		return fmt.Errorf("%s: %w", im.source, err)
+	}
+	im.checked = true
+	im.tally.begin(checked.Count, collections)
+	group, sending := errgroup.WithContext(ctx)
+	group.SetLimit(batchesAtOnce)
+	err = inBatches(objects.NewReader(fromStart(sending, file)), checked.Collections, func(lines []byte) {
+		group.Go(func() error { return im.send(sending, c, lines) })
+	})
+	if failed := group.Wait(); failed != nil || err == nil {
+		return failed
+	}
+	return fmt.Errorf("read %s again: %w", im.source, err)
+}
+
+// send imports one batch. The client repeats it if a node fails, and send does so if the node loses
+// its connection to the data grid.
+func (im *objectImport) send(ctx context.Context, c *client.Client, lines []byte) error {
+	for attempt := 1; ; attempt++ {
+		result, err := c.ImportObjects(ctx, im.key, im.cluster, lines, im.overwrite)
+		if err == nil {
+			return im.tally.add(result)
+		}
+		code := model.CodeOf(err)
+		if code != model.CodeClusterUnavailable && code != model.CodeClusterTimeout || attempt == batchAttempts || !wait.For(ctx, time.Duration(attempt)*batchPause) {
+			return err
+		}
+	}
+}
+
+// fromStart reads a file from its start, until ctx ends.
+func fromStart(ctx context.Context, file *os.File) io.Reader {
+	var at int64
+	return readerFunc(func(b []byte) (int, error) {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		n, err := file.ReadAt(b, at)
+		at += int64(n)
+		return n, err
+	})
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+
+// inBatches calls send with the lines of each request. names gives the target's collections.
+func inBatches(r *objects.Reader, names map[string]string, send func(lines []byte)) error {
+	var batch, line []byte
+	for count := 0; ; count++ {
+		o, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			if count > 0 {
+				send(batch)
+			}
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if name, known := names[o.Collection]; known {
+			o.Collection = name
+		}
+		line = append(o.AppendJSON(line[:0]), '\n')
+		if count == model.MaxObjectsPerRequest || count > 0 && len(batch)+len(line) > batchBytes {
+			send(batch)
+			batch, count = nil, 0
+		}
+		batch = append(batch, line...)
+	}
+}
+
+// importStopped returns the error of an import that has not tried every object, with what it has done.
+// verb says what the command does to an object.
+func (p *program) importStopped(ctx context.Context, im *objectImport, verb string, cause error) error {
+	if !im.checked {
+		return fmt.Errorf("import into deployment/%s: %w\nnothing was written", im.key, cause)
+	}
+	done := fmt.Sprintf("at least %s %s and %d unchanged, of %d; repeat the command to go on", model.Counted(im.tally.written, "object"), verb, im.tally.unchanged, im.tally.total)
+	if ctx.Err() != nil {
+		// An interrupted run prints no error.
+		p.errorf("deployment/%s: interrupted with %s\n", im.key, done)
+		return cause
+	}
+	return errors.Join(fmt.Errorf("import into deployment/%s: %w\n%s", im.key, cause, done), im.tally.failures("imported"))
+}

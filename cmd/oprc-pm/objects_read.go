@@ -1,0 +1,136 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+func (p *program) objectsListCommand() *cobra.Command {
+	query := model.ObjectQuery{Limit: model.MaxObjectsPerRequest}
+	var output string
+	cmd := p.objectsFlags(&query.Cluster, &cobra.Command{
+		Use:   "list DEPLOYMENT",
+		Short: "List the objects of a deployment",
+		Long: `List the objects of a deployment, in the order of collection, partition and id.
+The table names the collection and the partition if the deployment has several, and
+with -o wide. A data grid lists a large partition slowly; --prefix shortens the list.`,
+		Example: `  oprc-pm objects list cart
+  oprc-pm objects list cart --prefix user: -o json`,
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return p.listObjects(cmd.Context(), args[0], query, output)
+		},
+	})
+	cmd.Flags().StringVar(&query.Prefix, "prefix", "", "list only the ids that begin with `TEXT`")
+	p.outputFlag(cmd, &output)
+	return cmd
+}
+
+func (p *program) listObjects(ctx context.Context, key string, query model.ObjectQuery, output string) error {
+	if err := checkOutput(output); err != nil {
+		return err
+	}
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	list := &listing{p: p, kind: &kind{name: "objects"}, output: output}
+	for {
+		page, err := c.ListObjects(ctx, key, query)
+		if err != nil {
+			return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
+		}
+		raws := make([]json.RawMessage, len(page.Objects))
+		for i, o := range page.Objects {
+			if raws[i], err = json.Marshal(o); err != nil {
+				return fmt.Errorf("encode output: %w", err)
+			}
+		}
+		list.kind.tabulate = tabulate(objectColumns(page.Collections))
+		if err := list.add(raws); err != nil {
+			return err
+		}
+		if query.Cursor = page.Cursor; query.Cursor == "" {
+			list.end()
+			return nil
+		}
+		// The next page may take long.
+		if len(list.held.rows) > 0 {
+			list.writeRows()
+		}
+	}
+}
+
+// objectColumns returns the columns for the objects in these collections.
+func objectColumns(collections []model.ObjectCollection) []column[model.ObjectSummary] {
+	type object = model.ObjectSummary
+	return []column[object]{
+		{title: "ID", value: func(o object, _ time.Time) string { return o.ID }},
+		{title: "COLLECTION", wide: len(collections) < 2, value: func(o object, _ time.Time) string { return o.Collection }},
+		{title: "PARTITION", wide: !partitioned(collections), value: func(o object, _ time.Time) string { return strconv.FormatUint(uint64(o.Partition), 10) }},
+		{title: "ENTRIES", value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Entries, 10) }},
+		{title: "VERSION", value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Version, 10) }},
+	}
+}
+
+func partitioned(collections []model.ObjectCollection) bool {
+	return slices.ContainsFunc(collections, func(c model.ObjectCollection) bool { return c.Partitions > 1 })
+}
+
+func (p *program) objectsGetCommand() *cobra.Command {
+	var ref model.ObjectRef
+	cmd := p.objectsFlags(&ref.Cluster, &cobra.Command{
+		Use:   "get DEPLOYMENT ID",
+		Short: "Print one object",
+		Long: `Print one object with its entries and triggers. A pipe or file gets the exact line that
+an export has for it, and a terminal gets it indented. objects import --help explains
+the members.
+
+Nothing derives the partition from the id. To find the partition and the collection of an
+object, use objects list --prefix ID.`,
+		Example: `  oprc-pm objects get cart ann
+  oprc-pm objects get cart ann --partition 3 | oprc-pm objects import cart-test -f -`,
+		Args: usageArgs(cobra.ExactArgs(2)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if ref.ID, err = model.ObjectID(args[1]); err != nil {
+				return usagef("%v", err)
+			}
+			return p.getObject(cmd.Context(), args[0], ref)
+		},
+	})
+	cmd.Flags().StringVar(&ref.Collection, "collection", "", "`NAME` of the collection that holds the object (default the first)")
+	cmd.Flags().Uint32Var(&ref.Partition, "partition", 0, "`NUMBER` of the partition that holds the object (default 0)")
+	return cmd
+}
+
+func (p *program) getObject(ctx context.Context, key string, ref model.ObjectRef) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	line, err := c.ObjectLine(ctx, key, ref)
+	if err != nil {
+		return fmt.Errorf("get object %s of deployment/%s: %w", ref.ID, key, err)
+	}
+	if !p.writesToDevice() {
+		_, _ = p.out.Write(line) // standardOutput records write errors
+		return nil
+	}
+	var indented bytes.Buffer
+	if err := json.Indent(&indented, bytes.TrimSpace(line), "", "  "); err != nil {
+		return fmt.Errorf("decode object %s: %w", ref.ID, err)
+	}
+	p.printf("%s\n", &indented)
+	return nil
+}
