@@ -85,6 +85,10 @@ bench: build bench-etcd ## measure what is promised about speed: twelve minutes,
 bench-smoke: build bench-etcd ## the same in two minutes, to see that it works; the figures mean nothing
 	@$(BIN) bench suite --smoke $(BENCHFLAGS)
 
+.PHONY: bench-objects
+bench-objects: ## time and memory of objects import and export, with 10,000 and 100,000 objects in the simulator (Linux)
+	@OPRC_TEST_FULL_SCALE=1 go test -count=1 -v -run '^TestObjectsAtScale$$' ./internal/testproc
+
 .PHONY: bench-etcd
 bench-etcd: ## build bin/bench-etcd, the etcd that is measured beside it
 	CGO_ENABLED=0 go build -trimpath -o bin/bench-etcd go.etcd.io/etcd/server/v3
