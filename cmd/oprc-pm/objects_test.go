@@ -177,7 +177,6 @@ func TestAFaultyFileWritesNothing(t *testing.T) {
 	} {
 		contains(t, w.run(exitUsage, file, "import box -f -").err, "standard input: ", want, "nothing was written")
 	}
-	contains(t, w.run(exitUsage, "", "import box").err, "-f FILE")
 	contains(t, w.run(exitUsage, "", "import box -f "+t.TempDir()).err, "is a directory")
 	w.run(exitNotFound, whole, "import none -f -")
 	equal(t, w.run(exitOK, "", "list box").out, "")
@@ -276,4 +275,18 @@ func TestImportNoticesARestart(t *testing.T) {
 	contains(t, cli(t, node.URL, numbered(1), "objects", "import", "d", "-f", "-").want(t, exitOK).out, "1 object written")
 	contains(t, cli(t, node.URL, numbered(model.MaxObjectsPerRequest+1), "objects", "import", "d", "-f", "-").want(t, exitFailure).err,
 		"a data grid has restarted", "repeat the command")
+}
+
+// Fault: a missing argument was called unexpected, and the hint for a file took the deployment for one.
+// Expected: each message names the mistake.
+func TestObjectsWithWrongArguments(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"import cart":         "-f FILE",
+		"import cart a.jsonl": `unexpected "a.jsonl", did you mean -f a.jsonl?`,
+		"export cart a.jsonl": `unexpected "a.jsonl", did you mean -f a.jsonl?`,
+		"get cart":            "an argument is missing; use: oprc-pm objects get DEPLOYMENT ID",
+	} {
+		contains(t, cli(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, exitUsage).err, want)
+	}
 }

@@ -178,11 +178,14 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			return nil
 		}
 		text := "an argument is missing"
-		if len(args) > 0 {
+		if len(args) > 0 && check(cmd, append(slices.Clone(args), "")) != nil {
 			text = fmt.Sprintf("unexpected %q", strings.Join(args, " "))
 		}
-		if files := cmd.Flags().ShorthandLookup("f"); files != nil && len(args) > 0 {
-			return usagef("%s%s", text, asFiles(args))
+		// What follows the arguments that the command needs may be files.
+		for needed := range args {
+			if cmd.Flags().ShorthandLookup("f") != nil && check(cmd, args[:needed]) == nil {
+				return usagef("unexpected %q%s", strings.Join(args[needed:], " "), asFiles(args[needed:]))
+			}
 		}
 		return usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
 	}
