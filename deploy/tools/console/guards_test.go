@@ -22,6 +22,11 @@ func (p *platform) token(role model.Role) string { return p.tokenIn(model.AllPro
 
 // tokenIn makes a token with a role in one project.
 func (p *platform) tokenIn(project string, role model.Role) string {
+	return p.tokenWith(model.Grant{Role: role, Project: project})
+}
+
+// tokenWith makes a token, and makes it the principal of grants.
+func (p *platform) tokenWith(grants ...model.Grant) string {
 	p.Helper()
 	t, secret, err := identity.Issue("console", "test", time.Hour, time.Now())
 	if err != nil {
@@ -31,11 +36,16 @@ func (p *platform) tokenIn(project string, role model.Role) string {
 	if err != nil {
 		p.Fatal(err)
 	}
-	grant, err := storage.NewGrantRecord(model.Grant{Principal: t.Principal(), Role: role, Project: project})
-	if err != nil {
-		p.Fatal(err)
+	records := []storage.AccessRecord{known}
+	for _, grant := range grants {
+		grant.Principal = t.Principal()
+		record, err := storage.NewGrantRecord(grant)
+		if err != nil {
+			p.Fatal(err)
+		}
+		records = append(records, record)
 	}
-	p.apply(storage.PutAccess{Seen: p.accessIndex(), Records: []storage.AccessRecord{known, grant}}, nil)
+	p.apply(storage.PutAccess{Seen: p.accessIndex(), Records: records}, nil)
 	return secret
 }
 

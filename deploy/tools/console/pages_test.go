@@ -23,6 +23,7 @@ var routes = []struct{ name, route, text string }{
 	{"history", "#/deployments/cart/events", "not found"},
 	{"revisions", "#/deployments/cart/history", "never ran everywhere"},
 	{"logs", "#/deployments/cart/logs", "line 0"},
+	{"objects", "#/deployments/cart/objects", "oprc-pm objects import cart -f FILE"},
 	{"invoke", "#/deployments/cart/invoke", "oprc-pm invoke cart open"},
 	{"yaml", "#/deployments/cart/yaml", "package_name: shop"},
 	{"missing", "#/deployments/none", "does not exist"},

@@ -49,8 +49,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// newProgram starts the program with the example in it.
-func newProgram(t testing.TB) *program {
+// newProgram starts the program with the example in it, and with further flags of dev.
+func newProgram(t testing.TB, flags ...string) *program {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil {
@@ -62,7 +62,7 @@ func newProgram(t testing.TB) *program {
 	p := &program{TB: t, dir: t.TempDir(), addr: listener.Addr().String()}
 	p.url = "http://" + p.addr
 	p.log = filepath.Join(p.dir, "log")
-	p.start("--example")
+	p.start(append(flags, "--example")...)
 	t.Cleanup(func() {
 		p.kill()
 		if t.Failed() {

@@ -64,6 +64,8 @@ func TestReader(t *testing.T) {
 			text = "You need the developer role" // in place of what to do there
 		case "logs":
 			text = "You need the developer role to read logs"
+		case "objects":
+			text = "You need the developer role to see objects"
 		case "invoke":
 			text = "You need the developer role to call methods"
 		}

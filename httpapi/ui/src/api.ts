@@ -83,6 +83,7 @@ export interface Answer<T> {
   index: number;
   /** There is more of the list. */
   next: string;
+  headers: Headers;
 }
 
 /** Reads a document or a list. */
@@ -91,7 +92,7 @@ export async function read<T>(path: string, signal?: AbortSignal): Promise<Answe
   const link = response.headers.get("Link") ?? "";
   // Only the query: the path lacks what a proxy puts in front.
   const next = /<[^?>]*\?([^>]*)>;\s*rel="next"/.exec(link)?.[1] ?? "";
-  return { body: (await response.json()) as T, index: Number(response.headers.get("X-Oprc-Index")), next };
+  return { body: (await response.json()) as T, index: Number(response.headers.get("X-Oprc-Index")), next, headers: response.headers };
 }
 
 export const deploymentPath = (key: string, ...more: string[]): string =>

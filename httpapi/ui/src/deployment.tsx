@@ -7,6 +7,7 @@ import { Revisions, RollBack } from "./history";
 import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
+import { Objects } from "./objects";
 import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
@@ -38,6 +39,7 @@ const tabs = [
   ["history", "History"],
   ["events", "Events"],
   ["logs", "Logs"],
+  ["objects", "Objects"],
   ["invoke", "Invoke"],
   ["yaml", "YAML"],
 ] as const;
@@ -105,6 +107,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "history" && <Revisions name={name} document={document} />}
       {tab === "events" && <DeploymentEvents name={name} version={version} />}
       {tab === "logs" && <Logs name={name} clusters={homes} />}
+      {tab === "objects" && <Objects document={document} clusters={homes} />}
       {tab === "invoke" && <Invoke document={document} clusters={homes} />}
       {tab === "yaml" && <Yaml name={name} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
@@ -185,7 +188,7 @@ function WaysOn({ name, version }: { name: string; version: number }) {
 const sentence = (text: string): string => (/[.!?]$/.test(text) ? text : text + ".");
 
 /** Where the objects are, and what ends them. */
-function Objects({ document }: { document: Deployment }) {
+function ObjectPlaces({ document }: { document: Deployment }) {
   const persistent = document.conditions?.find((c) => c.type === "Persistent");
   const places = document.status?.object_places;
   if (persistent?.status === "True") return <p class="soft">Objects are on claim {document.volume_claim}, which outlives the pods and the deployment.</p>;
@@ -204,7 +207,7 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
     <>
       <Resources path={deploymentPath(document.key)} versions={[version, known]} />
       <h2>Units</h2>
-      <Objects document={document} />
+      <ObjectPlaces document={document} />
       {units.length === 0 ? (
         <Empty>Not running in any cluster.</Empty>
       ) : (

@@ -40,6 +40,8 @@ async function call(key: string, method: string, target: Target, data: string): 
 const shownCharacters = 100_000;
 const shownBytes = 1024;
 
+export const hex = (data: Uint8Array): string => Array.from(data, (b) => b.toString(16).padStart(2, "0")).join(" ");
+
 /** A payload as text, or in hexadecimal if it is no text. */
 function shown(payload: Uint8Array): { text: string; note: string } {
   try {
@@ -48,11 +50,10 @@ function shown(payload: Uint8Array): { text: string; note: string } {
   } catch {
     // It is not UTF-8.
   }
-  const text = Array.from(payload.subarray(0, shownBytes), (b) => b.toString(16).padStart(2, "0")).join(" ");
-  return { text, note: `, binary, ${payload.length > shownBytes ? "the start " : ""}in hexadecimal` };
+  return { text: hex(payload.subarray(0, shownBytes)), note: `, binary, ${payload.length > shownBytes ? "the start " : ""}in hexadecimal` };
 }
 
-const quote = (word: string): string => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+export const quote = (word: string): string => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
 function commandLine(key: string, method: string, target: Target, data: string): string {
   const command = `oprc-pm invoke ${quote(key)} ${quote(method)}` + Object.entries(target).map(([flag, value]) => ` --${flag} ${quote(value)}`).join("");
@@ -64,8 +65,8 @@ function gatewayAddress(method: Method, { object = "ID", partition = "0" }: Targ
   return (method.gateway_url ?? method.gateway_path).replace(/\/0(\/objects\/ID)?(?=\/invokes\/[^/]*$)/, (_, of) => `/${partition}${of ? "/objects/" + encodeURIComponent(object) : ""}`);
 }
 
-/** Calls a method of a deployment that runs in clusters. With only, it calls that one object. */
-export function Invoke({ document, clusters, only }: { document: Deployment; clusters: string[]; only?: Target }) {
+/** Calls a method of a deployment that runs in clusters. With only, it calls that one object. called follows every call, because a failed one may have changed the object too. */
+export function Invoke({ document, clusters, only, called }: { document: Deployment; clusters: string[]; only?: Target; called?: () => void }) {
   const { key } = document;
   const { value, error: unread, retry } = useRead(async () => (await read<{ methods: Method[] }>(deploymentPath(key) + "?view=methods")).body.methods, [key, document.resource_version]);
   const [form, setForm] = useState({ method: "", object: "", cluster: "", partition: "", data: "" });
@@ -76,7 +77,7 @@ export function Invoke({ document, clusters, only }: { document: Deployment; clu
   if (!value) return unread ? <Failure error={unread} retry={retry} /> : <Loading />;
   const methods = value.filter((m) => !only || !m.stateless);
   const method = methods.find((m) => m.name === form.method) ?? methods[0];
-  if (!method) return <Empty>The class has no methods to call.</Empty>;
+  if (!method) return <Empty>The class has no methods to call{only && " on an object"}.</Empty>;
 
   const partitions = method.stateless ? 1 : (document.odgm?.partition_count ?? 1);
   const cluster = form.cluster || clusters[0];
@@ -97,6 +98,7 @@ export function Invoke({ document, clusters, only }: { document: Deployment; clu
     setResult(null);
     await run(async () => setResult(await call(key, method.name, target, form.data)));
     calling.current = false;
+    called?.();
   };
   return (
     <form class="invoke" ref={box} onSubmit={(e) => e.preventDefault()}>

@@ -23,11 +23,15 @@ export const route = new Store(read());
 
 addEventListener("hashchange", () => route.set(read()));
 
+/** The query of an address with its question mark, without the empty values. */
+export function search(query: Record<string, string>): string {
+  const given = Object.entries(query).filter(([, value]) => value !== "");
+  return given.length > 0 ? "?" + new URLSearchParams(given) : "";
+}
+
 /** The address of a page. */
 export function href(path: string[], query: Record<string, string> = {}): string {
-  const given = Object.entries(query).filter(([, value]) => value !== "");
-  const search = given.length > 0 ? new URLSearchParams(given).toString() : "";
-  return "#/" + path.map(encodeURIComponent).join("/") + (search ? "?" + search : "");
+  return "#/" + path.map(encodeURIComponent).join("/") + search(query);
 }
 
 /** Changes the address without a step in the browser's history. */

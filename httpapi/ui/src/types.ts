@@ -59,6 +59,40 @@ export interface Unit {
   last_transition_time: string;
 }
 
+/** What a listing says about an object. */
+export interface ObjectSummary {
+  id: string;
+  collection: string;
+  partition: number;
+  entry_count: number;
+  version: number;
+}
+
+export interface ObjectPage {
+  objects: ObjectSummary[];
+  next_cursor?: string;
+  collections: { name: string; partitions: number }[];
+}
+
+/** An object, as as_text=true gives it. */
+export interface StoredObject {
+  /** Absent for the first collection. */
+  collection?: string;
+  text?: Record<string, string>;
+  base64?: Record<string, string>;
+  crdt_maps?: Record<string, string>;
+  /** The calls, by the method or the entry's key, and then by the event. */
+  triggers?: Partial<Record<"func_trigger" | "data_trigger", Record<string, Record<string, TriggerTarget[]>>>>;
+}
+
+export interface TriggerTarget {
+  cls_id: string;
+  partition_id?: number;
+  object_id?: string;
+  fn_id: string;
+  req_options?: Record<string, string>;
+}
+
 /** The author of a change, if known. */
 export interface ChangedBy {
   by?: string;
