@@ -22,6 +22,10 @@ import (
 // defaultObjectPage is the size of a page if the request names none.
 const defaultObjectPage = 100
 
+// headerCluster names the cluster that an object was read from. A client needs it to call the object,
+// because a call goes only to a cluster that holds the partition.
+const headerCluster = "X-Oprc-Cluster"
+
 // objectsDeadline returns the context for a page, an object or a batch.
 func (rq request) objectsDeadline() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(rq.s.base, model.MaxObjectsTime,
@@ -230,6 +234,7 @@ func (s *Server) handleGetObject(rq request) error {
 	}
 	line := append(encode(nil), '\n')
 	rq.keepPrivate(contentJSON)
+	rq.ctx.Response.Header.Set(headerCluster, m.used[0].unit.Cluster)
 	body := &download{ReadCloser: heldLine{bytes.NewReader(line), m}, conn: rq.ctx.Conn(), patience: s.cfg.WriteTimeout, end: time.Now().Add(largeTransferTimeout)}
 	rq.ctx.Response.SetBodyStream(body, len(line))
 	return nil

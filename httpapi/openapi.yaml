@@ -887,6 +887,10 @@ paths:
       responses:
         '200':
           description: OK
+          headers:
+            X-Oprc-Cluster:
+              description: the cluster that the object was read from, which can also run its methods
+              schema: {type: string}
           content:
             application/json:
               schema:
