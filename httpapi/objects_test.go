@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -17,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -543,4 +545,28 @@ func TestLargeObjectsTakeTurns(t *testing.T) {
 	if _, _, err := shard.Get(impatient, "large", model.MaxObjectBytes); model.CodeOf(err) != model.CodeThrottled {
 		t.Errorf("got %v for a large object without a turn", err)
 	}
+}
+
+// Fault: a client reads one long line slowly, and then stops reading.
+// Expected: the write timeout ends only the stall.
+func TestAnExportOutlastsTheWriteTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		const pieces = 10
+		go func() {
+			for range pieces {
+				<-time.After(time.Second - 1)
+				_, _ = io.CopyN(io.Discard, theirs, flushBytes)
+			}
+		}()
+		body := &exportBody{conn: ours, patience: time.Second, turn: &largeTurn{}, out: bufio.NewWriter(ours)}
+		if _, err := body.Write(make([]byte, pieces*flushBytes)); err != nil {
+			t.Errorf("got %v for a slow client", err)
+		}
+		if _, err := body.Write([]byte("x")); !errors.Is(err, errExportUnread) {
+			t.Errorf("got %v for a client that stalls", err)
+		}
+	})
 }
