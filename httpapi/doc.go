@@ -13,6 +13,7 @@
 // requests. Package conns limits the connections and keeps their deadlines.
 //
 // Goroutines: fasthttp runs one per connection. A watch stream takes over its connection and runs
-// two, which the hub owns and Shutdown waits for. Do not keep any part of a fasthttp.RequestCtx
-// after its handler returns, because its bytes are reused.
+// two, which the hub owns and Shutdown waits for. An export of objects runs a second one until its
+// handler returns. Do not keep any part of a fasthttp.RequestCtx after its handler returns, because
+// its bytes are reused.
 package httpapi
