@@ -29,9 +29,9 @@ func (talkingPods) OpenShard(context.Context, model.RunningGrid, string, uint32)
 	return emptyShard{}, nil
 }
 
-// TestObjectsOfAnotherTeam: the session does not show that a developer is only a viewer in this
-// project, so the page learns it from the refusal.
-func TestObjectsOfAnotherTeam(t *testing.T) {
+// TestViewerSeesNoObjects: a viewer reads why the tab is empty. The session does not show that the
+// developer of another project is only a viewer here, so the page learns that from the refusal.
+func TestViewerSeesNoObjects(t *testing.T) {
 	t.Parallel()
 	b := newTab(t)
 	p := newTeamWith(t, func(c *httpapi.Config) { c.Auth = config.AuthEnforce })
@@ -40,6 +40,10 @@ func TestObjectsOfAnotherTeam(t *testing.T) {
 	b.signIn(p.tokenWith(model.Grant{Role: model.RoleDeveloper, Project: "payroll"}, model.Grant{Role: model.RoleViewer, Project: model.DefaultProject}))
 	b.see("You may not see these objects: this needs the role developer in project default")
 	b.sound("objects-other-team")
+	b.click("Sign out")
+	b.signIn(p.token(model.RoleViewer))
+	b.see("You need the developer role to see objects")
+	b.sound("objects-viewer")
 }
 
 // counters is a package with two deployments in both clusters. Each cluster holds one partition of
@@ -127,6 +131,7 @@ func pageThroughObjects(b *tab, p *program) {
 	b.sound("objects-list")
 	b.click("Next page")
 	b.see("c050", "c099")
+	b.wait("the focus above the new page", `document.activeElement.role === "status"`)
 	b.click("Next page")
 	b.see("21 objects on this page", "archive")
 	b.click("Previous page")

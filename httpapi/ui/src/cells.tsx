@@ -38,7 +38,7 @@ export function Waits({ plan }: { plan: { waits?: string; ways?: string[] } }) {
 export function Ways({ of }: { of: string[] | undefined }) {
   if (!of) return null;
   return (
-    <ul>
+    <ul class="ways">
       {of.map((way) => (
         <li key={way}>{way}</li>
       ))}

@@ -106,7 +106,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
             </>
           ) : (
             <>
-              There are no objects yet. A method creates one: <a href={href(["deployments", key, "invoke"])}>call it here</a>, or run <code>oprc-pm invoke {quote(key)} METHOD --object ID</code>. To load objects from a file, run{" "}
+              There are no objects yet. To create one, <a href={href(["deployments", key, "invoke"])}>call a method</a>, or run <code>oprc-pm invoke {quote(key)} METHOD --object ID</code>. To load objects from a file, run{" "}
               <code>{command("import")} -f FILE</code>.
             </>
           )}
@@ -143,7 +143,7 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
       )}
       {!!page?.objects.length && (
         <p class="more soft">
-          To save all objects, run <code>{command("export")} -f FILE</code>
+          To save objects to a file, run <code>{command("export")} -f FILE</code>
         </p>
       )}
     </div>
