@@ -72,8 +72,8 @@ func (rq request) objectQuery() (q model.ObjectQuery, err error) {
 		return q, err
 	case !given:
 		q.Limit = defaultObjectPage
-	case q.Limit < 1 || q.Limit > model.MaxObjectsPerRequest:
-		return q, invalidField("limit", "must be from 1 to %d", model.MaxObjectsPerRequest)
+	case q.Limit > model.MaxObjectsPerRequest:
+		return q, invalidField("limit", "must be from 0 to %d", model.MaxObjectsPerRequest)
 	}
 	return q, rq.checkSpelling()
 }

@@ -301,7 +301,7 @@ func TestObjectsComeInPages(t *testing.T) {
 	_, cursor := list("limit=1")
 	for _, query := range []string{
 		"cursor=x", "cursor=" + cursor[:len(cursor)-4], "cursor=" + cursor + "&prefix=o", "cursor=" + cursor + "&collection=b",
-		"limit=0", "limit=1001", "prefix=a/b", "partition=2", "Prefix=o",
+		"limit=-1", "limit=1001", "prefix=a/b", "partition=2", "Prefix=o",
 	} {
 		w.send(w.admin, "GET", "objects?"+query, "", 400, strings.ToLower(query[:strings.IndexByte(query, '=')]))
 	}

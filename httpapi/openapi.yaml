@@ -3331,7 +3331,7 @@ components:
     objectsPrefix: {name: prefix, in: query, schema: {type: string}, description: 'the start of the ids, in any case'}
     objectsCollection: {name: collection, in: query, schema: {type: string}, description: this collection only}
     objectsPartition: {name: partition, in: query, schema: {type: integer, minimum: 0}, description: this partition only}
-    objectsLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}, description: objects in a page}
+    objectsLimit: {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 100}, description: 'objects in a page. 0 gives only the collections, and is quick however large they are'}
     objectsCursor: {name: cursor, in: query, schema: {type: string}, description: next_cursor of the previous page}
     objectsOverwrite: {name: overwrite, in: query, schema: {type: boolean}, description: 'replace objects that exist with other contents. An empty value is refused'}
     logCluster: {name: cluster, in: query, schema: {type: string}, description: this cluster only}

@@ -144,7 +144,10 @@ func TestObjectsRoundTrip(t *testing.T) {
 func TestImportNamesWhatFails(t *testing.T) {
 	t.Parallel()
 	w := startWithObjects(t)
+	// An import must not list, which is slow in a large shard.
+	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Cut: true}})
 	w.run(exitOK, numbered(namedFailures+2)+`{"id":"gone"}`, "import box -f -")
+	w.edge.SetFaults(sim.Faults{})
 	if err := w.edge.Gateway().Delete("shop.Box", "gone"); err != nil {
 		t.Fatal(err)
 	}

@@ -85,6 +85,7 @@ func (c *Client) ImportObjects(ctx context.Context, key, cluster string, lines [
 
 // ObjectCollections returns the collections that the data grids of a deployment have. cluster may be "".
 func (c *Client) ObjectCollections(ctx context.Context, key, cluster string) ([]model.ObjectCollection, error) {
-	page, err := c.ListObjects(ctx, key, model.ObjectQuery{Cluster: cluster, Partition: new(uint32), Limit: 1})
+	// With any other limit, a data grid reads a whole shard.
+	page, err := Get[model.ObjectPage](ctx, c, Resource(Deployments, key, "objects"), given(url.Values{"cluster": {cluster}, "limit": {"0"}}))
 	return page.Collections, err
 }
