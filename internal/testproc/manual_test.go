@@ -134,7 +134,8 @@ func TestTutorial(t *testing.T) {
 	const call = "invoke disk plus --object c1 --data 5"
 	n.sees(printed, map[string]string{
 		"logs hello": `invoked "greet"`, "get deployments": "volume", "describe deployment memory": "ObjectsAtStake",
-		call: `"calls":2`, "invoke memory plus --object c1 --data 5": `"calls":1`,
+		call: `"calls":2`, "invoke memory plus --object c1 --data 5": `"calls":2`,
+		"objects list memory": "logo", "objects get memory ann": `"name":"Ann"`,
 	})
 
 	// The restore has lost the unit of hello, which comes back with events.
@@ -150,7 +151,7 @@ func TestTutorial(t *testing.T) {
 		stop()
 		n.start()
 		for _, key := range []string{"disk", "memory"} {
-			want := fmt.Sprintf(`"calls":%d`, i+map[string]int{"disk": 3, "memory": 2}[key])
+			want := fmt.Sprintf(`"calls":%d`, i+map[string]int{"disk": 3, "memory": 3}[key])
 			if got := n.typeLine("bin/oprc-pm invoke " + key + " plus --object c1"); !strings.Contains(got, want) {
 				t.Errorf("restart %d, %s: got %s, want %s", i+1, key, got, want)
 			}
