@@ -63,8 +63,8 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	before := unit()
 
 	const drop = "drop the change: apply the previous file again\n"
-	const carry = "carry the objects over: stop the writers, run oprc-pm objects export D -f objects.jsonl, make the change as in the next line, " +
-		"wait for the rollout, then run oprc-pm objects import D -f objects.jsonl\n"
+	const carry = "carry the objects over: stop the writers, run oprc-pm objects export D -f D.jsonl, make the change as in the next line, " +
+		"wait for the rollout, then run oprc-pm objects import D -f D.jsonl\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
 	contains(t, cli(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, carry, byApply)

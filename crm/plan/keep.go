@@ -277,8 +277,8 @@ func (p Plan) Ways(lose string) []string {
 		}
 	}
 	// An import before the end of the rollout would write into the data grid that is about to go.
-	carry := fmt.Sprintf("carry the objects over: stop the writers, run oprc-pm objects export %[1]s -f objects.jsonl, make the change as in the next line, "+
-		"wait for the rollout, then run oprc-pm objects import %[1]s -f objects.jsonl", p.Deployment)
+	carry := fmt.Sprintf("carry the objects over: stop the writers, run oprc-pm objects export %[1]s -f %[1]s.jsonl, make the change as in the next line, "+
+		"wait for the rollout, then run oprc-pm objects import %[1]s -f %[1]s.jsonl", p.Deployment)
 	return append(ways, carry, "lose the objects: "+lose)
 }
 

@@ -56,8 +56,8 @@ func TestWays(t *testing.T) {
 	t.Parallel()
 	unit := model.DeploymentUnit{ID: "new", ClassKey: "Cart", TargetCluster: "a"}
 	const drop = "drop the change: apply the previous file again"
-	const carry = "carry the objects over: stop the writers, run oprc-pm objects export cart -f objects.jsonl, make the change as in the next line, " +
-		"wait for the rollout, then run oprc-pm objects import cart -f objects.jsonl"
+	const carry = "carry the objects over: stop the writers, run oprc-pm objects export cart -f cart.jsonl, make the change as in the next line, " +
+		"wait for the rollout, then run oprc-pm objects import cart -f cart.jsonl"
 	const lose = "lose the objects: oprc-pm rollout resume cart --lose-objects"
 	for name, test := range map[string]struct {
 		of   Capabilities
