@@ -77,7 +77,7 @@ func (c *Cluster) call(s *share, collection string, call model.Call) (model.Call
 		_ = json.Unmarshal(before.Data, &answer.Calls) // anything but a whole number counts as 0
 		answer.Calls++
 		if err := c.platform.write(s, at, s.objects[at].with(callsEntry(answer.Calls))); err != nil {
-			return Failed(model.CallSystemError, err.Error()), nil //nolint:nilerr // the method fails, not the call
+			return Failed(model.CallSystemError, err.Error()), nil // the method fails, not the call
 		}
 	}
 	c.log(runs, "invoked %q on object %q", call.Method, call.Object)
