@@ -1,8 +1,12 @@
 package model
 
-// MaxObjectBytes is the size of the largest object, keys and values together, that the control plane
-// reads or writes.
-const MaxObjectBytes = 64 << 20
+const (
+	// MaxObjectBytes is the Size of the largest object that the control plane reads or writes.
+	MaxObjectBytes = 64 << 20
+	// ObjectItemBytes is what each entry, and each item of the triggers, adds to an object's Size. Even
+	// an empty one takes memory, so a limit on keys and values alone would limit nothing.
+	ObjectItemBytes = 64
+)
 
 // Object is an object of a data grid. Its JSON form is one line of an export.
 type Object struct {
@@ -14,6 +18,32 @@ type Object struct {
 	Entries map[string]ObjectValue
 	// Triggers is nil if the data grid has stored none for the object.
 	Triggers *ObjectTriggers
+}
+
+// Size is the length of the object's keys and values, and ObjectItemBytes for each entry, trigger,
+// call of a trigger and option of a call.
+func (o Object) Size() int {
+	size, items := 0, len(o.Entries)
+	for key, value := range o.Entries {
+		size += len(key) + len(value.Data)
+	}
+	count := func(lists ...[]TriggerTarget) {
+		items++
+		for _, list := range lists {
+			for i := range list {
+				items += 1 + len(list[i].Options)
+			}
+		}
+	}
+	if o.Triggers != nil {
+		for _, t := range o.Triggers.Functions {
+			count(t.OnComplete, t.OnError)
+		}
+		for _, t := range o.Triggers.Data {
+			count(t.OnCreate, t.OnUpdate, t.OnDelete)
+		}
+	}
+	return size + items*ObjectItemBytes
 }
 
 // ObjectValue is the value of one entry.

@@ -22,6 +22,12 @@ const MaxObjectLineBytes = 2*MaxObjectBytes + 1<<20
 // maxInlineDepth limits the nesting of a value in "entries", so that jq can read every line.
 const maxInlineDepth = 100
 
+// maxCheckedValue is the length up to which a value in "entries" is searched for a name given twice.
+// The search keeps all names in memory, and no data grid accepts a longer value.
+const maxCheckedValue = 4 << 20
+
+var errObjectTooLarge = fmt.Errorf("the object is larger than %d MiB; each entry and trigger counts %d bytes beside its key and value", MaxObjectBytes>>20, ObjectItemBytes)
+
 // A valueForm is the member of a line that holds a value.
 type valueForm int
 
@@ -139,12 +145,23 @@ func compactAndShallow(data []byte) bool {
 	return depth == 0
 }
 
+// EstimateObjectSize returns about the greatest Size that the JSON form of an object can have, without
+// parsing it.
+func EstimateObjectSize(data []byte) int {
+	return len(data) + bytes.Count(data, []byte(","))*ObjectItemBytes
+}
+
+// newLineDecoder returns a decoder that remembers no names, because a line can have millions.
+func newLineDecoder(data []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true))
+}
+
 // UnmarshalJSON reads one object. It stores a value of "entries" in its compact form, normalizes the
 // id, and takes a member that is null as absent. The result shares no memory with data. An error is
 // an *Error whose one problem has the line within data.
 func (o *Object) UnmarshalJSON(data []byte) error {
 	*o = Object{}
-	d := jsontext.NewDecoder(bytes.NewBuffer(data))
+	d := newLineDecoder(data)
 	err := o.read(d)
 	at := d.InputOffset()
 	if err == nil && len(bytes.TrimSpace(data[at:])) > 0 {
@@ -154,18 +171,18 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 		return nil
 	}
 	// A fault of the syntax comes first, because it can be the cause of the others.
-	if _, malformed := jsontext.NewDecoder(bytes.NewBuffer(data)).ReadValue(); malformed != nil {
+	if _, malformed := newLineDecoder(data).ReadValue(); malformed != nil {
 		err = malformed
 	}
 	var syntactic *jsontext.SyntacticError
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("malformed JSON: the object ends too early")
-	case errors.As(err, &syntactic):
-		at = syntactic.ByteOffset
-		if err = fmt.Errorf("malformed JSON: %w", syntactic.Err); errors.Is(err, jsontext.ErrDuplicateName) {
-			err = fmt.Errorf("the key %.80q is given twice", syntactic.JSONPointer.LastToken())
-		} else if !utf8.Valid(data) {
+	case !errors.As(err, &syntactic):
+	case errors.Is(err, jsontext.ErrDuplicateName): // within the value that was read last
+		err = givenTwice(syntactic.JSONPointer.LastToken())
+	default:
+		if at, err = syntactic.ByteOffset, fmt.Errorf("malformed JSON: %w", syntactic.Err); !utf8.Valid(data) {
 			at, err = int64(invalidUTF8(data)), errors.New("not valid UTF-8: save the file as UTF-8")
 		}
 	}
@@ -173,8 +190,15 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 	return Invalid([]Problem{{Message: err.Error(), Line: line}})
 }
 
+func givenTwice(key string) error { return fmt.Errorf("the key %.80q is given twice", key) }
+
 func (o *Object) read(d *jsontext.Decoder) error {
+	seen := make([]string, 0, 8)
 	err := readMembers(d, `expected an object such as {"id":"c1","entries":{"count":5}}`, func(name string) error {
+		if slices.Contains(seen, name) {
+			return givenTwice(name)
+		}
+		seen = append(seen, name)
 		switch form := slices.Index(formNames[:], name); {
 		case !slices.Contains(objectMembers, name):
 			if hint := Suggestion(name, objectMembers); hint != "" {
@@ -192,17 +216,13 @@ func (o *Object) read(d *jsontext.Decoder) error {
 		}
 		return o.setMember(name, value)
 	})
-	size := 0
-	for key, value := range o.Entries {
-		size += len(key) + len(value.Data)
-	}
 	switch {
 	case err != nil:
 		return err
 	case o.ID == "":
 		return errors.New(`the object has no "id"`)
-	case size > MaxObjectBytes:
-		return fmt.Errorf("the object %q is larger than %d MiB", o.ID, MaxObjectBytes>>20)
+	case o.Size() > MaxObjectBytes:
+		return errObjectTooLarge
 	}
 	return nil
 }
@@ -244,6 +264,9 @@ func (o *Object) setMember(name string, value jsontext.Value) error {
 			return errors.New(`"partition" must be an integer of 0 or more, without quotes`)
 		}
 	case "triggers":
+		if EstimateObjectSize(value) > MaxObjectBytes {
+			return errObjectTooLarge
+		}
 		var wrong *json.SemanticError
 		err := json.Unmarshal(value, &o.Triggers, json.RejectUnknownMembers(true))
 		if errors.As(err, &wrong) {
@@ -256,7 +279,10 @@ func (o *Object) setMember(name string, value jsontext.Value) error {
 
 func (o *Object) readEntry(d *jsontext.Decoder, form valueForm, key string) error {
 	if _, twice := o.Entries[key]; twice {
-		return fmt.Errorf("the key %.80q is given twice", key)
+		return givenTwice(key)
+	}
+	if len(o.Entries) == MaxObjectBytes/ObjectItemBytes {
+		return errObjectTooLarge
 	}
 	value, err := d.ReadValue()
 	switch {
@@ -264,7 +290,7 @@ func (o *Object) readEntry(d *jsontext.Decoder, form valueForm, key string) erro
 		return err
 	case form == formJSON:
 		value = value.Clone()
-		err = value.Compact()
+		err = value.Compact(jsontext.AllowDuplicateNames(len(value) > maxCheckedValue))
 	case value.Kind() != '"':
 		return fmt.Errorf(`the value of %.80q in %q must be a string; JSON values belong in "entries"`, key, formNames[form])
 	default:

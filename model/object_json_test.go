@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -104,32 +105,59 @@ func TestObjectAsPeopleWriteIt(t *testing.T) {
 func TestObjectRefusals(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
-		``:                                        "ends too early",
-		`{"id":"a"`:                               "ends too early",
-		`null`:                                    "expected an object",
-		`{"id":"a"}{}`:                            "something follows",
-		`{"entries":{}}`:                          `no "id"`,
-		`{"id":1e+21}`:                            "a string or an integer",
-		`{"id":["a"]}`:                            "a string or an integer",
-		`{"id":"a b"}`:                            `the id "a b" is not valid`,
-		"{\"id\":\"\u212a\"}":                     "is not valid", // its lower case is k
-		`{"id":"a","id":"b"}`:                     `"id" is given twice`,
-		`{"id":"a","count":5}`:                    `belong in "entries"`,
-		`{"id":"a","Entries":{}}`:                 `did you mean`,
-		`{"id":"a","entries":[]}`:                 `"entries" must be an object`,
-		`{"id":"a","partition":-1}`:               `"partition" must be`,
-		`{"id":"a","collection":1}`:               `"collection" must be`,
-		`{"id":"a","text":{"k":5}}`:               "must be a string",
-		`{"id":"a","base64":{"k":"?"}}`:           "is not base64",
-		`{"text":{"k":""},"entries":{"k":1}}`:     `"k" is given twice`,
-		`{"id":"a","triggers":{"on":1}}`:          `"triggers/on" is unknown`,
-		"{\"id\":\"a\",\"text\":{\"\xe9\":\"\"}}": "save the file as UTF-8",
-		"{\n\"id\":\"a\",\n}":                     "malformed JSON",
+		``:                                   "ends too early",
+		`{"id":"a"`:                          "ends too early",
+		`null`:                               "expected an object",
+		`{"id":"a"}{}`:                       "something follows",
+		`{"entries":{}}`:                     `no "id"`,
+		`{"id":1e+21}`:                       "a string or an integer",
+		`{"id":["a"]}`:                       "a string or an integer",
+		`{"id":"a b"}`:                       `the id "a b" is not valid`,
+		"{\"id\":\"\u212a\"}":                "is not valid", // its lower case is k
+		`{"id":"a","id":"b"}`:                `"id" is given twice`,
+		`{"id":"a","entries":{"k":1,"k":2}}`: `"k" is given twice`,
+		`{"entries":{"k":{"n":1,"n":2}}}`:    `"n" is given twice`,
+		`{"triggers":{"func_trigger":{"f":{},"f":{}}}}`: `"f" is given twice`,
+		`{"id":"a","count":5}`:                          `belong in "entries"`,
+		`{"id":"a","Entries":{}}`:                       `did you mean`,
+		`{"id":"a","entries":[]}`:                       `"entries" must be an object`,
+		`{"id":"a","partition":-1}`:                     `"partition" must be`,
+		`{"id":"a","collection":1}`:                     `"collection" must be`,
+		`{"id":"a","text":{"k":5}}`:                     "must be a string",
+		`{"id":"a","base64":{"k":"?"}}`:                 "is not base64",
+		`{"text":{"k":""},"entries":{"k":1}}`:           `"k" is given twice`,
+		`{"id":"a","triggers":{"on":1}}`:                `"triggers/on" is unknown`,
+		"{\"id\":\"a\",\"text\":{\"\xe9\":\"\"}}":       "save the file as UTF-8",
+		"{\n\"id\":\"a\",\n}":                           "malformed JSON",
 	} {
 		var refusal *Error
 		if err := new(Object).UnmarshalJSON([]byte(in)); !errors.As(err, &refusal) || refusal.Code != CodeInvalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", in, err, want)
 		}
+	}
+}
+
+// Fault: a line of a few MiB holds more than a million tiny entries, or calls of a trigger. Each takes
+// many times its length in memory.
+// Expected: it is refused, and not read beyond the limit.
+func TestTinyItemsCountTowardsTheSizeOfAnObject(t *testing.T) {
+	t.Parallel()
+	const most = MaxObjectBytes / ObjectItemBytes
+	var o Object
+	calls := `{"id":"a","triggers":{"func_trigger":{"f":{"on_error":[` + strings.Repeat("{},", most) + `{}]}}}}`
+	if err := o.UnmarshalJSON([]byte(calls)); err == nil || !strings.Contains(err.Error(), "larger than 64 MiB") || o.Triggers != nil {
+		t.Errorf("got %v for the calls, and has read them: %t", err, o.Triggers != nil)
+	}
+	entries := []byte(`{"id":"a","entries":{"":1`)
+	for i := range most + 1 {
+		entries = append(strconv.AppendInt(append(entries, `,"`...), int64(i), 36), `":1`...)
+	}
+	if err := o.UnmarshalJSON(append(entries, "}}"...)); err == nil || !strings.Contains(err.Error(), "larger than 64 MiB") || len(o.Entries) > most {
+		t.Errorf("got %v after %d entries", err, len(o.Entries))
+	}
+	line := []byte(`{"id":"a","text":{"k":"vv"},"triggers":{"func_trigger":{"f":{"on_error":[{}]}},"data_trigger":{"k":{"on_delete":[{"req_options":{"a":""}}]}}}}`)
+	if err := o.UnmarshalJSON(line); err != nil || o.Size() != 3+6*ObjectItemBytes {
+		t.Errorf("got size %d, %v", o.Size(), err)
 	}
 }
 

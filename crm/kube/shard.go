@@ -69,22 +69,18 @@ func (s *OpenedShard) List(ctx context.Context, prefix string, cursor []byte, li
 	return page, next, nil
 }
 
-// Get returns an object whose keys and values have at most maxBytes together.
+// Get returns an object whose Size is at most maxBytes.
 func (s *OpenedShard) Get(ctx context.Context, id string, maxBytes int) (o model.Object, found bool, err error) {
-	// The answer also holds the triggers, and a few bytes for each entry.
+	// The answer also holds the text of the triggers.
 	answer, err := s.call(ctx, getMethod, appendText(s.of.request(), 4, id), maxBytes+maxBytes/4+4096)
 	if err == nil {
-		if o, err = readObject(answer); err != nil {
+		if o, err = readObject(answer, maxBytes); err != nil && !errors.Is(err, errTooManyEntries) {
 			return model.Object{}, false, &model.Error{Code: model.CodeClusterFailed, Message: "the data grid's answer cannot be read", Err: err}
 		}
 	}
-	size := 0
-	for key, value := range o.Entries {
-		size += len(key) + len(value.Data)
-	}
 	switch {
-	case size > maxBytes, model.CodeOf(err) == model.CodeTooLarge:
-		return model.Object{}, false, model.Errorf(model.CodeTooLarge, "the object has more than %d bytes", maxBytes)
+	case o.Size() > maxBytes, model.CodeOf(err) == model.CodeTooLarge:
+		return model.Object{}, false, model.Errorf(model.CodeTooLarge, "the object has more than %d bytes; each entry counts %d beside its key and value", maxBytes, model.ObjectItemBytes)
 	case errors.Is(err, errNoObject):
 		return model.Object{}, false, nil
 	case err != nil:

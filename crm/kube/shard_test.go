@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"errors"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -14,6 +16,23 @@ import (
 )
 
 // The tests of internal/objects use OpenedShard with the simulator.
+
+// Fault: a short answer holds many tiny entries, which take far more memory than the answer.
+// Expected: they count as too large, and are not all decoded.
+func TestTinyEntriesAreNotDecodedBeyondTheLimit(t *testing.T) {
+	t.Parallel()
+	stored := model.Object{Entries: map[string]model.ObjectValue{}}
+	for i := range 100 {
+		stored.Entries[strconv.Itoa(i)] = model.ObjectValue{}
+	}
+	answer := appendText(nil, 1, encodeObject(stored))
+	if o, err := readObject(answer, len(answer)); !errors.Is(err, errTooManyEntries) || o.Size() <= len(answer) || o.Size() > 2*len(answer) {
+		t.Errorf("got %v and size %d for a limit of %d", err, o.Size(), len(answer))
+	}
+	if o, err := readObject(answer, stored.Size()); err != nil || len(o.Entries) != 100 {
+		t.Errorf("got %d entries, %v", len(o.Entries), err)
+	}
+}
 
 // Fault: a data grid closes a shard while a connection to it is open, as it does before it stops.
 // Expected: the shard does not look empty.

@@ -65,8 +65,11 @@ func appendItem(message []byte, number protowire.Number, key string, value []byt
 	return appendText(appendText(message, 1, key), 2, value)
 }
 
-// readObject reads the answer of getMethod. The values of the result point into it.
-func readObject(answer []byte) (model.Object, error) {
+var errTooManyEntries = errors.New("the object has too many entries")
+
+// readObject reads the answer of getMethod. The values of the result point into it. It stops once the
+// entries are too many for an object of maxBytes.
+func readObject(answer []byte, maxBytes int) (model.Object, error) {
 	object, _, err := readPair(answer)
 	if err == nil && object == nil {
 		err = errors.New("it holds no object")
@@ -81,6 +84,9 @@ func readObject(answer []byte) (model.Object, error) {
 		case 3:
 			return readTriggers(text, &triggers)
 		case 4:
+			if len(o.Entries)*model.ObjectItemBytes > maxBytes {
+				return errTooManyEntries
+			}
 			return readItem(text, &o.Entries, readValue)
 		}
 		return nil

@@ -73,7 +73,7 @@ func Import(ctx context.Context, shard Shard, batch []model.Object, overwrite bo
 // importing is an object and what has become of it.
 type importing struct {
 	model.Object
-	// size counts its keys and values.
+	// size is its Size.
 	size int
 	// unconfirmed: it was written, and reads do not show that yet.
 	written, unconfirmed bool
@@ -145,13 +145,11 @@ func (im *importer) store(ctx context.Context, o *importing) error {
 // measure sets the size of an object, and refuses one that could be written only in part.
 func (o *importing) measure() error {
 	for key, value := range o.Entries {
-		size := len(key) + len(value.Data)
-		if size > MaxEntryBytes {
+		if size := len(key) + len(value.Data); size > MaxEntryBytes {
 			return model.Errorf(model.CodeTooLarge, "the entry %.200q has %d bytes, and a data grid accepts at most %d in one call", key, size, MaxEntryBytes)
 		}
-		o.size += size
 	}
-	if o.size > model.MaxObjectBytes {
+	if o.size = o.Size(); o.size > model.MaxObjectBytes {
 		return model.Errorf(model.CodeTooLarge, "the object has %d bytes, and the limit is %d", o.size, model.MaxObjectBytes)
 	}
 	if size := len(triggerText(o.Triggers)); size > MaxEntryBytes {

@@ -16,7 +16,7 @@ type Shard interface {
 	// List returns up to limit objects in the order of their ids, and the cursor of the next page,
 	// or nil at the end. It leaves the collection and the partition of the summaries empty.
 	List(ctx context.Context, prefix string, cursor []byte, limit int) (page []model.ObjectSummary, next []byte, err error)
-	// Get returns the entries and triggers of an object. If it has more than maxBytes, the error has
+	// Get returns the entries and triggers of an object. If its Size exceeds maxBytes, the error has
 	// the code too_large. Empty triggers are nil. The data grid puts the id in lower case first.
 	Get(ctx context.Context, id string, maxBytes int) (o model.Object, found bool, err error)
 	// Set writes the entries and triggers of an object in one call, and keeps its other entries. If

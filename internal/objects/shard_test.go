@@ -172,11 +172,11 @@ func TestTheErrorsOfAShardTellARefusalFromAnEnd(t *testing.T) {
 		}
 	}
 	want("an answer far over the limit", get("large", 10), model.CodeTooLarge)
-	want("an object just over the limit", get("ten", 9), model.CodeTooLarge)
+	want("an object just over the limit", get("ten", 9+model.ObjectItemBytes), model.CodeTooLarge)
 	want("a request over 4 MiB", g.Set(t.Context(), objectOf("o", "a", strings.Repeat("x", 4<<20))), model.CodeTooLarge)
 	want("an invalid id", get("no id", 10), model.CodeClusterFailed)
 	want("an absent object", get("none", 10), "")
-	want("an object at the limit", get("ten", 10), "")
+	want("an object at the limit", get("ten", 10+model.ObjectItemBytes), "")
 
 	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Hold: true}})
 	brief, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -184,9 +184,9 @@ func TestTheErrorsOfAShardTellARefusalFromAnEnd(t *testing.T) {
 	_, _, err := g.Get(brief, "ten", 10)
 	want("silence", err, model.CodeClusterTimeout)
 	g.cluster.SetFaults(sim.Faults{Objects: sim.ObjectFault{Cut: true}})
-	want("a cut port-forward", get("ten", 10), model.CodeClusterUnavailable)
+	want("a cut port-forward", get("ten", 10+model.ObjectItemBytes), model.CodeClusterUnavailable)
 	g.cluster.SetFaults(sim.Faults{})
-	want("a call after the cut", get("ten", 10), model.CodeClusterUnavailable)
+	want("a call after the cut", get("ten", 10+model.ObjectItemBytes), model.CodeClusterUnavailable)
 	_, _, err = g.List(t.Context(), "", nil, 10)
 	want("a listing after the cut", err, model.CodeClusterUnavailable)
 }
