@@ -119,10 +119,11 @@ groups:
           summary: The etcd at {{ $labels.endpoint }} raises an alarm.
           runbook_url: https://github.com/oprc/oprc-pm/blob/main/docs/operations.md#oprcetcdalarm
 
-      # Probes of a node that is not ready are answered with 503, as they should be.
+      # Probes of a node that is not ready are answered with 503, as they should be. The errors of calls
+      # and of requests for objects are those of a data grid.
       - alert: OprcErrors
         expr: |
-          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz"}[5m]))
+          sum by (namespace, job) (rate(oprc_http_requests_total{code="5xx", route!~"health|livez|readyz|invoke|getObject|(list|export|import)Objects"}[5m]))
           / sum by (namespace, job) (rate(oprc_http_requests_total{route!~"health|livez|readyz"}[5m])) > 0.01
         for: 5m
         labels: {severity: critical}

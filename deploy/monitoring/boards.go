@@ -27,12 +27,12 @@ var controlPlane = board{
 		{"Requests", []panel{
 			{title: "Requests by outcome", look: areas, unit: "reqps", paint: map[string]string{"2xx": green, "3xx": blue, "4xx": yellow, "5xx": red},
 				queries: []query{{`sum by (code) (rate(oprc_http_requests_total{@,code!="1xx",` + asked + `}[$__rate_interval]))`, "{{code}}"}}},
-			{title: "Time of reads and writes", unit: "s", about: "Writes of packages: those of deployments may be asked to wait for clusters.",
+			{title: "Time of reads and writes", unit: "s", about: "Writes of packages: those of deployments may be asked to wait for clusters. Reads of objects wait for a data grid, and are left out.",
 				queries: []query{
 					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(create|update|put|delete)Package"}`, "le"), "writes, 99 %"},
 					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(create|update|put|delete)Package"}`, "le"), "writes, half"},
-					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*"}`, "le"), "reads, 99 %"},
-					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*"}`, "le"), "reads, half"},
+					{quantile("0.99", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects"}`, "le"), "reads, 99 %"},
+					{quantile("0.5", `oprc_http_request_duration_seconds_bucket{@,route=~"(get|list).*",route!~"getObject|listObjects"}`, "le"), "reads, half"},
 				}},
 			{title: "Most frequent operations", unit: "reqps",
 				queries: []query{{`topk(8, sum by (route) (rate(oprc_http_requests_total{@,` + asked + `}[$__rate_interval]))) > 0`, "{{route}}"}}},

@@ -89,6 +89,7 @@ var faults = []struct {
 	{"requests fail", []string{`oprc_http_requests_total{instance="a",route="putPackage",code="5xx"} 0x59 0+100x120`}, []string{"OprcErrors"}},
 	{"a request fails", []string{`oprc_http_requests_total{instance="a",route="putPackage",code="5xx"} 0x59 1x120`, `oprc_http_requests_total{instance="a",route="putPackage",code="2xx"} 0x180`}, nil},
 	{"probes of a node that is not ready", []string{`oprc_http_requests_total{instance="a",route="readyz",code="5xx"} 0+900x180`}, nil},
+	{"exports fail because a data grid is down", []string{`oprc_http_requests_total{instance="a",route="exportObjects",code="5xx"} 0x59 0+100x120`}, nil},
 	{"writes are slow", []string{`oprc_http_request_duration_seconds_bucket{instance="a",route="putPackage",le="1.0"} 0+6000x59 360000+5000x120`}, []string{"OprcSlowWrites"}},
 	{"somebody waits for a deployment", []string{`oprc_http_request_duration_seconds_bucket{instance="a",route="putDeployment",le="1.0"} 0x180`,
 		`oprc_http_request_duration_seconds_bucket{instance="a",route="putDeployment",le="+Inf"} 0+6000x180`}, nil},
