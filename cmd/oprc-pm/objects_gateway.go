@@ -46,7 +46,7 @@ func (p *program) copyThroughGateway(ctx context.Context, from, to, gateway stri
 	for outcome, why := range []string{
 		objects.Differs:    "the target has another value; --overwrite replaces it",
 		objects.Mismatch:   "the target has entries that the source lacks, or has deleted the id; copy into a new collection",
-		objects.Unreadable: "the gateway lists it and does not return it; repeat the command if it was just deleted",
+		objects.Unreadable: "the gateway lists it and does not return it; repeat the command if it was just deleted, or else copy without --gateway",
 		objects.Refused:    "the gateway refuses it; copy without --gateway, which also takes large objects",
 	} {
 		if o := objects.Outcome(outcome); why != "" && count[o] > 0 {

@@ -88,6 +88,14 @@ func TestObjectsCopy(t *testing.T) {
 	contains(t, copyTo(exitOK, "to", "--overwrite"), "1 object copied, 9 there already")
 	equal(t, g.swap(path, nil), "map[v:7]")
 
+	// Fault: behind the gateway, a data grid reads object 7 for the id 007.
+	// Expected: the object is named, and does not count as copied.
+	g.swap("p.C/0/objects/007", map[string]any{"v": 7})
+	contains(t, copyTo(exitFailure, "to"), `"007": the gateway lists it`, "without --gateway")
+	g.mu.Lock()
+	delete(g.objects, "p.C/0/objects/007")
+	g.mu.Unlock()
+
 	g.swap("p.C/0/objects/listed-only", nil)
 	contains(t, copyTo(exitFailure, "to"), `"listed-only": the gateway lists it`)
 	contains(t, copyTo(exitFailure, "from"), "both deployments have the collection p.C")

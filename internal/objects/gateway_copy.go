@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -48,7 +49,7 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 		slices.Sort(ids)
 		for _, id := range slices.Compact(ids) { // a page may list an id twice
 			group.Go(func() error {
-				outcome, cause := g.copyOne(ctx, from.path()+"/"+url.PathEscape(id), to.path()+"/"+url.PathEscape(id), overwrite)
+				outcome, cause := g.copyOne(ctx, from, to, id, overwrite)
 				if cause != nil {
 					// The status can't tell an outage from the refusal of one object: a gateway
 					// may answer a large one with 413, with 502, or by closing the connection.
@@ -72,12 +73,17 @@ func (g Gateway) Copy(ctx context.Context, from, to Partition, overwrite bool, r
 	}
 }
 
-func (g Gateway) copyOne(ctx context.Context, from, to string, overwrite bool) (Outcome, error) {
-	source, err := g.read(ctx, from)
+func (g Gateway) copyOne(ctx context.Context, from, to Partition, id string, overwrite bool) (Outcome, error) {
+	// This way leads to another object: the platform takes 007 for 7, and C1 for c1.
+	if number, notNumber := strconv.ParseUint(id, 10, 64); notNumber == nil && strconv.FormatUint(number, 10) != id || !addressable(id) {
+		return Unreadable, nil
+	}
+	name := "/" + url.PathEscape(id)
+	source, err := g.read(ctx, from.path()+name)
 	if err != nil || source == nil {
 		return Unreadable, err
 	}
-	target, err := g.read(ctx, to)
+	target, err := g.read(ctx, to.path()+name)
 	switch {
 	case err != nil:
 		return Differs, err
@@ -88,8 +94,8 @@ func (g Gateway) copyOne(ctx context.Context, from, to string, overwrite bool) (
 	}
 	// Never delete first: a data grid acknowledges writes to a deleted id, but hides them
 	// permanently.
-	if _, err = g.call(ctx, http.MethodPut, to, source); err == nil {
-		target, err = g.read(ctx, to)
+	if _, err = g.call(ctx, http.MethodPut, to.path()+name, source); err == nil {
+		target, err = g.read(ctx, to.path()+name)
 	}
 	if !bytes.Equal(source, target) {
 		return Mismatch, err
