@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httputil"
@@ -62,6 +63,9 @@ func (s *Server) handleExportObjects(rq request) error {
 	if s.deps.Audit != nil && !s.deps.Audit.Intends() {
 		s.deps.Audit.Note(rq.record(rq.route, audit.Intent)) // the node may die before the end
 	}
+	if warning := m.leftOut(); warning != "" {
+		rq.warn(warning)
+	}
 	body := rq.startExport(m.large, cancel)
 	file := objects.NewWriter(body, m.deployment.Key, collectionNames(m.collections))
 	if err = rq.writeExport(ctx, m, shards, file); err == nil {
@@ -104,6 +108,33 @@ func (m *shardMap) openAll(ctx context.Context) ([]heldShard, error) {
 		all = append(all, held)
 	}
 	return all, nil
+}
+
+// leftOut returns a warning if the caller's choice of a cluster leaves out data grids that have run.
+// One that holds only other partitions is read anyway.
+func (m *shardMap) leftOut() string {
+	if m.cluster == "" {
+		return ""
+	}
+	own := m.grids[0].Collections[0]
+	var others []string
+	copies := m.copies(own, m.cluster)
+	for _, u := range m.units[1:] {
+		read := slices.ContainsFunc(m.used, func(g *servingGrid) bool {
+			return g.unit.Cluster == u.Cluster && !slices.ContainsFunc(g.Collections[0].Held, func(p uint32) bool { return slices.Contains(own.Held, p) })
+		})
+		if hasRun(u) && !read {
+			others, copies = append(others, u.Cluster), copies && m.copies(own, u.Cluster)
+		}
+	}
+	switch {
+	case len(others) == 0:
+		return ""
+	case copies:
+		return fmt.Sprintf("the export has only the copies in cluster %s. It lacks what has not been copied from %s yet, which may be everything if the data grid has just started",
+			m.cluster, model.NameList(others))
+	}
+	return fmt.Sprintf("the export lacks the objects in %s, because each cluster has its own: export each with --cluster, to a file of its own", model.NameList(others))
 }
 
 // writeExport writes all lines but the last. It returns nil only if they hold every object.

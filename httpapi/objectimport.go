@@ -10,9 +10,11 @@ import (
 	"io"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
 )
 
 // maxBatchBytes limits the body of an import: one line of the greatest length, and its end.
@@ -165,31 +167,53 @@ func (rq request) openBatches(ctx context.Context, m *shardMap, batches []*shard
 // confirmStaying reads the deployment again, and refuses the data grids of an import if the dispatcher
 // may end them without asking. Their objects would be lost in silence.
 func (rq request) confirmStaying(m *shardMap) error {
-	d, units, err := rq.developerDeployment()
+	var subject planSubject
+	_, err := rq.view(storage.ReadOptions{}, func(r storage.Reader) (err error) {
+		subject, err = readSubject(r, m.deployment.Key)
+		return err
+	})
 	rq.ctx.Response.Header.DelBytes(headerIndex) // the audit log would take it for the index of a change
 	if err != nil {
 		return err
 	}
-	if d.ObservedGeneration < d.Generation {
-		return model.Errorf(model.CodeUnavailable, "the deployment has just changed; try again")
+	if subject.deployment.DeletionRequestedAt != nil {
+		return model.Errorf(model.CodeConflict, "the deployment is being deleted")
 	}
-	waits := slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Reason == model.ReasonObjectsAtStake })
-	rollout := d.RolloutStatus
-	changing := rollout != nil && rollout.Phase == model.RolloutProgressing && d.Condition != model.DeploymentRunning && !waits
-	serving := servingUnits(units)
+	serving, ending := servingUnits(subject.have), rq.s.endingUnits(subject)
 	for _, g := range m.used {
 		var why string
 		switch now := serving[g.unit.Cluster]; {
-		case now.ID != g.unit.ID, changing && now.Revision != rollout.Revision:
-			why = "a change is under way that may end the data grid in cluster %s"
+		case now.ID != g.unit.ID, slices.ContainsFunc(ending, func(u model.UnitStatus) bool { return u.Cluster == now.Cluster && u.ID == now.ID }):
+			why = "a change will end the data grid in cluster %s"
 		case !hasRun(now):
 			why = "the deployment does not run in cluster %s yet"
 		default:
 			continue
 		}
-		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.unit.Cluster, shell.Quote(d.Key))
+		return model.Errorf(model.CodeConflict, why+"; run oprc-pm rollout status %s --wait, and import again", g.unit.Cluster, shell.Quote(m.deployment.Key))
 	}
 	return nil
+}
+
+// endingUnits returns the units that the plan removes without waiting for permission, unless a
+// successor takes over their volume. The status of the rollout cannot tell: a paused or failed one
+// goes on later, and a drain makes no new revision.
+func (s *Server) endingUnits(subject planSubject) []model.UnitStatus {
+	if s.deps.PlanInput == nil {
+		return nil
+	}
+	in := s.planInput(subject)
+	made, err := plan.Make(in)
+	if err != nil {
+		return nil // without a plan, the dispatcher changes nothing
+	}
+	subject.have = plan.Adopt(made, subject.have)
+	changes := plan.Compare(s.keep(made, subject, in.Clusters), subject.have)
+	return slices.DeleteFunc(slices.Clone(subject.have), func(u model.UnitStatus) bool {
+		return made.TakesOver(&u) || !slices.ContainsFunc(changes, func(c plan.Change) bool {
+			return c.Action == plan.ChangeRemove && c.Cluster == u.Cluster && c.Unit == u.ID
+		})
+	})
 }
 
 // processes returns a short hash of the processes of the data grids.

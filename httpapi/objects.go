@@ -104,7 +104,8 @@ func (s *Server) handleListObjects(rq request) error {
 	}
 	ctx, cancel := rq.objectsDeadline()
 	defer cancel()
-	m, err := rq.reachShards(ctx, &s.readSlots, q.Cluster, false)
+	// An import asks for its collections with the limit 0, so that must go where the import goes.
+	m, err := rq.reachShards(ctx, &s.readSlots, q.Cluster, q.Limit == 0)
 	if err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 	}
 	t.Cleanup(func() { _ = records.Close() })
 	w.tenants = newTenants(t, func(d *Deps) { d.Kubernetes, d.Audit, d.Logger = w.grids, records, quiet })
-	w.record(model.DeploymentObserved{ObservedGeneration: 1}, model.UnitRunning)
+	w.record(model.UnitRunning)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -161,11 +161,11 @@ func newObjectOwners(t *testing.T, onList func(ctx context.Context, w *objectOwn
 	return w
 }
 
-// record stores what the dispatcher has seen of the deployment and its unit.
-func (w *objectOwners) record(observed model.DeploymentObserved, phase model.UnitPhase) {
+// record stores what the dispatcher has seen of the deployment's unit.
+func (w *objectOwners) record(phase model.UnitPhase) {
 	w.Helper()
 	unit := model.UnitStatus{ID: ownWord + "-u", DeploymentKey: ownWord + "-d", Cluster: "east", Phase: phase, Revision: 1}
-	command := storage.RecordUnitStatus{Deployment: ownWord + "-d", Generation: 1, Put: []model.UnitStatus{unit}, Observed: &observed}
+	command := storage.RecordUnitStatus{Deployment: ownWord + "-d", Generation: 1, Put: []model.UnitStatus{unit}}
 	if _, err := w.store.Apply(w.Context(), storage.Request{Command: command}); err != nil {
 		w.Fatal(err)
 	}
@@ -454,31 +454,25 @@ func TestABatchWithABadLineWritesNothing(t *testing.T) {
 	w.send(w.admin, "GET", "object?id=new", "", 404)
 }
 
-// Fault: an import comes while the dispatcher may end the data grid without asking.
-// Expected: it is refused. While a change waits for --lose-objects, it goes on.
+// Fault: an import comes before the unit has run, after a restart, and during the deployment's deletion.
+// Expected: the first and the last are refused, and the answer shows the restart.
 func TestAnImportGoesOnlyWhereObjectsStay(t *testing.T) {
 	t.Parallel()
 	w := newObjectOwners(t, nil)
-	changing := model.DeploymentObserved{
-		ObservedGeneration: 1, Condition: model.DeploymentDeploying, RolloutStatus: &model.RolloutStatus{Phase: model.RolloutProgressing, Revision: 2},
-	}
 	const line = `{"id":"new"}`
-	w.record(model.DeploymentObserved{}, model.UnitRunning)
-	w.send(w.admin, "POST", "import", line, 503, "has just changed")
-	w.record(model.DeploymentObserved{ObservedGeneration: 1}, model.UnitDeploying)
-	w.send(w.admin, "POST", "import", line, 409, "does not run in cluster east yet")
-	w.record(changing, model.UnitRunning)
-	w.send(w.admin, "POST", "import", line, 409, "a change is under way", "rollout status")
+	w.record(model.UnitDeploying)
+	w.send(w.admin, "POST", "import", line, 409, "does not run in cluster east yet", "rollout status")
 	w.send(w.admin, "GET", "object?id=new", "", 404)
 
-	changing.Conditions = []model.Condition{{Type: model.ConditionProgressing, Reason: model.ReasonObjectsAtStake}}
-	w.record(changing, model.UnitRunning)
+	w.record(model.UnitRunning)
 	_, before, _ := strings.Cut(w.send(w.admin, "POST", "import", line, 200, `"written":1`), "data_grids")
 	w.send(w.admin, "POST", "import", line, 200, before)
 	w.grids.restarts.Add(1)
 	if got := w.send(w.admin, "POST", "import", line, 200); strings.Contains(got, before) {
 		t.Errorf("got %s also before the restart", got)
 	}
+	w.do(w.admin, "DELETE", "/api/v1/deployments/"+ownWord+"-d", "", 200)
+	w.send(w.admin, "POST", "import", line, 409, "is being deleted")
 }
 
 func TestUnitsThatHoldShards(t *testing.T) {

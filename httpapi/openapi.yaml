@@ -908,7 +908,7 @@ paths:
       operationId: exportObjects
       tags: [deployments]
       summary: "Export all objects of a deployment"
-      description: "It changes nothing, and is no snapshot while writers run. A node runs up to 4 exports and imports of a deployment at once."
+      description: "It changes nothing, and is no snapshot while writers run. A Warning header names the data grids that the choice of a cluster leaves out. A node runs up to 4 exports and imports of a deployment at once."
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'

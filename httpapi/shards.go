@@ -24,6 +24,9 @@ type shardMap struct {
 	deployment model.Deployment
 	// cluster is the caller's choice, or "".
 	cluster string
+	toWrite bool
+	// units are those that may hold shards, one in each cluster.
+	units []model.UnitStatus
 	// grids have answered, and the preferred ones come first. silent is why another one has not.
 	grids  []*servingGrid
 	silent error
@@ -48,12 +51,12 @@ func (rq request) reachShards(ctx context.Context, slots *gridSlots, cluster str
 	if units, err = holdingUnits(&d, units, cluster, toWrite); err != nil {
 		return nil, err
 	}
-	m := &shardMap{kubernetes: rq.s.deps.Kubernetes, deployment: d, cluster: cluster, large: &largeTurn{places: rq.s.largeObjects}}
+	m := &shardMap{kubernetes: rq.s.deps.Kubernetes, deployment: d, cluster: cluster, toWrite: toWrite, units: units, large: &largeTurn{places: rq.s.largeObjects}}
 	if m.leave, err = slots.take(cmp.Or(d.Project, model.DefaultProject), d.Key); err != nil {
 		rq.s.metrics.throttled.Inc()
 		return nil, err
 	}
-	if err := m.find(ctx, units); err != nil {
+	if err := m.find(ctx); err != nil {
 		m.close()
 		return nil, err
 	}
@@ -84,8 +87,9 @@ func placedIn(d *model.Deployment, cluster string) bool {
 	return slices.ContainsFunc(d.PlacedOn, func(p model.PlacedCluster) bool { return p.Cluster == cluster })
 }
 
-// find asks for the data grids of units. If the chosen cluster holds everything, it asks no other.
-func (m *shardMap) find(ctx context.Context, units []model.UnitStatus) error {
+// find asks for the data grids of the units. If the chosen cluster holds everything, it asks no other.
+func (m *shardMap) find(ctx context.Context) error {
+	units := m.units
 	if m.cluster != "" {
 		if m.ask(ctx, units[:1]); m.silent != nil {
 			return m.silent
@@ -95,7 +99,7 @@ func (m *shardMap) find(ctx context.Context, units []model.UnitStatus) error {
 		}
 	}
 	if m.ask(ctx, units); m.silent != nil && m.cluster == "" {
-		return m.offerCopies(m.silent, nil)
+		return m.offerOther(m.silent, nil)
 	}
 	return nil
 }
@@ -140,16 +144,16 @@ func (g *servingGrid) failure(err error) error {
 	return err
 }
 
-// offerCopies adds the way around a data grid that has failed, if another one has copies of everything.
-func (m *shardMap) offerCopies(err error, failed *servingGrid) error {
+// offerOther adds the way around a data grid that has failed, if another one holds every partition.
+func (m *shardMap) offerOther(err error, failed *servingGrid) error {
 	at := slices.IndexFunc(m.grids, func(g *servingGrid) bool {
-		return g != failed && hasRun(g.unit) && g.holdsAll() && g.Collections[0].Copies()
+		return g != failed && hasRun(g.unit) && g.holdsAll() && (!m.toWrite || placedIn(&m.deployment, g.unit.Cluster))
 	})
 	known, is := errors.AsType[*model.Error](err)
 	if at < 0 || !is || m.cluster != "" {
 		return err
 	}
-	return &model.Error{Code: known.Code, Err: err, Message: fmt.Sprintf("%s; to use the copies in another cluster, add --cluster %s (the query parameter cluster)",
+	return &model.Error{Code: known.Code, Err: err, Message: fmt.Sprintf("%s; to use only the data grid in another cluster, add --cluster %s (the query parameter cluster)",
 		known.Message, shell.Quote(m.grids[at].unit.Cluster))}
 }
 
@@ -189,8 +193,7 @@ func (m *shardMap) holders(collection string, partition uint32) ([]*servingGrid,
 			return []*servingGrid{g}, nil
 		}
 		holders, clusters = append(holders, g), append(clusters, g.unit.Cluster)
-		// Raft copies nothing between a data grid and the one that replaces it.
-		copies = copies && c.Copies() && (c.ShardType != model.ShardTypeRaft || placedIn(&m.deployment, g.unit.Cluster))
+		copies = copies && m.copies(c, g.unit.Cluster)
 	}
 	switch {
 	case m.silent != nil && (len(holders) == 0 || !copies):
@@ -198,17 +201,24 @@ func (m *shardMap) holders(collection string, partition uint32) ([]*servingGrid,
 	case len(holders) == 0:
 		return nil, model.Errorf(model.CodeConflict, "no data grid holds partition %d of collection %s; see oprc-pm describe deployment %s", partition, collection, shell.Quote(m.deployment.Key))
 	case len(holders) > 1 && !copies:
-		return nil, model.Errorf(model.CodeInvalid, "the data grids in %s each have their own objects in partition %d of collection %s: choose one with --cluster (the query parameter cluster)",
+		return nil, model.Errorf(model.CodeInvalid, "the data grids in %s each have their own objects in partition %d of collection %s: choose one with --cluster (the query parameter cluster); "+
+			"each needs an export of its own",
 			model.NameList(clusters), partition, collection)
 	}
 	return holders, nil
+}
+
+// copies reports whether the data grid in a cluster exchanges the objects of a collection with others.
+// Raft copies nothing between a data grid and the one that replaces it.
+func (m *shardMap) copies(c model.GridCollection, cluster string) bool {
+	return c.Copies() && (c.ShardType != model.ShardTypeRaft || placedIn(&m.deployment, cluster))
 }
 
 // open opens a shard in one of its holders.
 func (m *shardMap) open(ctx context.Context, g *servingGrid, collection string, partition uint32) (objects.Shard, error) {
 	shard, err := m.kubernetes.OpenShard(ctx, g.RunningGrid, collection, partition)
 	if err != nil {
-		return nil, m.offerCopies(g.failure(err), g)
+		return nil, m.offerOther(g.failure(err), g)
 	}
 	if m.opened = append(m.opened, shard); !slices.Contains(m.used, g) {
 		m.used = append(m.used, g)
@@ -234,7 +244,7 @@ func (m *shardMap) confirm(ctx context.Context) error {
 			err = model.Errorf(model.CodeConflict, "the data grid has restarted meanwhile; try again")
 		}
 		if err != nil {
-			return m.offerCopies(g.failure(err), g)
+			return m.offerOther(g.failure(err), g)
 		}
 	}
 	return nil

@@ -65,6 +65,9 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 	}
 	p.errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
 		humanize.IBytes(export.bytes.Load()), p.now().Sub(begun).Round(10*time.Millisecond))
+	for _, text := range export.warnings {
+		p.warnOfMistake("deployment/"+key, text)
+	}
 	if len(export.tooLarge) > 0 {
 		p.warnOfMistake("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
@@ -82,6 +85,8 @@ type objectExport struct {
 	count        int
 	// tooLarge names the entries that an import would refuse.
 	tooLarge []string
+	// warnings are those of the node.
+	warnings []string
 }
 
 // receiveExport copies an export to w, and fails unless it is whole. An export that breaks is not
@@ -94,10 +99,11 @@ func (p *program) receiveExport(ctx context.Context, c *client.Client, e *object
 			return fmt.Sprintf("%s exported, %s", model.Counted(int(max(e.lines.Load(), 1)-1), "object"), humanize.IBytes(e.bytes.Load()))
 		})()
 	}
-	body, err := c.OpenExport(ctx, e.key, e.cluster)
+	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster)
 	if err != nil {
 		return err
 	}
+	e.warnings = warnings
 	defer func() { _ = body.Close() }() // only read
 	var writing error
 	e.count, err = objects.CheckExport(io.TeeReader(body, writerFunc(func(b []byte) (n int, _ error) {

@@ -56,6 +56,12 @@ func (w twoGrids) apply(fields string, flags ...string) result {
 	return cli(w.T, w.server, shop+"deployments: [{key: d, class_key: C, "+fields+"}]", append([]string{"apply", "-f", "-", "--wait=1m"}, flags...)...)
 }
 
+// run runs a command whose arguments have no spaces.
+func (w twoGrids) run(command string) result {
+	w.Helper()
+	return cli(w.T, w.server, "", strings.Fields(command)...)
+}
+
 // fill imports an object into both partitions of the collections a and b, and returns their export.
 func (w twoGrids) fill(id string, opts ...client.Option) string {
 	w.Helper()
@@ -95,7 +101,9 @@ func TestPartitionsAreReadWhereTheyAreHeld(t *testing.T) {
 	w.apply("target_envs: [east, west], "+fourShards+", replica_count: 1}").want(t, exitOK)
 	whole := w.fill("o")
 	equal(t, w.export(), whole)
-	equal(t, w.export(client.InCluster("west")), whole)
+	if got := w.run("objects export d --cluster west"); got.out != whole || strings.Contains(got.err, "warning") {
+		t.Errorf("got %s%s with a cluster", got.out, got.err)
+	}
 	if o, err := w.objects.Get(t.Context(), "d", model.ObjectRef{ID: "O", Collection: "b", Partition: 1}); err != nil || string(o.Entries["Tag"].Data) != `"<3>"` {
 		t.Errorf("got %+v, %v", o, err)
 	}
@@ -118,16 +126,78 @@ func TestClustersThatHoldTheSamePartitions(t *testing.T) {
 		w.cutOff("east")
 		contains(t, w.export(), "cluster east", "add --cluster west")
 		equal(t, w.export(client.InCluster("west")), whole)
+		contains(t, w.run("objects export d --cluster west").want(t, exitOK).err, "only the copies in cluster west", "east")
 	})
 	t.Run("apart", func(t *testing.T) {
 		t.Parallel()
 		w := startTwoGrids(t)
 		w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, exitOK)
 		east, west := w.fill("e", client.InCluster("east")), w.fill("w", client.InCluster("west"))
-		contains(t, w.export(), "east, west each have their own objects", "--cluster")
+		contains(t, w.export(), "east, west each have their own objects", "--cluster", "an export of its own")
 		equal(t, w.export(client.InCluster("east")), east)
 		equal(t, w.export(client.InCluster("west")), west)
+		contains(t, w.run("objects export d --cluster east").want(t, exitOK).err, "lacks the objects in west", "--cluster")
+		w.cutOff("east")
+		contains(t, w.export(), "cluster east", "add --cluster west")
 	})
+}
+
+// Fault: the loss of the objects is allowed, but the old data grid still runs, because the rollout is
+// paused or the cluster that takes over cannot start its unit.
+// Expected: an export can read the old data grid, and an import refuses it.
+func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
+	t.Parallel()
+	const apart = fourShards + ", shard_type: none"
+	refused := func(w twoGrids, whole string) {
+		w.Helper()
+		equal(w.T, w.export(client.InCluster("east")), whole)
+		got := cli(w.T, w.server, `{"id":"late"}`, "objects", "import", "d", "-f", "-", "--cluster", "east").want(w.T, exitConflict)
+		contains(w.T, got.err, "a change will end the data grid in cluster east")
+	}
+	t.Run("paused", func(t *testing.T) {
+		t.Parallel()
+		w := startTwoGrids(t)
+		w.apply("target_envs: [east], "+apart+"}").want(t, exitOK)
+		whole := w.fill("o")
+		w.run("rollout pause d").want(t, exitOK)
+		contains(t, w.apply("target_envs: [east], "+apart+", zenoh_mode: client}", "--lose-objects").out, "may lose objects")
+		refused(w, whole)
+		w.run("rollout resume d").want(t, exitOK)
+		w.run("rollout status d --wait=1m").want(t, exitOK)
+		equal(t, w.fill("o"), whole)
+	})
+	t.Run("drained", func(t *testing.T) {
+		t.Parallel()
+		w := startTwoGrids(t)
+		w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, exitOK)
+		whole := w.fill("o")
+		w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", Waiting: "ImagePullBackOff"}}})
+		w.run("drain east").want(t, exitOK)
+		waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
+		equal(t, w.export(), whole)
+		cli(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, exitOK)
+		w.run("rollout resume d --lose-objects").want(t, exitOK)
+		refused(w, whole)
+		w.clusters["west"].SetFaults(sim.Faults{})
+		w.run("rollout status d --wait=1m").want(t, exitOK)
+		w.fill("o")
+		equal(t, w.export(), whole)
+	})
+}
+
+// Fault: a deployment has moved, and its old cluster does not answer, so the old unit stays.
+// Expected: an import goes to the new cluster. An export needs --cluster, and then warns.
+func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
+	t.Parallel()
+	w := startTwoGrids(t)
+	w.apply("target_envs: [east], "+fourShards+"}").want(t, exitOK)
+	// The dispatcher can never compare the two data grids.
+	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true})
+	w.apply("target_envs: [west], "+fourShards+"}").want(t, exitOK)
+	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true, Calls: []string{"kube-list"}, Status: 500})
+	cli(t, w.server, `{"id":"o"}`, "objects", "import", "d", "-f", "-").want(t, exitOK)
+	contains(t, w.export(), "cluster east", "add --cluster west")
+	contains(t, w.run("objects export d --cluster west").want(t, exitOK).err, "only the copies in cluster west")
 }
 
 // Fault: a move to another cluster, with other collections, waits for --lose-objects. The old

@@ -37,13 +37,14 @@ func (s Objects) Get(ctx context.Context, key string, ref model.ObjectRef) (o mo
 }
 
 // Export writes all objects to w, as oprc-pm objects export does, and returns their number. The
-// output is whole only if Export returns no error. It takes [InCluster], and has no time limit.
+// output is whole only if Export returns no error. It has no time limit. With [InCluster], it lacks what
+// only other data grids have of the partitions that the chosen one holds.
 func (s Objects) Export(ctx context.Context, key string, w io.Writer, opts ...Option) (int, error) {
 	k := write(http.MethodPost, useCluster, nil, core.Deployments, key, "export")
 	if err := k.with(opts); err != nil {
 		return 0, err
 	}
-	export, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"))
+	export, _, err := s.c.core.OpenExport(ctx, key, k.Query.Get("cluster"))
 	if err != nil {
 		return 0, outward(ctx, err)
 	}

@@ -56,14 +56,14 @@ func (c *Client) ObjectLine(ctx context.Context, key string, ref model.ObjectRef
 }
 
 // OpenExport starts the export of a deployment's objects. cluster may be "". The caller checks that
-// the last line is the right count, and closes the export.
-func (c *Client) OpenExport(ctx context.Context, key, cluster string) (io.ReadCloser, error) {
+// the last line is the right count, and closes the export. The warnings say what it leaves out.
+func (c *Client) OpenExport(ctx context.Context, key, cluster string) (export io.ReadCloser, warnings []string, _ error) {
 	r := Request{Method: http.MethodPost, Path: Resource(Deployments, key, "export"), Query: given(url.Values{"cluster": {cluster}}), onlyReads: true}
 	response, err := c.Stream(ctx, r, exportStall)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return response.Body, nil
+	return response.Body, MetaOf(response.Header).Warnings, nil
 }
 
 // ImportObjects writes a batch of objects, which are lines without the first and last line of an

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,7 +42,7 @@ func (e *Exporter) Err() error {
 
 // Partition emits the objects of a partition in the order of their ids, with the collection and the
 // partition that are given. Its holders copy objects to each other and may lag, so it takes each id
-// that any of them lists, from the first that has it. After an error the export must end.
+// that any of them lists, from the first that has its newest copy. After an error the export must end.
 func (e *Exporter) Partition(ctx context.Context, collection string, partition uint32, holders []Shard) error {
 	if len(holders) == 0 {
 		return model.Errorf(model.CodeConflict, "no data grid holds partition %d of %s", partition, collection)
@@ -153,6 +154,7 @@ func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, 
 		if previous != nil && r.id < previous.id {
 			return model.Errorf(model.CodeClusterFailed, "the data grid lists %q after %q, which is out of order", r.id, previous.id)
 		}
+		slices.SortStableFunc(r.listed, newestFirst)
 		previous = r
 		group.Go(func() error { r.start(ctx); return nil })
 		select {
@@ -163,10 +165,16 @@ func startReadings(ctx context.Context, group *errgroup.Group, holders []Shard, 
 	}
 }
 
+// newestFirst orders the pages that begin with one id. A data grid copies an object entry by entry, so
+// a copy with the same version may still lack some.
+func newestFirst(a, b idPage) int {
+	return cmp.Or(cmp.Compare(b.rest[0].Version, a.rest[0].Version), cmp.Compare(b.rest[0].Entries, a.rest[0].Entries))
+}
+
 // reading is the read of one listed object.
 type reading struct {
 	id string
-	// listed are the pages that have the id, in the order of the holders.
+	// listed are the pages that have the id, that with the newest copy first.
 	listed []idPage
 
 	// done is closed when start has set the members below.

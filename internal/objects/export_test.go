@@ -29,6 +29,18 @@ func TestAnExportJoinsItsHolders(t *testing.T) {
 	wantSameObjects(t, got, want)
 }
 
+// Fault: the first holder has not received the last write of one object, and only a part of another.
+// Expected: the export has both from the second holder.
+func TestAnExportTakesTheNewestCopy(t *testing.T) {
+	t.Parallel()
+	want := []model.Object{objectOf("changed", "n", "2"), objectOf("part", "a", "1", "b", "2")}
+	first := newDataGrid(t, objectOf("changed", "n", "1"), objectOf("part", "a", "1"))
+	second := newDataGrid(t, objectOf("changed", "n", "1"), want[0], want[1])
+	got, err := exportOf(t.Context(), first, second)
+	first.must(err)
+	wantSameObjects(t, got, want)
+}
+
 // Fault: an object is deleted between the listing and its read.
 // Expected: the export is whole without it, although another id begins with its id.
 func TestAnExportLeavesOutWhatWasDeletedMeanwhile(t *testing.T) {
