@@ -109,7 +109,7 @@ func (rq request) reachGrid(ctx context.Context, cluster string) (g servingGrid,
 func hasRun(u model.UnitStatus) bool { return u.Phase == model.UnitRunning || u.Served }
 
 // servingUnits returns the unit that serves in each cluster. While one unit replaces another, that is
-// the old one, until the new one runs.
+// the old one, until the new one runs or has taken over the volume.
 func servingUnits(units []model.UnitStatus) map[string]model.UnitStatus {
 	rank := func(u model.UnitStatus) int {
 		switch {
@@ -120,9 +120,15 @@ func servingUnits(units []model.UnitStatus) map[string]model.UnitStatus {
 		}
 		return 0
 	}
+	better := func(a, b model.UnitStatus) bool {
+		if a.Volume != nil && a.Served && b.Volume != nil && b.Served && a.Revision != b.Revision {
+			return a.Revision > b.Revision
+		}
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Generation, b.Generation)) > 0
+	}
 	best := map[string]model.UnitStatus{}
 	for _, u := range units {
-		if other, there := best[u.Cluster]; u.Phase != model.UnitDeleting && (!there || cmp.Or(rank(u)-rank(other), cmp.Compare(u.Generation, other.Generation)) > 0) {
+		if other, there := best[u.Cluster]; u.Phase != model.UnitDeleting && (!there || better(u, other)) {
 			best[u.Cluster] = u
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,8 @@ the deployment and its collections, and the last line counts the objects. Equal 
 give equal files. objects import --help explains the lines.
 
 The command exits with 0 only if the export is whole, and only then does FILE appear or
-change. A new file is private to you. Prefer -f to >, which empties the file first.
+change. An export without objects does not replace a file that has some. A new file is
+private to you. Prefer -f to >, which empties the file first.
 
 An export is no snapshot while writers run: each object is read at another time, and a
 new one may be missing. Stop the writers before you move or delete the deployment.
@@ -58,7 +60,14 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 	} else {
 		info, missing := os.Stat(file)
 		export.toDevice, where = missing == nil && info.Mode()&os.ModeCharDevice != 0, " to "+file
-		err = namedfile.Write(file, 0o600, func(w io.Writer) error { return p.receiveExport(ctx, c, export, w) })
+		err = namedfile.Write(file, 0o600, func(w io.Writer) error {
+			err := p.receiveExport(ctx, c, export, w)
+			// After a change with --lose-objects, the file has the only copy.
+			if err == nil && export.count == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
+				return fmt.Errorf("the deployment has no objects, and %s has some: import that file, delete it, or name another one", file)
+			}
+			return err
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("export the objects of deployment/%s: %w", key, err)
@@ -73,6 +82,17 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
 	}
 	return nil
+}
+
+// hasObjects reports whether a file begins with an object that an import would take.
+func hasObjects(path string) bool {
+	file, err := os.Open(filepath.Clean(path))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // only read
+	_, err = objects.NewReader(file).Next()
+	return err == nil
 }
 
 // objectExport is one export, and what has arrived of it.

@@ -44,7 +44,7 @@ func CheckFile(file io.Reader, target []model.ObjectCollection) (Checked, error)
 			return Checked{}, r.at.errorf("%v", err)
 		}
 		if c := target[i]; o.Partition >= c.Partitions {
-			return Checked{}, r.at.errorf("the object %q is in partition %d, but the collection %s has only %s, counted from 0; see odgm.partition_count",
+			return Checked{}, r.at.errorf("the object %q is in partition %d, but the collection %s has only %s, counted from 0; raise odgm.partition_count, or change the partition in the file",
 				o.ID, o.Partition, c.Name, model.Counted(int(c.Partitions), "partition"))
 		}
 		hash := maphash.Comparable(seed, address{i, o.Partition, o.ID})
