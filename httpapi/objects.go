@@ -13,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/internal/objects"
+	"github.com/oprc/oprc-pm/internal/shell"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -56,7 +57,7 @@ func (rq request) objectQuery() (q model.ObjectQuery, err error) {
 	}
 	if q.Prefix != "" {
 		if q.Prefix, err = model.ObjectID(q.Prefix); err != nil {
-			return q, invalidField("prefix", "no id begins with this prefix: %v", err)
+			return q, invalidField("prefix", "no id begins with this prefix: ids have up to 160 letters, digits or characters of ._:-, and there are no wildcards")
 		}
 	}
 	partition, given, err := rq.queryCount("partition")
@@ -273,8 +274,11 @@ func (rq request) readObject(ctx context.Context, m *shardMap, ref model.ObjectR
 	case err != nil:
 		return o, m.cause(ctx, err)
 	case !found && (len(m.collections) > 1 || c.Partitions > 1):
-		return o, model.Errorf(model.CodeNotFound, "object %q does not exist in partition %d of collection %s; to look elsewhere, use --partition or --collection (the query parameters of these names)",
-			ref.ID, ref.Partition, c.Name)
+		list := "oprc-pm objects list " + shell.Quote(m.deployment.Key) + " --prefix " + ref.ID
+		if m.cluster != "" {
+			list += " --cluster " + shell.Quote(m.cluster)
+		}
+		return o, model.Errorf(model.CodeNotFound, "object %q does not exist in partition %d of collection %s; to search all partitions, run %s", ref.ID, ref.Partition, c.Name, list)
 	case !found:
 		return o, model.Errorf(model.CodeNotFound, "object %q does not exist", ref.ID)
 	}

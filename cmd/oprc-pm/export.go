@@ -33,7 +33,8 @@ projects with their limits and grants, but never tokens. Only import can load su
 stream; it restores each document to its project.
 
 The export omits clusters from the nodes' settings, deployments that are being deleted,
-unit records, revisions and events. To keep those, use cluster snapshot save.`,
+unit records, revisions and events. To keep those, use cluster snapshot save. Neither
+holds the objects of classes: objects export saves them.`,
 		Example: `  oprc-pm export > all.yaml
   oprc-pm export -f all.yaml
   oprc-pm export --projects > all.yaml

@@ -135,6 +135,9 @@ func kindByName(name string) (*kind, error) {
 		}
 		names = append(names, k.name)
 	}
+	if strings.TrimSuffix(wanted, "s") == "object" {
+		return nil, usagef("objects have their own commands, such as: oprc-pm objects list DEPLOYMENT")
+	}
 	return nil, usagef("there is no kind %q; the kinds are %s", name, strings.Join(names, ", "))
 }
 

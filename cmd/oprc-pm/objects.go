@@ -1,6 +1,9 @@
 package main
 
 import (
+	"context"
+	"net/http"
+
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
@@ -35,6 +38,15 @@ func (p *program) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
 	flagCompletion(cmd, "cluster", p.completeNames(client.Clusters))
 	return p.clientFlags(cmd)
+}
+
+// findServer makes c prefer a server that answers. A request for objects may take minutes, and would
+// wait that long for a frozen server before it tried the next.
+func findServer(ctx context.Context, c *client.Client, key string) (err error) {
+	if len(c.Servers()) > 1 {
+		_, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource(client.Deployments, key)})
+	}
+	return err
 }
 
 // objectsFields are the lines of describe that say where the objects of a deployment are.

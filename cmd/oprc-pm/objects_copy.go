@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -36,13 +37,14 @@ no access to Kubernetes. Then large objects fail, and --overwrite deletes no ent
 		Args:              usageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: p.completeFirst(2, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !cmd.Flags().Changed("gateway") {
-				return p.copyObjects(cmd.Context(), args[0], args[1], overwrite)
-			}
-			if u, err := url.Parse(gateway); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			if u, err := url.Parse(gateway); cmd.Flags().Changed("gateway") && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 				return usagef("name the platform's gateway: --gateway http://HOST:PORT")
 			}
-			return p.copyThroughGateway(cmd.Context(), args[0], args[1], gateway, overwrite)
+			err := p.copyObjects(cmd.Context(), args[0], args[1], gateway, overwrite)
+			if err != nil && strings.Contains(err.Error(), "--cluster") {
+				return fmt.Errorf("%w\nobjects copy cannot choose a cluster; use objects export and objects import", err)
+			}
+			return err
 		},
 	})
 	cmd.Flags().StringVar(&gateway, "gateway", "", "copy through the platform's gateway at this `URL`")
@@ -50,16 +52,19 @@ no access to Kubernetes. Then large objects fail, and --overwrite deletes no ent
 	return cmd
 }
 
-func (p *program) copyObjects(ctx context.Context, from, to string, overwrite bool) error {
-	// The import pairs the collections in order by itself, because the two have no name in common.
-	if _, err := p.partitionPairs(ctx, from, to); err != nil {
-		return err
-	}
+func (p *program) copyObjects(ctx context.Context, from, to, gateway string, overwrite bool) error {
 	c, err := p.client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	pairs, err := p.partitionPairs(ctx, c, from, to)
+	if err != nil {
+		return err
+	}
+	if gateway != "" {
+		return p.copyThroughGateway(ctx, from, to, pairs, gateway, overwrite)
+	}
 	// The export may take long, so find out now whether the target can be written.
 	if _, err := c.ObjectCollections(ctx, to, ""); err != nil {
 		return fmt.Errorf("import into deployment/%s: %w", to, err)
@@ -72,6 +77,7 @@ func (p *program) copyObjects(ctx context.Context, from, to string, overwrite bo
 	if err := p.receiveExport(ctx, c, &objectExport{key: from}, file); err != nil {
 		return fmt.Errorf("export the objects of deployment/%s: %w", from, err)
 	}
+	// The import pairs the collections in order by itself, because the two have no name in common.
 	im := &objectImport{key: to, overwrite: overwrite, source: "the export of deployment/" + from}
 	if err := p.sendObjects(ctx, c, im, file); err != nil {
 		return p.importStopped(ctx, im, "copied", err)
@@ -81,12 +87,7 @@ func (p *program) copyObjects(ctx context.Context, from, to string, overwrite bo
 }
 
 // partitionPairs reads two deployments, and pairs each partition of the first with its target.
-func (p *program) partitionPairs(ctx context.Context, from, to string) (pairs [][2]objects.Partition, err error) {
-	c, err := p.client()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
+func (p *program) partitionPairs(ctx context.Context, c *client.Client, from, to string) (pairs [][2]objects.Partition, _ error) {
 	var collections [2][]string
 	partitions := [2]uint32{1, 1}
 	for i, key := range []string{from, to} {

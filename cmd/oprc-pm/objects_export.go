@@ -55,7 +55,8 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 	defer c.Close()
 	begun, export, where := p.now(), &objectExport{key: key, cluster: cluster}, ""
 	if p.isOutput(file) {
-		export.toDevice = p.writesToDevice()
+		info, isFile := p.outputFile()
+		export.toDevice, export.toPipe = p.writesToDevice(), isFile && info.Mode()&os.ModeNamedPipe != 0
 		err = p.receiveExport(ctx, c, export, p.out)
 	} else {
 		info, missing := os.Stat(file)
@@ -64,7 +65,8 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 			err := p.receiveExport(ctx, c, export, w)
 			// After a change with --lose-objects, the file has the only copy.
 			if err == nil && export.count == 0 && missing == nil && info.Mode().IsRegular() && hasObjects(file) {
-				return fmt.Errorf("the deployment has no objects, and %s has some: import that file, delete it, or name another one", file)
+				return fmt.Errorf("the deployment has no objects, but %s has some, so the file is unchanged\n"+
+					"to bring them back, use objects import; to export anyway, remove the file or choose another name", file)
 			}
 			return err
 		})
@@ -98,8 +100,9 @@ func hasObjects(path string) bool {
 // objectExport is one export, and what has arrived of it.
 type objectExport struct {
 	key, cluster string
-	// toDevice: the export may go to a terminal.
-	toDevice bool
+	// toDevice: the export may go to a terminal. toPipe: its reader may print to one. Neither leaves
+	// room for a line of progress.
+	toDevice, toPipe bool
 
 	lines, bytes atomic.Uint64
 	count        int
@@ -114,10 +117,13 @@ type objectExport struct {
 func (p *program) receiveExport(ctx context.Context, c *client.Client, e *objectExport, w io.Writer) error {
 	if e.toDevice {
 		w = &wholeLines{w: escaping{w}}
-	} else {
+	} else if !e.toPipe {
 		defer p.showProgress(func() string {
 			return fmt.Sprintf("%s exported, %s", model.Counted(int(max(e.lines.Load(), 1)-1), "object"), humanize.IBytes(e.bytes.Load()))
 		})()
+	}
+	if err := findServer(ctx, c, e.key); err != nil {
+		return err
 	}
 	body, warnings, err := c.OpenExport(ctx, e.key, e.cluster)
 	if err != nil {

@@ -12,11 +12,7 @@ import (
 )
 
 // copyThroughGateway is objects copy with --gateway.
-func (p *program) copyThroughGateway(ctx context.Context, from, to, gateway string, overwrite bool) error {
-	pairs, err := p.partitionPairs(ctx, from, to)
-	if err != nil {
-		return err
-	}
+func (p *program) copyThroughGateway(ctx context.Context, from, to string, pairs [][2]objects.Partition, gateway string, overwrite bool) error {
 	g := objects.Gateway{URL: gateway, Client: &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: objects.Parallel}}}
 	defer g.Client.CloseIdleConnections()
 	count, sample, told := map[objects.Outcome]int{}, map[objects.Outcome]string{}, time.Now()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -53,7 +54,7 @@ A line is one object, and needs only the id:
 If the deployment has none of the collections that an export names, they are paired in order.`
 
 func (p *program) objectsImportCommand() *cobra.Command {
-	var file string
+	var files []string
 	im := &objectImport{}
 	cmd := p.objectsFlags(&im.cluster, &cobra.Command{
 		Use:   "import DEPLOYMENT -f FILE",
@@ -63,13 +64,16 @@ func (p *program) objectsImportCommand() *cobra.Command {
   gunzip < cart.jsonl.gz | oprc-pm objects import cart -f - --overwrite`,
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if im.key = args[0]; file == "" {
+			switch im.key = args[0]; len(files) {
+			case 0:
 				return usagef("name the file with -f FILE, or standard input with -f -")
+			case 1:
+				return p.importObjects(cmd.Context(), im, files[0])
 			}
-			return p.importObjects(cmd.Context(), im, file)
+			return usagef("-f is given %d times; import each file by itself", len(files))
 		},
 	})
-	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` to read, or - for standard input (required)")
+	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` to read, or - for standard input (required)")
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace objects that exist with other contents, and delete their entries that the file lacks")
 	return cmd
 }
@@ -235,6 +239,9 @@ func inBatches(r *objects.Reader, names map[string]string, send func(lines []byt
 func (p *program) importStopped(ctx context.Context, im *objectImport, verb string, cause error) error {
 	if !im.checked {
 		return fmt.Errorf("import into deployment/%s: %w\nnothing was written", im.key, cause)
+	}
+	if refusal, is := errors.AsType[*client.Error](cause); is && refusal.Status < http.StatusInternalServerError && im.tally.written+im.tally.unchanged+im.tally.failed == 0 {
+		return fmt.Errorf("import into deployment/%s: %w", im.key, cause) // it names its own remedy
 	}
 	done := fmt.Sprintf("at least %s %s and %d unchanged, of %d; repeat the command to go on", model.Counted(im.tally.written, "object"), verb, im.tally.unchanged, im.tally.total)
 	if ctx.Err() != nil {

@@ -44,6 +44,9 @@ func (p *program) listObjects(ctx context.Context, key string, query model.Objec
 		return err
 	}
 	defer c.Close()
+	if err := findServer(ctx, c, key); err != nil {
+		return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
+	}
 	list := &listing{p: p, kind: &kind{name: "objects"}, output: output}
 	for {
 		page, err := c.ListObjects(ctx, key, query)
@@ -119,9 +122,12 @@ func (p *program) getObject(ctx context.Context, key string, ref model.ObjectRef
 		return err
 	}
 	defer c.Close()
-	line, err := c.ObjectLine(ctx, key, ref)
+	var line []byte
+	if err = findServer(ctx, c, key); err == nil {
+		line, err = c.ObjectLine(ctx, key, ref)
+	}
 	if err != nil {
-		return fmt.Errorf("get object %s of deployment/%s: %w", ref.ID, key, err)
+		return fmt.Errorf("read from deployment/%s: %w", key, err)
 	}
 	if !p.writesToDevice() {
 		_, _ = p.out.Write(line) // standardOutput records write errors

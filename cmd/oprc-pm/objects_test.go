@@ -281,6 +281,7 @@ func TestImportNoticesARestart(t *testing.T) {
 }
 
 // Fault: a missing argument was called unexpected, and the hint for a file took the deployment for one.
+// Of two files, only the last was imported.
 // Expected: each message names the mistake.
 func TestObjectsWithWrongArguments(t *testing.T) {
 	t.Parallel()
@@ -288,8 +289,46 @@ func TestObjectsWithWrongArguments(t *testing.T) {
 		"import cart":         "-f FILE",
 		"import cart a.jsonl": `unexpected "a.jsonl", did you mean -f a.jsonl?`,
 		"export cart a.jsonl": `unexpected "a.jsonl", did you mean -f a.jsonl?`,
+		"import d -f a -f b":  "import each file by itself",
 		"get cart":            "an argument is missing; use: oprc-pm objects get DEPLOYMENT ID",
 	} {
 		contains(t, cli(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, exitUsage).err, want)
 	}
+}
+
+// Fault: a frozen first server held a listing for more than 2 minutes, and an export for 10.
+// Expected: a request that may take so long goes only to a server that has answered a short one.
+func TestObjectsAskAServerThatAnswers(t *testing.T) {
+	t.Parallel()
+	dead := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/api/v1/deployments/d" {
+			t.Errorf("the dead server got %s", r.URL)
+		}
+		panic(http.ErrAbortHandler)
+	}))
+	defer dead.Close()
+	for line, answer := range map[string]string{"list d": "{}", "get d o": "{}", "export d": asExport("d", `"c"`, "")} {
+		cli(t, dead.URL+","+answering(t, answer), "", strings.Fields("objects "+line)...).want(t, exitOK)
+	}
+}
+
+// Fault: messages advised a flag that copy lacks, and a repetition that cannot help. That of a missing
+// object did not say how to find it.
+// Expected: each names a step that works.
+func TestAdviceAboutObjectsWorks(t *testing.T) {
+	t.Parallel()
+	w := startTwoGrids(t)
+	w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, exitOK)
+	cli(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	o := withObjects{t: t, server: w.server}
+	const far = `{"id":"far","partition":1}`
+	if got := o.run(exitUsage, far, "import d -f -").err; !strings.Contains(got, "--cluster") || strings.Contains(got, "repeat") {
+		t.Errorf("got %q", got)
+	}
+	contains(t, o.run(exitUsage, "", "copy d e").err, "objects copy cannot choose a cluster")
+
+	o.run(exitOK, far, "import d -f - --cluster west")
+	said, advice, _ := strings.Cut(o.run(exitNotFound, "", "get d far --cluster west").err, "oprc-pm objects ")
+	equal(t, fmt.Sprint(strings.Count(said, "far")), "1")
+	contains(t, o.run(exitOK, "", advice).out, "far   a            1 ")
 }

@@ -86,6 +86,9 @@ func TestAnExportThatIsEndedLeavesNoFile(t *testing.T) {
 }
 
 // TestObjectsOnATerminal checks that work shows progress, and that values cannot command the terminal.
+//
+// Fault: the progress of an export into a pipe ran into the lines that the pipe's reader printed.
+// Expected: that export shows only its result.
 func TestObjectsOnATerminal(t *testing.T) {
 	t.Parallel()
 	c, _ := startWithDataGrid(t)
@@ -96,14 +99,19 @@ func TestObjectsOnATerminal(t *testing.T) {
 		{"import D -f " + file, "\rchecking the objects, "},
 		{"export D -f " + file, "\r0 objects exported, "},
 		{"export D", `{"k\u009b":"\u009b2J"}`},
+		{"export D |", "1 object exported ("},
 		{"get D c1", "\n" + `    "k\u009b": "\u009b2J"`},
 	} {
 		ours, theirs := openTerminal(t)
-		cmd := exec.CommandContext(t.Context(), Binary(t), strings.Fields("objects "+step.command)...)
+		command, piped := strings.CutSuffix(step.command, "|")
+		cmd := exec.CommandContext(t.Context(), Binary(t), strings.Fields("objects "+command)...)
 		cmd.Stdout, cmd.Stderr, cmd.Env = theirs, theirs, []string{"TERM=xterm", "OPRC_SERVER=" + c.Nodes[0].URL("")}
+		if piped {
+			cmd.Stdout = io.Discard
+		}
 		noError(t, errors.Join(cmd.Start(), theirs.Close()))
 		shown, _ := io.ReadAll(ours) // a terminal ends with an error
-		if err := cmd.Wait(); err != nil || !bytes.Contains(shown, []byte(step.want)) || bytes.ContainsRune(shown, '\u009b') {
+		if err := cmd.Wait(); err != nil || !bytes.Contains(shown, []byte(step.want)) || bytes.ContainsRune(shown, '\u009b') || piped && bytes.ContainsRune(shown, '\x1b') {
 			t.Errorf("%s: got %q, %v, want %q", step.command, shown, err, step.want)
 		}
 	}
