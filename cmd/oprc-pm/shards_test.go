@@ -179,7 +179,8 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 		w.run("rollout resume d --lose-objects").want(t, exitOK)
 		refused(w, whole)
 		w.clusters["west"].SetFaults(sim.Faults{})
-		w.run("rollout status d --wait=1m").want(t, exitOK)
+		// The unit's record may still have the fault, and --wait would end at that.
+		waitFor(t, "the move has ended", func() error { return lacks(w.run("rollout status d").out, "Complete") })
 		w.fill("o")
 		equal(t, w.export(), whole)
 	})
