@@ -431,3 +431,18 @@ func TestOrdersAreSentOnce(t *testing.T) {
 		})
 	}
 }
+
+// Fault: a node of an older release lacks a route, and its answer reads as if a name were wrong.
+// Expected: the message names the likely cause, and only then.
+func TestAMissingRouteSuggestsAnOlderRelease(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]bool{"no such path: /api/v1/deployments/d/objects": true, "deployment d does not exist": false} {
+		server := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			answer(w, http.StatusNotFound, `{"error":"`+message+`","code":"not_found"}`)
+		})
+		_, err := newClient(t, nil, server).ListObjects(t.Context(), "d", model.ObjectQuery{})
+		if !NotFound(err) || strings.Contains(err.Error(), "may run an older release") != want {
+			t.Errorf("%s: got %v", message, err)
+		}
+	}
+}
