@@ -22,11 +22,12 @@ type gridLimits struct {
 	what, advice string
 }
 
-// Each kind has its own slots, so that exports delay no call, and an import no listing.
+// Each kind has its own slots, so that exports delay no call, and an import no listing. A read can
+// hold 13 MiB and an export 30 MiB, so all of them fit into half of the 2 GiB that the chart gives a node.
 var (
 	callLimits     = gridLimits{8, 64, 128, "calls", "try again, or send them to the platform's gateway"}
-	readLimits     = gridLimits{8, 32, 64, "listings and reads of objects", "try again"}
-	transferLimits = gridLimits{4, 16, 32, "exports and imports", "try again when one has ended"}
+	readLimits     = gridLimits{8, 16, 32, "listings and reads of objects", "try again"}
+	transferLimits = gridLimits{4, 8, 16, "exports and imports", "try again when one has ended"}
 )
 
 // gridSlots counts the running requests of one kind to data grids.

@@ -12,7 +12,7 @@ import (
 // A large object is in memory whole, and in several forms. So the requests of a node take turns with
 // them (I10).
 const (
-	// smallObjectBytes is the size of an object, or of a batch, that needs no turn.
+	// smallObjectBytes is the model.Object.Size of an object, or of a batch, that needs no turn.
 	smallObjectBytes = 4 << 20
 	// largeObjectsPerNode is how many requests can have a turn.
 	largeObjectsPerNode = 2

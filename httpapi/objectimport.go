@@ -46,12 +46,12 @@ func (s *Server) handleImportObjects(rq request) error {
 	if err != nil {
 		return err
 	}
-	batches, err := m.splitBatch(lines)
+	ctx, cancel := rq.objectsDeadline() // the upload may have taken long
+	defer cancel()
+	batches, err := m.splitBatch(ctx, lines)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := rq.objectsDeadline() // the upload may have taken long
-	defer cancel()
 	if err := rq.openBatches(ctx, m, batches); err != nil {
 		return err
 	}
@@ -97,21 +97,29 @@ func (rq request) readBatch(ctx context.Context, turn *largeTurn) ([]byte, error
 	return lines.Bytes(), nil
 }
 
-// splitBatch checks all lines of a batch, and groups the objects by shard.
-func (m *shardMap) splitBatch(lines []byte) ([]*shardBatch, error) {
+// splitBatch checks all lines of a batch, and groups the objects by shard. A short batch can be
+// large in memory, so it may need the turn too.
+func (m *shardMap) splitBatch(ctx context.Context, lines []byte) ([]*shardBatch, error) {
 	type place struct {
 		shardName
 		id string
 	}
 	var batches []*shardBatch
-	byShard, seen, number := map[shardName]*shardBatch{}, map[place]int{}, 0
+	byShard, seen, number, size := map[shardName]*shardBatch{}, map[place]int{}, 0, 0
 	for line := range bytes.Lines(lines) {
 		if number++; len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
+		if size+model.EstimateObjectSize(line) > smallObjectBytes {
+			if err := m.large.take(ctx); err != nil {
+				return nil, err
+			}
+		}
 		o, err := m.parseObject(line)
 		at := place{shardName{o.Collection, o.Partition}, o.ID}
-		switch {
+		switch size += o.Size(); {
+		case err == nil && size > model.MaxObjectBytes:
+			return nil, model.Errorf(model.CodeTooLarge, "the objects have more than %d MiB together; send fewer at a time", model.MaxObjectBytes>>20)
 		case err == nil && seen[at] > 0:
 			err = model.Errorf(model.CodeInvalid, "object %q is in line %d too", o.ID, seen[at])
 		case len(seen) == model.MaxObjectsPerRequest:

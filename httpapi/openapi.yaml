@@ -935,7 +935,8 @@ paths:
       summary: "Write a batch of objects, and read each back"
       description: >-
         The body has an Object in each line, up to 1,000, without the first and last line of an export. Send about 1 MiB at a time, and a
-        larger object alone; it may have 64 MiB. If a line is invalid, nothing is written. A repetition does no harm. Triggers may fire.
+        larger object alone. The objects may have 64 MiB together, where each entry and trigger counts 64 bytes beside its key and value.
+        If a line is invalid, nothing is written. A repetition does no harm. Triggers may fire.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'

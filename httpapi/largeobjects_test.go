@@ -1,0 +1,42 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Fault: a batch is short, but its entries are so many that they take far more memory than its text.
+// Expected: it needs the turn, and is refused if it is larger than the largest object.
+func TestBatchesOfTinyEntries(t *testing.T) {
+	t.Parallel()
+	batch := func(objects, entries int) (lines []byte) {
+		var more strings.Builder
+		for i := 1; i < entries; i++ {
+			fmt.Fprintf(&more, `,"%x":1`, i)
+		}
+		for id := range objects {
+			lines = fmt.Appendf(lines, `{"id":%d,"entries":{"0":1%s}}`+"\n", id, more.String())
+		}
+		return lines
+	}
+	m := &shardMap{collections: []model.ObjectCollection{{Name: "a", Partitions: 1}}, large: &largeTurn{}}
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	const small = smallObjectBytes / model.ObjectItemBytes
+	for _, c := range []struct {
+		objects, entries int
+		want             model.Code
+	}{{1000, 20, ""}, {1, small, model.CodeThrottled}, {100, small / 100, model.CodeThrottled}} {
+		if _, err := m.splitBatch(impatient, batch(c.objects, c.entries)); model.CodeOf(err) != c.want {
+			t.Errorf("%+v without a turn: got %v", c, err)
+		}
+	}
+	m.large.places = make(chan struct{}, 1)
+	if _, err := m.splitBatch(t.Context(), batch(1000, model.MaxObjectBytes/model.ObjectItemBytes/1000)); model.CodeOf(err) != model.CodeTooLarge {
+		t.Errorf("got %v for a million entries", err)
+	}
+}
