@@ -33,9 +33,10 @@ const importHelp = `Write the objects in a file to a deployment, and read each b
 or JSON Lines, or a JSON array. All of it is checked first, so a faulty file or a cut-off
 export writes nothing. You can interrupt the command, and repeat it to go on.
 
-An object that exists with other contents is left alone. --overwrite replaces it, and
-also deletes its entries that the file lacks. No object is ever deleted. An import may
-fire triggers. The command names the objects that fail, imports the rest, and exits with 1.
+An object that only lacks entries is completed. One with other values or more entries is
+left alone; --overwrite replaces it, and deletes its entries that the file lacks. No
+object is ever deleted. An import may fire triggers. The command names the objects that
+fail, imports the rest, and exits with 1.
 
 A line is one object, and needs only the id:
   {"id": "c1", "entries": {"count": 5, "name": "Ann"}}
