@@ -178,6 +178,9 @@ type FunctionDeploymentSpec struct {
 	QoSRequirement    *QoSRequirement   `json:"qos_requirement,omitempty"`
 	ProvisionConfig   *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config            map[string]string `json:"config,omitempty"`
+	// Secrets and PullSecrets are as in Function. In a DeploymentUnit they hold the full names.
+	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 }
 
 // ODGMDataSpec configures the object data grid of a deployment.

@@ -7,7 +7,10 @@ import (
 
 // Spec returns how the function runs unless a deployment overrides it.
 func (f *Function) Spec() FunctionDeploymentSpec {
-	return FunctionDeploymentSpec{FunctionKey: f.Key, Description: f.Description, ProvisionConfig: f.ProvisionConfig, Config: f.Config}
+	return FunctionDeploymentSpec{
+		FunctionKey: f.Key, Description: f.Description, ProvisionConfig: f.ProvisionConfig, Config: f.Config,
+		Secrets: f.Secrets, PullSecrets: f.PullSecrets,
+	}
 }
 
 // CopiesFunctions reports whether the deployment lists exactly the functions that its class binds

@@ -11,6 +11,9 @@ type EnvOverride struct {
 	// values; the rest are kept.
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
+	// Secrets and PullSecrets are added to those of every function.
+	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 	// Functions override single functions and take precedence.
 	Functions []FunctionOverride `json:"functions,omitempty"`
 }
@@ -20,6 +23,8 @@ type FunctionOverride struct {
 	FunctionKey     string            `json:"function_key"`
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
+	Secrets         []string          `json:"secrets,omitempty" since:"0.8"`
+	PullSecrets     []string          `json:"pull_secrets,omitempty" since:"0.8"`
 }
 
 // Apply returns functions with the override applied. It does not modify its argument.
@@ -27,9 +32,11 @@ func (o *EnvOverride) Apply(functions []FunctionDeploymentSpec) []FunctionDeploy
 	changed := make([]FunctionDeploymentSpec, len(functions))
 	for i, f := range functions {
 		f.ProvisionConfig, f.Config = f.ProvisionConfig.with(o.ProvisionConfig), withVariables(f.Config, o.Config)
+		f.Secrets, f.PullSecrets = withSecrets(f.Secrets, o.Secrets), withSecrets(f.PullSecrets, o.PullSecrets)
 		for _, own := range o.Functions {
 			if own.FunctionKey == f.FunctionKey {
 				f.ProvisionConfig, f.Config = f.ProvisionConfig.with(own.ProvisionConfig), withVariables(f.Config, own.Config)
+				f.Secrets, f.PullSecrets = withSecrets(f.Secrets, own.Secrets), withSecrets(f.PullSecrets, own.PullSecrets)
 			}
 		}
 		changed[i] = f

@@ -72,6 +72,10 @@ type Function struct {
 	Description     *string           `json:"description"`
 	ProvisionConfig *ProvisionConfig  `json:"provision_config"`
 	Config          map[string]string `json:"config"`
+	// Secrets name Kubernetes Secrets whose keys become variables, and PullSecrets those with which
+	// the image is pulled. See SecretName.
+	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 }
 
 // ProvisionConfig describes how a function is run.
