@@ -7,6 +7,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
+// UnknownContent is recorded when we do not know what a unit runs. No plan wants it.
+const UnknownContent = "unknown"
+
 // Adopt matches each unit of the legacy package manager with the unit that the plan wants in its
 // cluster, whether or not the cluster is registered. The first plan after the takeover decides;
 // from then on they are ordinary units. Units that their clusters have lost are skipped, so that a
@@ -24,6 +27,9 @@ func Adopt(p Plan, have []model.UnitStatus) []model.UnitStatus {
 			record.Adoption, record.StandsFor, record.Generation = "", wanted[at].ID, wanted[at].Generation
 			// The cluster may still be unknown, but only the platform's clusters have such units.
 			record.Grid, record.Stateful, record.Copies = GridOf(wanted[at]), p.Stateful, Copies(&wanted[at])
+			if wanted[at].HasSecrets() {
+				record.StandsFor = UnknownContent // the legacy package manager sets no secrets
+			}
 		}
 	}
 	return adopted

@@ -54,13 +54,14 @@ func hashTemplate(d *model.Deployment, class model.Class, functions []model.Func
 		Nodes     map[string][]uint64
 		Overrides map[string]model.EnvOverride `json:",omitempty"`
 		Volume    *model.VolumeSpec            `json:",omitempty"`
+		Project   string                       `json:",omitempty"`
 	}{
 		Unit: model.DeploymentUnit{
 			DeploymentKey: d.Key, PackageName: d.PackageName, ClassKey: d.ClassKey, Functions: functions,
 			FunctionBindings: notNil(class.FunctionBindings), NFRRequirements: d.NFRRequirements,
 			ODGM: &grid, Telemetry: fillTelemetry(d.Telemetry),
 		},
-		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides, Volume: volume,
+		Templates: d.EnvTemplates, Nodes: nodes, Overrides: d.EnvOverrides, Volume: volume, Project: projectOfSecrets(d, functions),
 	}, d.Key)))
 }
 

@@ -69,6 +69,9 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		in.ShardType = "raft" // as the legacy package manager does
 	}
 	units, vacant, least, notes := w.buildUnits(class, functions)
+	if err := checkSecrets(units, d.Project); err != nil {
+		return plan, err
+	}
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
 	plan.Functions, plan.Template = functions, hashTemplate(d, class, functions)
 	plan.Grid, plan.Bindings = d.ODGM, namesOf(class.FunctionBindings)

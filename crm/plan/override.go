@@ -36,7 +36,7 @@ func (w *work) override(p selection, unit *model.DeploymentUnit, resolved []mode
 		return "", nil
 	}
 	functions, notes := unitFunctions(own.Apply(resolved), w.d.Replicas, least)
-	if reflect.DeepEqual(functions, unit.Functions) {
+	if functions = withFullNames(functions, w.d.Project); reflect.DeepEqual(functions, unit.Functions) {
 		return "", nil
 	}
 	unit.Functions = functions

@@ -132,7 +132,7 @@ type Plan struct {
 	// model.Revision.
 	Template string
 	// Functions are the functions that the deployment names, or else those that its class binds,
-	// before scaling for the requested throughput.
+	// before scaling for the requested throughput. Their secrets have short names.
 	Functions []model.FunctionDeploymentSpec
 	// Grid is the deployment's data grid spec, and Bindings names the bindings of its class. Both
 	// are in the form that was planned, which follows the wording of Input.Before.
@@ -221,6 +221,7 @@ const (
 	ReasonPackageDisabled    = "PackageDisabled"
 	ReasonClassNotFound      = "ClassNotFound"
 	ReasonFunctionNotFound   = "FunctionNotFound"
+	ReasonInvalidSecrets     = "InvalidSecrets"
 )
 
 // Error explains why there is no plan. Existing units stay as they are.

@@ -21,7 +21,7 @@ func (w *work) buildUnits(class model.Class, resolved []model.FunctionDeployment
 		PackageName:      w.d.PackageName,
 		ClassKey:         w.d.ClassKey,
 		Generation:       w.d.Generation,
-		Functions:        functions,
+		Functions:        withFullNames(functions, w.d.Project),
 		FunctionBindings: notNil(class.FunctionBindings),
 		NFRRequirements:  w.d.NFRRequirements,
 		Telemetry:        fillTelemetry(w.d.Telemetry),
