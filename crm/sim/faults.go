@@ -43,6 +43,8 @@ type Faults struct {
 	Units []UnitFault `json:"units,omitempty"`
 	// Images are faults of individual images on a platform. The first match applies.
 	Images []ImageFault `json:"images,omitempty"`
+	// MissingSecrets names the Secrets that do not exist on a platform. All others exist.
+	MissingSecrets []string `json:"missing_secrets,omitempty"`
 	// Volumes is the fault of volumes on a platform.
 	Volumes VolumeFault `json:"volumes,omitempty"`
 	// SlowStats: the data grids of a platform never finish counting their objects, as on a large

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim/platform"
@@ -48,15 +49,21 @@ type ImageFault struct {
 	// Boot is the time from the start of a container until it answers, in the
 	// platform's time.
 	Boot Duration `json:"boot,omitempty"`
+	// Private: they can only be pulled with a pull secret that exists.
+	Private bool `json:"private,omitempty"`
 }
 
 func (s *Sim) image(name string) platform.Image {
 	for _, f := range s.faults.get().Images {
 		if matches(f.Image, name) {
-			return platform.Image{Waiting: f.Waiting, Message: f.Message, Boot: time.Duration(f.Boot)}
+			return platform.Image{Waiting: f.Waiting, Message: f.Message, Boot: time.Duration(f.Boot), Private: f.Private}
 		}
 	}
 	return platform.Image{}
+}
+
+func (s *Sim) missing(secret string) bool {
+	return slices.Contains(s.faults.get().MissingSecrets, secret)
 }
 
 func (f ImageFault) validate() error {
@@ -100,3 +107,9 @@ func (s *Sim) CrashGrid(id string) error { return s.platform.CrashGrid(id) }
 
 // EvictGrid evicts the pod of a unit's data grid, which stays in phase Failed.
 func (s *Sim) EvictGrid(id string) error { return s.platform.EvictGrid(id) }
+
+// RotateSecret gives a Secret new values, which only containers that start later see.
+func (s *Sim) RotateSecret(name string) { s.platform.RotateSecret(name) }
+
+// ReplicaSets describes the ReplicaSets of a Deployment, see platform.Cluster.ReplicaSets.
+func (s *Sim) ReplicaSets(deployment string) []string { return s.platform.ReplicaSets(deployment) }

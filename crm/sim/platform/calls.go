@@ -69,7 +69,7 @@ func (c *Cluster) call(s *share, collection string, call model.Call) (model.Call
 		if runs = c.answering(serviceOf(r.url)); runs == nil {
 			return model.CallResult{}, unreachable("function %s does not answer", serviceOf(r.url))
 		}
-		answer.Image = runs.image
+		answer.Image, answer.Secrets = runs.image, runs.secrets
 	}
 	if call.Object != "" {
 		at := address{call.Partition, call.Object}

@@ -16,6 +16,8 @@ type Image struct {
 	Waiting, Message string
 	// Boot is the time from the start of a container until it answers.
 	Boot time.Duration
+	// Private: it can only be pulled with a pull secret that exists.
+	Private bool
 }
 
 // Cluster is one cluster of a platform: a Kubernetes namespace with a CRM, data grids and a
@@ -26,6 +28,7 @@ type Cluster struct {
 	name    string
 	images  func(image string) Image
 	volumes func() VolumeFault
+	missing func(secret string) bool
 
 	// The platform's mutex guards the following fields.
 	runtimes    map[string]*classRuntime
@@ -37,23 +40,25 @@ type Cluster struct {
 	callable map[string]map[string]*pod
 	// blind holds the classes whose queries the gateway sends to a data grid that is gone.
 	blind map[string]bool
+	// rotations counts how often each Secret got new values.
+	rotations map[string]int
 	// turn chooses among the pods of a function.
 	turn int
 	// downloads are the modules that data grids wait for.
 	downloads []Download
 }
 
-// Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images
-// and volumes return the current faults; they are called with the platform locked.
-func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault) *Cluster {
+// Join adds a cluster, or returns the existing one with that name, as when its CRM restarts. images,
+// volumes and missing return the current faults; they are called with the platform locked.
+func (p *Platform) Join(name string, images func(image string) Image, volumes func() VolumeFault, missing func(secret string) bool) *Cluster {
 	p.enter()
 	defer p.mu.Unlock()
 	if c := p.clusters[name]; c != nil {
-		c.images, c.volumes = images, volumes
+		c.images, c.volumes, c.missing = images, volumes, missing
 		return c
 	}
 	c := &Cluster{
-		platform: p, name: name, images: images, volumes: volumes, claims: map[string]*claim{},
+		platform: p, name: name, images: images, volumes: volumes, missing: missing, claims: map[string]*claim{}, rotations: map[string]int{},
 		runtimes: map[string]*classRuntime{}, deployments: map[string]*deployment{}, pods: map[string]*pod{}, blind: map[string]bool{},
 		owned: map[string]map[string]*deployment{}, callable: map[string]map[string]*pod{},
 	}

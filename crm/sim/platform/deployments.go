@@ -90,6 +90,9 @@ func (d *deployment) read(body tree) error {
 	if len(spec.Selector.MatchLabels) == 0 || len(spec.Template.Spec.Containers) == 0 {
 		return invalid("Deployment.apps %q is invalid: spec.selector and spec.template.spec.containers are required", d.name)
 	}
+	if had := d.spec.Selector.MatchLabels; had != nil && !maps.Equal(had, spec.Selector.MatchLabels) {
+		return invalid("Deployment.apps %q is invalid: spec.selector: field is immutable", d.name)
+	}
 	for _, container := range spec.Template.Spec.Containers {
 		if container.Image == "" {
 			return invalid("Deployment.apps %q is invalid: spec.template.spec.containers[%s].image: Required value", d.name, container.Name)

@@ -21,6 +21,9 @@ type Answer struct {
 	Unit    string `json:"unit"`
 	// Image is the image of a container, or the URL of a module.
 	Image string `json:"image"`
+	// Secrets names the Secrets that the container read when it started, in order and separated by
+	// spaces. NAME#2 is a Secret that had been rotated twice by then.
+	Secrets string `json:"secrets,omitempty"`
 }
 
 // locate returns the address of an id: in the first partition that knows it, or else in one that its
@@ -179,7 +182,7 @@ func (g Gateway) Invoke(class, id, binding string) (Answer, error) {
 		return Answer{}, unreachable("%s: function %s does not answer", class, service)
 	}
 	s.cluster.log(called, "invoked %q on object %q", binding, id)
-	return Answer{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image}, nil
+	return Answer{Cluster: s.cluster.name, Unit: text(called.labels(), ownerLabel), Image: called.image, Secrets: called.secrets}, nil
 }
 
 // Restart restarts the gateway, which then rediscovers the data grids.

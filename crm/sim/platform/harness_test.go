@@ -16,6 +16,8 @@ type lab struct {
 	t      *testing.T
 	time   time.Time
 	images map[string]Image
+	// missing is a Secret that does not exist.
+	missing string
 }
 
 func newLab(t *testing.T, cfg Config) *lab {
@@ -28,7 +30,8 @@ func newLab(t *testing.T, cfg Config) *lab {
 func (l *lab) wait(d time.Duration) { l.time = l.time.Add(d) }
 
 func (l *lab) cluster(name string) *Cluster {
-	return l.Join(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" })
+	return l.Join(name, func(image string) Image { return l.images[image] }, func() VolumeFault { return "" },
+		func(secret string) bool { return secret == l.missing })
 }
 
 // unit is one of class s.C with a function that is bound twice, on node 1 of two.

@@ -22,7 +22,7 @@ func (p *Platform) Load(data []byte) error {
 		return fmt.Errorf("it has format %d, and this release reads format %d", all.Format, savedFormat)
 	}
 	for name := range all.Clusters {
-		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" })
+		p.Join(name, func(string) Image { return Image{} }, func() VolumeFault { return "" }, func(string) bool { return false })
 	}
 	p.enter()
 	defer p.mu.Unlock()
@@ -53,6 +53,7 @@ func (p *Platform) Load(data []byte) error {
 func (c *Cluster) loadCluster(all savedCluster, objects stores) error {
 	var errs []error
 	maps.Copy(c.blind, all.Blind)
+	maps.Copy(c.rotations, all.Rotations)
 	for _, one := range all.Runtimes {
 		r := &classRuntime{
 			resource: one.load(classRuntimes), unit: one.Unit, deleted: one.Deleted, looked: one.Looked,
@@ -108,7 +109,7 @@ func loadSet(one savedSet, owner *deployment) (*replicaSet, error) {
 func (c *Cluster) loadPod(one savedPod, objects stores) (err error) {
 	p := &pod{
 		resource: one.load(pods), claim: c.claims[one.Claim], number: one.Number,
-		image: one.Image, waiting: one.Waiting, message: one.Message, crashed: one.Crashed, restarts: one.Restarts,
+		image: one.Image, waiting: one.Waiting, message: one.Message, crashed: one.Crashed, restarts: one.Restarts, secrets: one.Secrets,
 		started: one.Started, answers: one.Answers, ready: one.Ready, deleted: one.Deleted, ends: one.Ends,
 		orphan: one.Orphan, early: one.Early, old: one.Old, forced: one.Forced, log: one.Log, lastLog: one.LastLog,
 	}

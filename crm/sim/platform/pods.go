@@ -15,6 +15,8 @@ type pod struct {
 	// image is the image of its container. waiting and message explain why the container is not
 	// running.
 	image, waiting, message string
+	// secrets is what its container read when it started, see Answer.Secrets.
+	secrets string
 	// restarts counts how often the container has exited; crashed is the reason for the last exit.
 	restarts int
 	crashed  string
@@ -60,12 +62,14 @@ type podSpec struct {
 	Containers []struct {
 		Name, Image    string
 		Env            []struct{ Name, Value string }
+		EnvFrom        []struct{ SecretRef struct{ Name string } }
 		VolumeMounts   []struct{ MountPath string }
 		ReadinessProbe map[string]any
 		Lifecycle      struct {
 			PreStop struct{ Sleep struct{ Seconds int } }
 		}
 	}
+	ImagePullSecrets              []struct{ Name string }
 	SecurityContext               struct{ FSGroup *int64 }
 	TerminationGracePeriodSeconds *int
 	Volumes                       []struct{ PersistentVolumeClaim struct{ ClaimName string } }
@@ -135,6 +139,7 @@ func (c *Cluster) startContainer(p *pod) {
 		return
 	}
 	c.log(p, "simulated container of %s starts", p.image)
+	image = c.withSecrets(image, &p.set.spec)
 	if image.Waiting != "" {
 		p.waiting, p.message = image.Waiting, image.Message
 		if p.waiting == crashLoop {
@@ -144,7 +149,7 @@ func (c *Cluster) startContainer(p *pod) {
 		return
 	}
 	p.waiting, p.message = "", ""
-	p.started = platform.time
+	p.started, p.secrets = platform.time, c.readSecrets(&p.set.spec)
 	p.answers = platform.time.Add(platform.real(image.Boot))
 	p.ready = p.started
 	if p.set.spec.Containers[0].ReadinessProbe != nil {

@@ -45,6 +45,7 @@ type savedCluster struct {
 	Claims      []savedClaim
 	Pods        []savedPod
 	Blind       map[string]bool
+	Rotations   map[string]int
 }
 
 type savedResource struct {
@@ -94,7 +95,7 @@ type savedPod struct {
 	savedResource
 	// Set is repeated here, because a pod may outlive its ReplicaSet and its Deployment.
 	Set                                    savedSet
-	Deployment, Claim                      string
+	Deployment, Claim, Secrets             string
 	Number                                 uint64
 	Image, Waiting, Message, Crashed       string
 	Restarts                               int
@@ -176,7 +177,7 @@ func (p *Platform) saveRest(objects *stores) ([]byte, error) {
 }
 
 func (c *Cluster) save(objects *stores) savedCluster {
-	all := savedCluster{Blind: c.blind}
+	all := savedCluster{Blind: c.blind, Rotations: c.rotations}
 	for _, r := range c.runtimes {
 		all.Runtimes = append(all.Runtimes, savedRuntime{
 			savedResource: r.save(), Unit: r.unit, Deleted: r.deleted, Look: r.look, Looked: r.looked,
@@ -214,7 +215,7 @@ func saveSet(set *replicaSet) savedSet { return savedSet{set.save(), set.hash, s
 func savePod(p *pod, objects *stores) savedPod {
 	one := savedPod{
 		savedResource: p.save(), Set: saveSet(p.set), Deployment: p.set.owner.name, Number: p.number,
-		Image: p.image, Waiting: p.waiting, Message: p.message, Crashed: p.crashed, Restarts: p.restarts,
+		Image: p.image, Waiting: p.waiting, Message: p.message, Crashed: p.crashed, Restarts: p.restarts, Secrets: p.secrets,
 		Started: p.started, Answers: p.answers, Ready: p.ready, Deleted: p.deleted, Ends: p.ends,
 		Orphan: p.orphan, Early: p.early, Old: p.old, Forced: p.forced, Log: p.log, LastLog: p.lastLog,
 	}

@@ -63,6 +63,9 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 	l.onDisk(a, "ReadWriteOncePod")
 	l.deploy(b, unit("w", "img:1", shard(77)))
 	l.deploy(b, unit("m", "", withOCIModule))
+	b.RotateSecret("db")
+	l.patch(b, "deployments", "w", secretsPatch(false, "db", "registry"))
+	l.wait(time.Minute)
 	l.put(a, 3)
 	l.wantImage(b, "img:1")
 	if err := b.CrashGrid("w"); err != nil {
@@ -72,7 +75,7 @@ func TestLoadGivesWhatWasSaved(t *testing.T) {
 	next := l.restart()
 	if diff := cmp.Diff(next.Platform, l.Platform, cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty(),
 		cmpopts.IgnoreFields(Platform{}, "cfg", "mu", "due", "scheduled", "rng"),
-		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "turn"),
+		cmpopts.IgnoreFields(Cluster{}, "images", "volumes", "missing", "turn"),
 		cmpopts.IgnoreFields(pod{}, "loader"), // it has finished
 		cmpopts.IgnoreFields(share{}, "unsent"),
 		cmpopts.SortSlices(func(a, b route) bool { return a.binding < b.binding }),

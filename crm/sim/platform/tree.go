@@ -16,7 +16,7 @@ type tree = map[string]any
 // listKeys holds the merge keys of those lists, by field name.
 var listKeys = map[string]string{
 	"containers": "name", "initContainers": "name", "env": "name", "volumes": "name", "volumeMounts": "mountPath",
-	"ownerReferences": "uid",
+	"ownerReferences": "uid", "imagePullSecrets": "name",
 }
 
 // treeOf converts any value that encodes as a JSON object into a tree. It omits nulls.
