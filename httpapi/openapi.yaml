@@ -4264,6 +4264,22 @@ components:
         config:
           type: object
           additionalProperties: {type: string}
+        secrets:
+          $ref: '#/components/schemas/Secrets'
+        pull_secrets:
+          $ref: '#/components/schemas/PullSecrets'
+    Secrets:
+      type: array
+      description: >-
+        Kubernetes Secrets whose keys become variables of the function. In the project shop, db means the Secret oaas.shop.db.
+        An override adds to the function's list. A function with wasm_module_url can have none.
+      maxItems: 32
+      items: {type: string, description: "lower case letters, digits and '-', at most 63"}
+    PullSecrets:
+      type: array
+      description: Kubernetes Secrets with which the function's image is pulled. The rules are those of secrets.
+      maxItems: 32
+      items: {type: string}
     ProvisionConfig:
       type: object
       nullable: true
@@ -4298,6 +4314,10 @@ components:
         config:
           type: object
           additionalProperties: {type: string}
+        secrets:
+          $ref: '#/components/schemas/Secrets'
+        pull_secrets:
+          $ref: '#/components/schemas/PullSecrets'
     Requirements:
       type: object
       description: availability and cpu_utilization_target are fractions; above 1, up to 100, they are percent.
@@ -4537,6 +4557,10 @@ components:
               config:
                 type: object
                 additionalProperties: {type: string}
+              secrets:
+                $ref: '#/components/schemas/Secrets'
+              pull_secrets:
+                $ref: '#/components/schemas/PullSecrets'
               functions:
                 type: array
                 description: For single functions; it counts more than what is for all
@@ -4550,6 +4574,10 @@ components:
                     config:
                       type: object
                       additionalProperties: {type: string}
+                    secrets:
+                      $ref: '#/components/schemas/Secrets'
+                    pull_secrets:
+                      $ref: '#/components/schemas/PullSecrets'
         functions:
           type: array
           items:

@@ -43,12 +43,20 @@ func (f *Function) setDefaults() {
 	if f.Config == nil {
 		f.Config = map[string]string{}
 	}
+	dropEmpty(&f.Secrets)
+	dropEmpty(&f.PullSecrets)
 }
 
 // SetDefaults fills in omitted fields, in place. Fields that depend on the package or on clusters
 // (functions, collections, node ids) are left to the planner, so the document keeps the desired
 // state as the user wrote it.
-func (d *Deployment) SetDefaults() { setEmpty(&d.Functions) }
+func (d *Deployment) SetDefaults() {
+	setEmpty(&d.Functions)
+	for i := range d.Functions {
+		dropEmpty(&d.Functions[i].Secrets)
+		dropEmpty(&d.Functions[i].PullSecrets)
+	}
+}
 
 // SetDefaults fills in omitted fields. A runtime state has no defaults today.
 func (s *RuntimeState) SetDefaults() {}
@@ -81,5 +89,13 @@ func (d *Deployment) setPackage(name string) {
 func setEmpty[T any](list *[]T) {
 	if *list == nil {
 		*list = []T{}
+	}
+}
+
+// dropEmpty replaces an empty list with nil, so that a function equals its stored form, which omits
+// the list.
+func dropEmpty(list *[]string) {
+	if *list != nil && len(*list) == 0 {
+		*list = nil
 	}
 }

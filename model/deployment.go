@@ -178,8 +178,10 @@ type FunctionDeploymentSpec struct {
 	QoSRequirement    *QoSRequirement   `json:"qos_requirement,omitempty"`
 	ProvisionConfig   *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config            map[string]string `json:"config,omitempty"`
-	// Secrets and PullSecrets are as in Function. In a DeploymentUnit they hold the full names.
-	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	// Secrets name Kubernetes Secrets whose keys become variables. In the project shop, db means the
+	// Secret oaas.shop.db; only a unit holds the full names.
+	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	// PullSecrets name the Secrets with which the image is pulled, in the same way.
 	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 }
 

@@ -11,8 +11,9 @@ type EnvOverride struct {
 	// values; the rest are kept.
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
-	// Secrets and PullSecrets are added to those of every function.
-	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	// Secrets are added to those of every function.
+	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	// PullSecrets are added to those of every function.
 	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 	// Functions override single functions and take precedence.
 	Functions []FunctionOverride `json:"functions,omitempty"`
@@ -23,8 +24,10 @@ type FunctionOverride struct {
 	FunctionKey     string            `json:"function_key"`
 	ProvisionConfig *ProvisionConfig  `json:"provision_config,omitempty"`
 	Config          map[string]string `json:"config,omitempty"`
-	Secrets         []string          `json:"secrets,omitempty" since:"0.8"`
-	PullSecrets     []string          `json:"pull_secrets,omitempty" since:"0.8"`
+	// Secrets are added to those of the function.
+	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	// PullSecrets are added to those of the function.
+	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 }
 
 // Apply returns functions with the override applied. It does not modify its argument.
@@ -114,6 +117,7 @@ func (c *checker) overrides(overrides map[string]EnvOverride) {
 		override := overrides[env]
 		c.enter(env)
 		c.override(override.ProvisionConfig, override.Config)
+		c.secrets(override.ProvisionConfig, override.Secrets, override.PullSecrets)
 		c.functionOverrides(override.Functions)
 		c.leave()
 	}
@@ -133,6 +137,7 @@ func (c *checker) functionOverrides(functions []FunctionOverride) {
 			c.reportAt("function_key", "%s is used a second time", echo(f.FunctionKey))
 		}
 		c.override(f.ProvisionConfig, f.Config)
+		c.secrets(f.ProvisionConfig, f.Secrets, f.PullSecrets)
 		c.leave()
 	}
 }

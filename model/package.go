@@ -72,9 +72,10 @@ type Function struct {
 	Description     *string           `json:"description"`
 	ProvisionConfig *ProvisionConfig  `json:"provision_config"`
 	Config          map[string]string `json:"config"`
-	// Secrets name Kubernetes Secrets whose keys become variables, and PullSecrets those with which
-	// the image is pulled. See SecretName.
-	Secrets     []string `json:"secrets,omitempty" since:"0.8"`
+	// Secrets name Kubernetes Secrets whose keys become variables. In the project shop, db means the
+	// Secret oaas.shop.db.
+	Secrets []string `json:"secrets,omitempty" since:"0.8"`
+	// PullSecrets name the Secrets with which the image is pulled, in the same way.
 	PullSecrets []string `json:"pull_secrets,omitempty" since:"0.8"`
 }
 

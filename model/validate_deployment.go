@@ -103,6 +103,7 @@ func (c *checker) functionSpecs(specs []FunctionDeploymentSpec) {
 		c.provision(spec.ProvisionConfig)
 		c.textMap("config", spec.Config)
 		c.variables("config", spec.Config)
+		c.secrets(spec.ProvisionConfig, spec.Secrets, spec.PullSecrets)
 		c.leave()
 	}
 }

@@ -77,6 +77,7 @@ func (c *checker) function(f *Function, keys *seen) {
 	c.provision(f.ProvisionConfig)
 	c.textMap("config", f.Config)
 	c.variables("config", f.Config)
+	c.secrets(f.ProvisionConfig, f.Secrets, f.PullSecrets)
 }
 
 // uniqueName checks a name that must be unique among its siblings.

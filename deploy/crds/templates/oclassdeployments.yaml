@@ -133,6 +133,16 @@ spec:
                               wasm_module_url:
                                 type: string
                             type: object
+                          pull_secrets:
+                            description: pull_secrets are added to those of the function.
+                            items:
+                              type: string
+                            type: array
+                          secrets:
+                            description: secrets are added to those of the function.
+                            items:
+                              type: string
+                            type: array
                         type: object
                       type: array
                     provision_config:
@@ -189,6 +199,16 @@ spec:
                         wasm_module_url:
                           type: string
                       type: object
+                    pull_secrets:
+                      description: pull_secrets are added to those of every function.
+                      items:
+                        type: string
+                      type: array
+                    secrets:
+                      description: secrets are added to those of every function.
+                      items:
+                        type: string
+                      type: array
                   type: object
                 description: env_overrides are settings that differ by cluster or
                   by targeted environment.
@@ -289,6 +309,12 @@ spec:
                         wasm_module_url:
                           type: string
                       type: object
+                    pull_secrets:
+                      description: pull_secrets name the secrets with which the image
+                        is pulled, in the same way.
+                      items:
+                        type: string
+                      type: array
                     qos_requirement:
                       description: Accepted on a function and stored; it never reaches
                         a CRM.
@@ -303,6 +329,13 @@ spec:
                       required:
                       - availability
                       type: object
+                    secrets:
+                      description: secrets name Kubernetes secrets whose keys become
+                        variables. In the project shop, db means the Secret oaas.shop.db;
+                        only a unit holds the full names.
+                      items:
+                        type: string
+                      type: array
                   required:
                   - function_key
                   type: object

@@ -215,6 +215,17 @@ spec:
                                     wasm_module_url:
                                       type: string
                                   type: object
+                                pull_secrets:
+                                  description: pull_secrets are added to those of
+                                    the function.
+                                  items:
+                                    type: string
+                                  type: array
+                                secrets:
+                                  description: secrets are added to those of the function.
+                                  items:
+                                    type: string
+                                  type: array
                               type: object
                             type: array
                           provision_config:
@@ -271,6 +282,17 @@ spec:
                               wasm_module_url:
                                 type: string
                             type: object
+                          pull_secrets:
+                            description: pull_secrets are added to those of every
+                              function.
+                            items:
+                              type: string
+                            type: array
+                          secrets:
+                            description: secrets are added to those of every function.
+                            items:
+                              type: string
+                            type: array
                         type: object
                       description: env_overrides are settings that differ by cluster
                         or by targeted environment.
@@ -371,6 +393,12 @@ spec:
                               wasm_module_url:
                                 type: string
                             type: object
+                          pull_secrets:
+                            description: pull_secrets name the secrets with which
+                              the image is pulled, in the same way.
+                            items:
+                              type: string
+                            type: array
                           qos_requirement:
                             description: Accepted on a function and stored; it never
                               reaches a CRM.
@@ -385,6 +413,13 @@ spec:
                             required:
                             - availability
                             type: object
+                          secrets:
+                            description: secrets name Kubernetes secrets whose keys
+                              become variables. In the project shop, db means the
+                              Secret oaas.shop.db; only a unit holds the full names.
+                            items:
+                              type: string
+                            type: array
                         required:
                         - function_key
                         type: object
@@ -806,6 +841,18 @@ spec:
                         wasm_module_url:
                           type: string
                       type: object
+                    pull_secrets:
+                      description: pull_secrets name the secrets with which the image
+                        is pulled, in the same way.
+                      items:
+                        type: string
+                      type: array
+                    secrets:
+                      description: secrets name Kubernetes secrets whose keys become
+                        variables. In the project shop, db means the Secret oaas.shop.db.
+                      items:
+                        type: string
+                      type: array
                   required:
                   - key
                   type: object
