@@ -34,9 +34,6 @@ const (
 	vouchingFeatures = 14
 )
 
-// newFields is the release that added the document fields with the tag since:"0.7".
-var newFields = release{name: "0.7", level: 15, maxKind: 34}
-
 // copiesModules is the release whose nodes copy modules to a majority.
 var copiesModules = release{name: "0.8", level: 16, maxKind: 34}
 
@@ -45,15 +42,23 @@ var releases = []release{
 	{name: "0.1", level: untoldFeatures, maxKind: 14},
 	{name: "0.2", level: 2, maxKind: 17},
 	{name: "0.6", level: vouchingFeatures, maxKind: 34},
-	newFields,
+	{name: "0.7", level: 15, maxKind: 34},
 	copiesModules,
 }
 
 // ownFeatures is the level of this program.
 var ownFeatures = releases[len(releases)-1].level
 
-// KnowNewFields returns an error if some server would plan a document without its newFields.
-func (n *Node) KnowNewFields() error { return n.allHave(newFields) }
+// KnowFields returns an error if some server would plan a document without the fields that a
+// release added. since is the name of that release, as in the tag of the fields.
+func (n *Node) KnowFields(since string) error {
+	for _, r := range releases {
+		if r.name == since {
+			return n.allHave(r)
+		}
+	}
+	return fmt.Errorf("release %s has no feature level", since)
+}
 
 // firstWith finds the first release that decodes a kind of command.
 func firstWith(kind byte) (release, bool) {

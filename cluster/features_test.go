@@ -31,7 +31,7 @@ func TestCommandNeedsFeatureOnEveryServer(t *testing.T) {
 		if model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") || !strings.Contains(err.Error(), "0.2") {
 			t.Errorf("at node %d: %v, want failed_precondition with node-2 and the release", i, err)
 		}
-		if asked := c.Node(i).KnowNewFields(); model.CodeOf(asked) != model.CodeFailedPrecondition {
+		if asked := c.Node(i).KnowFields("0.7"); model.CodeOf(asked) != model.CodeFailedPrecondition {
 			t.Errorf("node %d, of new fields: %v, want failed_precondition", i, asked)
 		}
 		if asked := c.Node(i).Understood(staged.Command); model.CodeOf(asked) != model.CodeFailedPrecondition {
@@ -135,7 +135,8 @@ func TestDeploymentsAreStoredWhileReleasesAreMixed(t *testing.T) {
 	})
 }
 
-// The other nodes know that a node of release 0.7 copies no modules, until it is upgraded.
+// The other nodes know that a node of release 0.7 copies no modules and lacks the fields of 0.8,
+// until it is upgraded.
 func TestPeersKnowWhoCopiesModules(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t, 3, testcluster.WithConfig(func(i int, c *cluster.Config) {
@@ -155,8 +156,17 @@ func TestPeersKnowWhoCopiesModules(t *testing.T) {
 	if err := c.Node(0).KnowModules(); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") {
 		t.Errorf("got %v, want failed_precondition with node-2", err)
 	}
+	if err := c.Node(0).KnowFields("0.7"); err != nil {
+		t.Errorf("fields of 0.7: %v", err)
+	}
+	if err := c.Node(0).KnowFields("0.8"); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "node-2") {
+		t.Errorf("fields of 0.8: got %v, want failed_precondition with node-2", err)
+	}
 	c.Stop(2)
 	c.Config(2).Features = 0
 	c.Start(2)
 	testcluster.Wait(t, "the upgrade to be known", c.Node(0).KnowModules)
+	if err := c.Node(0).KnowFields("0.8"); err != nil {
+		t.Errorf("fields of 0.8 after the upgrade: %v", err)
+	}
 }

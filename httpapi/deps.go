@@ -93,9 +93,9 @@ type Deps struct {
 	// Understood refuses a command that some node could not read, so that a plan shows what has to
 	// wait for an upgrade. If nil, all nodes can read all commands.
 	Understood func(storage.Command) error
-	// KnowNewFields returns an error that names a node without the fields tagged since:"0.7". If
-	// nil, all nodes have them.
-	KnowNewFields func() error
+	// KnowFields returns an error that names a node without the fields whose tag "since" has this
+	// value. If nil, all nodes have all fields.
+	KnowFields func(since string) error
 	// NewMachine creates the state machine (fsm.NewMachine) that a dry run applies to a view of the
 	// state. If nil, dry runs are not available.
 	NewMachine func() storage.Machine

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/oprc/oprc-pm/model"
@@ -11,28 +12,39 @@ import (
 
 var overridesMark = []byte(`"env_overrides":{`)
 
-// newFieldMarks holds the encoded beginning of each field that has a "since" tag. Quotes are
-// escaped inside JSON strings, so a mark never matches there.
-var newFieldMarks = marksOf(reflect.TypeFor[model.Package](), map[string][]byte{})
+// newField is a field that has a "since" tag.
+type newField struct {
+	name, since string
+	// mark is the field's encoded beginning. Quotes are escaped inside JSON strings, so a mark
+	// never matches there.
+	mark []byte
+}
 
-// marksOf adds the marks of a type and its nested types, by name.
-func marksOf(t reflect.Type, marks map[string][]byte) map[string][]byte {
+var newFields = newFieldsOf(reflect.TypeFor[model.Package](), nil)
+
+// newFieldsOf appends the new fields of a type and its nested types, each name once.
+func newFieldsOf(t reflect.Type, found []newField) []newField {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map:
-		marksOf(t.Elem(), marks)
+		found = newFieldsOf(t.Elem(), found)
 	case reflect.Struct:
 		for f := range t.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			if f.Tag.Get("since") != "" {
-				marks[name] = []byte(`"` + name + `":`)
+			since := f.Tag.Get("since")
+			if since != "" && !slices.ContainsFunc(found, func(n newField) bool { return n.name == name }) {
+				mark := `"` + name + `":`
+				if f.Type == reflect.TypeFor[[]string]() {
+					mark += `["` // a variable or a cluster may have the same name, but never such a value
+				}
+				found = append(found, newField{name, since, []byte(mark)})
 			}
 			if name != "" {
-				marksOf(f.Type, marks)
+				found = newFieldsOf(f.Type, found)
 			}
 		}
 	default:
 	}
-	return marks
+	return found
 }
 
 // checkNewFields refuses a document while some node would ignore one of its fields when planning.
@@ -56,14 +68,14 @@ func (s *Server) checkNewFields(cmd storage.Command) error {
 			}
 		}
 	}
-	for name, mark := range newFieldMarks {
+	for _, f := range newFields {
 		// Search without the leading quote first: quotes are frequent, so that is faster, and
 		// usually no second search is needed.
-		if s.deps.KnowNewFields == nil || !bytes.Contains(document, mark[1:]) || !bytes.Contains(document, mark) {
+		if s.deps.KnowFields == nil || !bytes.Contains(document, f.mark[1:]) || !bytes.Contains(document, f.mark) {
 			continue
 		}
-		if err := s.deps.KnowNewFields(); err != nil {
-			return model.Errorf(model.CodeOf(err), "%s: %v", name, err)
+		if err := s.deps.KnowFields(f.since); err != nil {
+			return model.Errorf(model.CodeOf(err), "%s: %v", f.name, err)
 		}
 	}
 	return nil

@@ -20,8 +20,10 @@ type backend struct {
 	// understood refuses a command that some node could not decode. It is nil if there are no other
 	// nodes.
 	understood func(storage.Command) error
-	// knowNewFields and knowModules do the same for new document fields, and for shipped modules.
-	knowNewFields, knowModules func() error
+	// knowFields and knowModules do the same for the document fields of a release, and for shipped
+	// modules.
+	knowFields  func(since string) error
+	knowModules func() error
 	// peers is modules.Deps.Peers.
 	peers func() ([]modules.Peer, bool)
 	// admin manages the servers; it is nil if the driver has none. left is closed when this node
@@ -47,6 +49,14 @@ type backend struct {
 	clusterAddr, gossipAddr string
 }
 
+// knowVolumes returns an error that names a node that would plan without volumes.
+func (b *backend) knowVolumes() error {
+	if b.knowFields == nil {
+		return nil
+	}
+	return b.knowFields("0.7")
+}
+
 // openBackend opens the configured driver. Drivers other than Raft use only the parts of deps that
 // apply to them.
 func openBackend(ctx context.Context, cfg config.Config, httpAddr, version string, deps cluster.Deps) (*backend, error) {
@@ -67,7 +77,7 @@ func raftBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	return &backend{
 		store:      node,
 		members:    node.Members,
-		understood: node.Understood, knowNewFields: node.KnowNewFields, knowModules: node.KnowModules,
+		understood: node.Understood, knowFields: node.KnowFields, knowModules: node.KnowModules,
 		peers:   func() ([]modules.Peer, bool) { return raftPeers(node) },
 		admin:   node,
 		left:    node.Left(),

@@ -34,7 +34,7 @@ func etcdBackend(ctx context.Context, cfg config.Config, httpAddr, version strin
 	return &backend{
 		store:      store,
 		members:    peers.members,
-		understood: store.Understood, knowNewFields: store.KnowNewFields, knowModules: store.KnowModules,
+		understood: store.Understood, knowFields: store.KnowFields, knowModules: store.KnowModules,
 		peers:    func() ([]modules.Peer, bool) { return etcdModulePeers(store) },
 		handOver: store.Resign,
 		close: func(context.Context) error {

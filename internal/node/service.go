@@ -176,7 +176,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 	inv := inventory.New(s.backend.store, logger, set)
 	orchestrator, err := control.New(ControlConfig(s.cfg, crmCfg.LocalClusters()), control.Deps{
 		Store: countedStore{s.backend.store, s.trends}, Fleet: fleet, Inventory: inv, Logger: logger, Metrics: set, Tracer: s.tracer,
-		KnowVolumes: s.backend.knowNewFields,
+		KnowVolumes: s.backend.knowVolumes,
 	})
 	if err != nil {
 		return fmt.Errorf("make orchestration: %w", err)
@@ -199,7 +199,7 @@ func (s *Service) startParts(crmCfg crm.Config, listener net.Listener, set *metr
 			_, named := crmCfg.Clusters[cluster]
 			return named
 		},
-		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowNewFields: s.backend.knowNewFields,
+		PlanInput: orchestrator.PlanInput, Understood: s.backend.understood, KnowFields: s.backend.knowFields,
 		NewMachine: func() storage.Machine { return fsm.NewMachine() },
 		Modules:    s.modules, CheckModuleURLs: s.checkModuleURLs,
 		WriteMetrics: s.writeMetrics, Inspect: s.inspect, Rehearse: s.rehearse, Trends: s.trends,

@@ -57,7 +57,8 @@ type Node struct {
 	// NewFields is true if the node plans with the fields tagged since:"0.7". The store fills it
 	// in.
 	NewFields bool `json:"new_fields,omitempty"`
-	// Modules is true if the node serves modules without a compiler. The store fills it in.
+	// Modules is true from release 0.8 on: the node serves modules without a compiler, and plans
+	// with the fields tagged since:"0.8". The store fills it in.
 	Modules bool `json:"modules,omitempty"`
 }
 

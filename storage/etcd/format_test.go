@@ -30,7 +30,7 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	if _, err := node.Apply(t.Context(), raise); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "n-old (release 0.2.0)") {
 		t.Errorf("beside an older release: got %v, want that it must be upgraded", err)
 	}
-	if err := node.KnowNewFields(); err == nil || !strings.Contains(err.Error(), "n-old") {
+	if err := node.KnowFields("0.7"); err == nil || !strings.Contains(err.Error(), "n-old") {
 		t.Errorf("new fields beside an older release: got %v, want a refusal that names it", err)
 	}
 	if got := head(); !strings.Contains(got, `"format":1`) {
@@ -46,10 +46,31 @@ func TestRaiseFormatOverEtcd(t *testing.T) {
 	if got := head(); !strings.Contains(got, `"format":2`) {
 		t.Errorf("head: got %s, want format 2", got)
 	}
-	if err := node.KnowNewFields(); err != nil {
+	if err := node.KnowFields("0.7"); err != nil {
 		t.Errorf("new fields without the older release: %v", err)
 	}
 	open(t, config(servers, "/format"), "second")
+}
+
+// Beside a node of 0.7 the fields of 0.7 are accepted, and those of 0.8 are not.
+func TestFieldsWaitForTheirReleaseOverEtcd(t *testing.T) {
+	t.Parallel()
+	servers := testetcd.Start(t, 1)
+	client := servers.Client()
+	if _, err := client.Put(t.Context(), "/fields/nodes/old", `{"id":"old","name":"n-old","version":"0.7.0","format":4,"new_fields":true}`); err != nil {
+		t.Fatal(err)
+	}
+	node := open(t, config(servers, "/fields"), "node")
+	if err := node.KnowFields("0.7"); err != nil {
+		t.Errorf("fields of 0.7: %v", err)
+	}
+	if err := node.KnowFields("0.8"); model.CodeOf(err) != model.CodeFailedPrecondition || !strings.Contains(err.Error(), "n-old (release 0.7.0)") {
+		t.Errorf("fields of 0.8: got %v, want a refusal that names the node", err)
+	}
+	if _, err := client.Delete(t.Context(), node.Key("nodes/old")); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the fields of 0.8 are accepted", func() bool { return node.KnowFields("0.8") == nil })
 }
 
 // TestProjectsOverEtcd: the same holds for the first project. A release without projects would

@@ -157,10 +157,12 @@ func (s *Store) readByAll(format int) error {
 	return s.noneLacks(func(n Node) bool { return n.Format < format }, "the state would have a newer format than it can read")
 }
 
-// KnowNewFields returns an error that names the running nodes that would ignore a document's new
-// fields when planning.
-func (s *Store) KnowNewFields() error {
-	return s.noneLacks(func(n Node) bool { return !n.NewFields }, "it would plan without this field")
+// KnowFields returns an error that names the running nodes that would plan without the fields that
+// a release added. since is the name of that release, as in the tag of the fields.
+func (s *Store) KnowFields(since string) error {
+	return s.noneLacks(func(n Node) bool {
+		return !map[string]bool{"0.7": n.NewFields, "0.8": n.Modules}[since]
+	}, "it would plan without this field")
 }
 
 // KnowModules returns an error that names the running nodes that may not serve modules.
