@@ -83,6 +83,8 @@ type UnitState struct {
 	// Serves: the unit still serves as before. Deploying then only means that it is being protected
 	// from the side effects of changes.
 	Serves bool
+	// Remedy: the message ends with a command, so it must stay whole. Its length is bounded.
+	Remedy bool
 	// Differs: someone changed the unit, so that it no longer runs the desired content.
 	Differs bool
 	// NoVolume is the reason if the unit is down because the cluster provides no volume.

@@ -68,12 +68,17 @@ func (c *platformClient) countInto(total *atomic.Uint64) {
 }
 
 // Deploy implements Client. If permissions allow, it first prepares the objects that the CRM will
-// create for a new unit.
+// create for a new unit. A unit with secrets or a volume is deployed only once it is prepared.
 func (c *platformClient) Deploy(ctx context.Context, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {
 	if err := c.checkClass(unit); err != nil {
 		return model.CRMResponse{}, err
 	}
 	err := c.once(ctx, CallDeploy, from, func(ctx context.Context) error {
+		if unit.HasSecrets() {
+			if err := c.namespace.PrepareSecrets(ctx, &unit); err != nil {
+				return c.explain(CallDeploy, err)
+			}
+		}
 		if unit.Volume != nil {
 			return c.explain(CallDeploy, c.prepareVolume(ctx, &unit))
 		}
@@ -116,7 +121,7 @@ func (c *platformClient) SyncUnit(ctx context.Context, from Origin, id string, u
 		if !seen.Found {
 			return c.fail(CallStatus, ClassNotFound, "it has no resource of that name", nil)
 		}
-		if state, err = c.tend(ctx, id, unit.Volume, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
+		if state, err = c.tend(ctx, id, unit.Functions, unit.Volume, seen); err == nil && seen.Protected && seen.Grid.Pod != "" && note.Unit != "" && !seen.Note.Equal(note) {
 			if err = c.namespace.Write(ctx, note); errors.Is(err, kube.ErrNotYet) {
 				err = nil // the next check does it
 			}
@@ -138,8 +143,14 @@ func newState(id, condition, message string) UnitState {
 	return UnitState{CRMStatus: model.CRMStatus{ID: id, Status: condition, Message: &message, LastUpdated: time.Now().UTC().Format(time.RFC3339Nano)}}
 }
 
-// tend performs any action that an observed unit needs, and returns its state. volume may be nil.
-func (c *platformClient) tend(ctx context.Context, id string, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
+// tend performs any action that an observed unit needs, and returns its state. functions and
+// volume may be nil.
+func (c *platformClient) tend(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume, seen kube.State) (UnitState, error) {
+	if seen.SecretsDue {
+		if err := c.namespace.TendSecrets(ctx, id, functions); err != nil && !errors.Is(err, kube.ErrNotYet) {
+			return UnitState{}, err
+		}
+	}
 	if err := c.tendVolume(ctx, id, volume, &seen); err != nil {
 		s, err := stateFrom(id, err)
 		s.HasModules = seen.Modules
@@ -147,7 +158,7 @@ func (c *platformClient) tend(ctx context.Context, id string, volume *model.Unit
 	}
 	state := func(condition, message string) UnitState {
 		s := newState(id, condition, message)
-		s.Differs, s.ShardType = seen.Differs, seen.ShardType
+		s.Differs, s.ShardType, s.Remedy = seen.Differs, seen.ShardType, seen.Remedy && message == seen.Reason
 		s.Grid, s.HasModules, s.Held = seen.Grid.Process(), seen.Modules, seen.Held
 		return s
 	}

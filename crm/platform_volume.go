@@ -152,7 +152,7 @@ func (c *platformClient) StandBy(ctx context.Context, from Origin, id string, vo
 			state = newState(id, conditionDeploying, HandedOver)
 		default:
 			seen.Current = true // its content does not matter here
-			state, err = c.tend(ctx, id, volume, seen)
+			state, err = c.tend(ctx, id, nil, volume, seen)
 		}
 		return c.explain(CallStatus, err)
 	})

@@ -288,8 +288,9 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 		if state, o.err = syncUnit(ctx, client, c, id); o.err == nil {
 			o = answered(c.record.Cluster, state.Status, textOf(state.Message))
 			o.grid, o.differs, o.noVolume = state.Grid, state.Differs, state.NoVolume
-			if o.modules, o.replaced = state.modules, state.replaced; o.modules.State == model.ModulesFailed {
-				o.message = textOf(state.Message) // it is bounded, and must keep both URL and remedy
+			o.modules, o.replaced, o.remedy = state.modules, state.replaced, state.Remedy
+			if o.remedy || o.modules.State == model.ModulesFailed {
+				o.message = textOf(state.Message) // it is bounded, and must keep its remedy
 			}
 			if c.record.GridPod == "" {
 				o.shardType = state.ShardType

@@ -99,7 +99,7 @@ func (r *run) learn(t *unitCache, record model.UnitStatus, o *callResult) (wait 
 		o.differs = t.corrected != record.Content() // only once: the CRM may just represent the same content differently
 		t.corrected = record.Content()
 	}
-	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold)
+	o.retell = now.Sub(t.told) >= doubled(textMin, textMax, t.retold) || o.remedy && t.retold < promptRemedies
 	next, gone := applyResult(record, *o, r.now())
 	t.listen(record, next, *o, now)
 	return wait, gone || o.noVolume != "" || !sameUnit(record, next)
@@ -111,6 +111,9 @@ const (
 	textMin = time.Minute
 	textMax = time.Hour
 )
+
+// promptRemedies is how often a message with a remedy replaces another one without that delay.
+const promptRemedies = 5
 
 // listen tracks a cluster's message about a unit, and when it was recorded.
 func (t *unitCache) listen(record, next model.UnitStatus, o callResult, now time.Time) {

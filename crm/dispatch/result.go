@@ -30,6 +30,8 @@ type callResult struct {
 	condition string
 	message   string
 	retell    bool
+	// remedy means that the message tells the user what to do.
+	remedy bool
 	// lingers means that the cluster confirmed the unit's deletion, but we cannot see the unit
 	// stop.
 	lingers bool

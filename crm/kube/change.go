@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"slices"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -12,7 +13,7 @@ const manager = "oprc-pm"
 // Change replaces a unit's functions in place. The data grid keeps running, and each function's
 // pods are replaced as soon as their successors are ready. The number, order and keys of the
 // functions and the addresses of modules must stay the same, because they are part of the data
-// grid's configuration.
+// grid's configuration. A function whose secrets change stays paused until TendSecrets.
 //
 // If the data grid is starting or being replaced, Change returns ErrNotYet.
 func (n *Namespace) Change(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
@@ -24,18 +25,37 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 	if !sameGrid(u.runtime.Spec.Functions, wanted) {
 		return invalid("an in-place change cannot add, remove, rename or reorder functions, or move modules")
 	}
+	for i, f := range wanted {
+		if f.HasSecrets() && u.service(i) != nil {
+			return invalid("function %s runs on Knative, where it cannot get secrets", f.FunctionKey)
+		}
+	}
 	// The CRM rewrites its Deployments on every change of the resource, and the data grid's
 	// Deployment differs each time. So hold the data grid first.
 	if err := n.hold(ctx, u); err != nil {
 		return err
 	}
 	for i, f := range wanted {
-		if err := n.soften(ctx, u.function(i), port(f)); err != nil {
+		d := u.function(i)
+		if d != nil && !d.hasSecretsOf(f) {
+			if err := n.applySecrets(ctx, u, d, f, true); err != nil {
+				return err
+			}
+		}
+		if err := n.soften(ctx, d, port(f)); err != nil {
 			return err
 		}
 	}
 	if sameFunctions(u.runtime.Spec.Functions, wanted) {
 		return nil
 	}
-	return n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"functions": wanted}})
+	if err := n.prepareFunctions(ctx, u, wanted); err != nil {
+		return err
+	}
+	spec, meta := splitSecrets(wanted)
+	change := map[string]any{"spec": map[string]any{"functions": spec}}
+	if slices.ContainsFunc(slices.Concat(wanted, u.runtime.Spec.Functions), func(f model.FunctionDeploymentSpec) bool { return f.HasSecrets() }) {
+		change["metadata"] = meta
+	}
+	return n.merge(ctx, u.runtime.Metadata.Name, change)
 }

@@ -12,7 +12,7 @@ import (
 // caused counts only until the CRM reports that it has applied the current resource.
 func (u *unit) carries(d *deployment, f model.FunctionDeploymentSpec) bool {
 	c := d.Spec.Template.Spec.function()
-	if !c.runs(f) || len(c.Ports) == 0 || c.Ports[0].ContainerPort != port(f) {
+	if !c.runs(f) || !d.hasSecretsOf(f) || len(c.Ports) == 0 || c.Ports[0].ContainerPort != port(f) {
 		return false
 	}
 	if u.runtime.Status.ObservedGeneration == u.runtime.Metadata.Generation {
@@ -85,7 +85,7 @@ func covers(is map[string]string, wanted map[string]model.Quantity) bool {
 func wanting(pods []pod, f model.FunctionDeploymentSpec) []pod {
 	var some []pod
 	for i := range pods {
-		if pods[i].Spec.function().runs(f) {
+		if pods[i].Spec.function().runs(f) && pods[i].Spec.secrets().equal(secretsOf(f)) {
 			some = append(some, pods[i])
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
@@ -59,12 +57,22 @@ func (n *Namespace) remains(ctx context.Context, id string) (*unit, error) {
 	if u.deployments, err = list[deployment](ctx, n, deployments, ownerLabel, runtimeName(id)); err != nil {
 		return nil, err
 	}
-	prepared, err := get[deployment](ctx, n, deployments, gridName(u.base))
-	if err == nil && prepared.unwritten() {
-		err = n.failed("delete", deployments, n.of(deployments).Delete(ctx, prepared.Metadata.Name, metav1.DeleteOptions{}))
-	}
-	if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrForbidden) {
+	prepared, err := list[deployment](ctx, n, deployments, pausedLabel, runtimeName(id))
+	if err != nil {
 		return nil, err
+	}
+	if grid, err := get[deployment](ctx, n, deployments, gridName(u.base)); err == nil {
+		prepared = append(prepared, grid)
+	} else if !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrForbidden) {
+		return nil, err
+	}
+	for i := range prepared {
+		if !prepared[i].unwritten() {
+			continue
+		}
+		if err := n.remove(ctx, &prepared[i]); err != nil && !errors.Is(err, ErrForbidden) {
+			return nil, err
+		}
 	}
 	return u, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // asWritten returns functions as the CRM writes them into a ClassRuntime when they are deployed
-// over gRPC: without requirements, and only the runnable ones.
+// over gRPC: without requirements, and only the runnable ones. Their secrets stay; see splitSecrets.
 func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploymentSpec {
 	written := make([]model.FunctionDeploymentSpec, 0, len(functions))
 	for _, f := range functions {
@@ -18,6 +18,8 @@ func asWritten(functions []model.FunctionDeploymentSpec) []model.FunctionDeploym
 		if len(f.Config) == 0 {
 			f.Config = nil
 		}
+		// Empty lists become nil.
+		f.Secrets, f.PullSecrets = append([]string(nil), f.Secrets...), append([]string(nil), f.PullSecrets...)
 		written = append(written, f)
 	}
 	return written

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
@@ -37,8 +38,27 @@ func (n *Namespace) knative(ctx context.Context, base string) ([]knativeService,
 	return services, err
 }
 
+// deploymentTemplates are the names of the CRM's templates that run functions in Deployments.
+var deploymentTemplates = []string{"k8s_deployment", "deployment", "k8s", "dev", "edge"}
+
+// refuseKnative returns an error if the CRM may run the functions of a new unit on Knative. Its
+// choice shows only when their pods are already starting, without secrets.
+func (n *Namespace) refuseKnative(ctx context.Context, planned *model.DeploymentUnit) error {
+	if slices.Contains(deploymentTemplates, planned.SelectedTemplate) {
+		return nil
+	}
+	_, err := list[knativeService](ctx, n, knativeServices, ownerLabel, baseName(runtimeName(planned.ID)))
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil
+	case err != nil:
+		return err
+	}
+	return invalid("functions on Knative cannot get secrets; to run them in Deployments, set env_templates: {%s: k8s_deployment}", planned.TargetCluster)
+}
+
 func (s *knativeService) current(f model.FunctionDeploymentSpec) bool {
-	return s.Spec.Template.Spec.function().runs(f) && s.Status.ObservedGeneration >= s.Metadata.Generation &&
+	return !f.HasSecrets() && s.Spec.Template.Spec.function().runs(f) && s.Status.ObservedGeneration >= s.Metadata.Generation &&
 		s.Status.LatestReady == s.Status.LatestCreated && find(s.Status.Conditions, "Ready").Status == "True"
 }
 

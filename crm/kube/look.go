@@ -34,8 +34,12 @@ type State struct {
 	Modules bool
 	// ShardType is the shard type in its ClassRuntime.
 	ShardType string
+	// SecretsDue: TendSecrets has work to do.
+	SecretsDue bool
 	// Reason explains in one line why something cannot start. It is empty if nothing is wrong.
+	// Remedy means that it ends with a command, and so must not be shortened.
 	Reason string
+	Remedy bool
 	// Grid is the unit's data grid, and Note is the note attached to it.
 	Grid Grid
 	Note Note
@@ -85,8 +89,9 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 		// This change is not possible in place. Report on the existing functions instead.
 		s.Current, s.Carried, functions = false, false, u.runtime.Spec.Functions
 	}
-	differs := s.Carried && !sameFunctions(u.runtime.Spec.Functions, functions)
+	inPlace, differs := s.Carried, !sameFunctions(u.runtime.Spec.Functions, functions)
 	for i, f := range functions {
+		differs = differs || u.function(i) != nil && !u.function(i).hasSecretsOf(f)
 		if module(f) == "" {
 			u.lookAtFunction(&s, i, f, all)
 		} else {
@@ -96,7 +101,7 @@ func (u *unit) state(functions []model.FunctionDeploymentSpec, all []pod) State 
 	if u.wantsGrid() {
 		u.lookAtGrid(&s, podsOf(all, gridName(u.base)))
 	}
-	s.Differs = differs && !s.Carried && !s.Missing && u.runtime.Status.ObservedGeneration == u.runtime.Metadata.Generation
+	s.Differs = inPlace && differs && !s.Carried && !s.Missing && u.runtime.Status.ObservedGeneration == u.runtime.Metadata.Generation
 	return s
 }
 
@@ -112,15 +117,19 @@ func (u *unit) lookAtFunction(s *State, i int, f model.FunctionDeploymentSpec, a
 	own := podsOf(all, functionName(u.base, i, total))
 	s.Ready = s.Ready && anyReady(own)
 	d := u.function(i)
-	if d == nil {
+	if d == nil || u.bare(i) {
 		s.Missing, s.Protected, s.Current, s.Carried = u.made(), false, false, false
+		s.SecretsDue = s.SecretsDue || d != nil
 		return
 	}
 	c := d.Spec.Template.Spec.function()
 	s.Protected = s.Protected && c.ReadinessProbe != nil // not every Kubernetes keeps the preStop hook
 	s.Carried = s.Carried && u.carries(d, f)
-	s.Current = s.Current && s.Carried && d.settled() && d.Status.AvailableReplicas == d.Spec.Replicas
-	s.say(explain(d, wanting(own, f)), f.FunctionKey, total > 1)
+	s.Current = s.Current && s.Carried && !d.pausedForSecrets() && d.settled() && d.Status.AvailableReplicas == d.Spec.Replicas
+	s.SecretsDue = s.SecretsDue || d.pausedForSecrets() && u.carries(d, f)
+	own = wanting(own, f)
+	s.sayRemedy(secretTrouble(own, u.namespace), f.FunctionKey, total > 1)
+	s.say(explain(d, own), f.FunctionKey, total > 1)
 }
 
 func (u *unit) lookAtGrid(s *State, own []pod) {

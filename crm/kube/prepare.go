@@ -18,7 +18,7 @@ const (
 	classLabel = "oaas.io/class"
 	// gridContainer is the name that the CRM gives to the container of a data grid.
 	gridContainer = "odgm"
-	// placeholder is the image of a data grid that the CRM has not written yet.
+	// placeholder is the image of a Deployment that the CRM has not written yet.
 	placeholder = "oprc-pm/awaits-crm"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
@@ -62,7 +62,7 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 		}
 		mount(spec, pod, container, security, volume.Claim)
 	}
-	if err := n.make(ctx, manager, gridName(base), map[string]any{
+	if err := n.make(ctx, manager, gridName(base), true, map[string]any{
 		"metadata": map[string]any{"name": gridName(base), "annotations": map[string]any{waitsAnnotation: "true"}},
 		"spec":     spec,
 	}); err != nil {
@@ -77,13 +77,13 @@ func (n *Namespace) prepare(ctx context.Context, runtime, class string, volume *
 		pod["containers"] = []any{container}
 		mount(spec, pod, container, security, volume.Claim)
 	}
-	return n.make(ctx, owner, gridName(base), map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
+	return n.make(ctx, owner, gridName(base), true, map[string]any{"metadata": map[string]any{"name": gridName(base)}, "spec": spec})
 }
 
 // make applies to a Deployment, and creates it if it does not exist.
-func (n *Namespace) make(ctx context.Context, manager, name string, object map[string]any) error {
+func (n *Namespace) make(ctx context.Context, manager, name string, force bool, object map[string]any) error {
 	object["apiVersion"], object["kind"] = "apps/v1", "Deployment"
-	_, err := n.of(deployments).Apply(ctx, name, &unstructured.Unstructured{Object: object}, metav1.ApplyOptions{FieldManager: manager, Force: true})
+	_, err := n.of(deployments).Apply(ctx, name, &unstructured.Unstructured{Object: object}, metav1.ApplyOptions{FieldManager: manager, Force: force})
 	if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot patch") {
 		return n.failed("patch", deployments, err)
 	}

@@ -21,6 +21,41 @@ func (s *State) say(reason, who string, tell bool) {
 	s.Reason = shorten(oneLine(reason))
 }
 
+// sayRemedy is say for a reason that ends with a command. It is bounded by the lengths of names.
+func (s *State) sayRemedy(reason, who string, tell bool) {
+	if reason == "" || s.Reason != "" {
+		return
+	}
+	if tell {
+		reason = who + ": " + reason
+	}
+	s.Reason, s.Remedy = reason, true
+}
+
+// secretTrouble returns which Secret keeps a function's pods from starting, and how to create it.
+func secretTrouble(pods []pod, namespace string) string {
+	create := "kubectl -n " + namespace + " create secret"
+	for i := range pods {
+		p, names := &pods[i], pods[i].Spec.secrets()
+		for _, c := range p.Status.ContainerStatuses {
+			if c.State.Waiting == nil || c.Name != "function" || p.Metadata.deleting() {
+				continue
+			}
+			for _, name := range names.Variables {
+				if strings.Contains(c.State.Waiting.Message, fmt.Sprintf("secret %q not found", name)) {
+					return fmt.Sprintf("the Secret %[1]s does not exist; to create it, run %[2]s generic %[1]s --from-literal=KEY=VALUE", name, create)
+				}
+			}
+			// Kubernetes skips a missing pull secret, and says so only in an event.
+			if len(names.Pull) > 0 && strings.Contains(c.State.Waiting.Reason, "Image") {
+				return fmt.Sprintf("%s; check the Secret %s; to create it, run %s docker-registry %s --docker-server=HOST --docker-username=USER --docker-password=PASSWORD",
+					shorten(c.trouble(p.image(c.Name))), strings.Join(names.Pull, " or "), create, names.Pull[0])
+			}
+		}
+	}
+	return ""
+}
+
 // explain finds out why a Deployment's pods cannot start.
 func explain(d *deployment, pods []pod) string {
 	if reason := refusal(d); reason != "" {

@@ -131,9 +131,10 @@ func (s *podSpec) function() *container {
 }
 
 type podSpec struct {
-	Containers                    []container `json:"containers"`
-	TerminationGracePeriodSeconds int64       `json:"terminationGracePeriodSeconds"`
-	NodeName                      string      `json:"nodeName"`
+	Containers                    []container      `json:"containers"`
+	TerminationGracePeriodSeconds int64            `json:"terminationGracePeriodSeconds"`
+	NodeName                      string           `json:"nodeName"`
+	ImagePullSecrets              []map[string]any `json:"imagePullSecrets"`
 	Volumes                       []struct {
 		Name  string `json:"name"`
 		Claim struct {
@@ -149,7 +150,8 @@ type container struct {
 		Name  string `json:"name"`
 		Value string `json:"value"`
 	} `json:"env"`
-	Ports []struct {
+	EnvFrom []map[string]any `json:"envFrom"`
+	Ports   []struct {
 		ContainerPort int64 `json:"containerPort"`
 	} `json:"ports"`
 	Resources struct {
@@ -256,11 +258,18 @@ func decode(from map[string]any, into any) error {
 // that the caller has seen: if the Deployment has changed since, the caller must read it again, and
 // if it is gone, it is not recreated.
 func (n *Namespace) apply(ctx context.Context, manager string, seen *deployment, force bool, spec map[string]any) error {
-	object := &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": "apps/v1", "kind": "Deployment", "spec": spec,
-		"metadata": map[string]any{"name": seen.Metadata.Name, "uid": seen.Metadata.UID, "resourceVersion": seen.Metadata.ResourceVersion},
-	}}
-	_, err := n.of(deployments).Apply(ctx, seen.Metadata.Name, object, metav1.ApplyOptions{FieldManager: manager, Force: force})
+	return n.applyWith(ctx, manager, seen, force, map[string]any{}, spec)
+}
+
+// applyWith is apply with fields of the Deployment's metadata. The version that it writes counts as
+// seen.
+func (n *Namespace) applyWith(ctx context.Context, manager string, seen *deployment, force bool, meta, spec map[string]any) error {
+	meta["name"], meta["uid"], meta["resourceVersion"] = seen.Metadata.Name, seen.Metadata.UID, seen.Metadata.ResourceVersion
+	object := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": meta, "spec": spec}}
+	written, err := n.of(deployments).Apply(ctx, seen.Metadata.Name, object, metav1.ApplyOptions{FieldManager: manager, Force: force})
+	if err == nil && seen.Metadata.ResourceVersion != "" {
+		seen.Metadata.ResourceVersion = written.GetResourceVersion()
+	}
 	if apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
 		return &Error{Kind: ErrNotYet, Reason: "the Deployment " + seen.Metadata.Name + " is being changed", Err: err}
 	}

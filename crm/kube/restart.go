@@ -18,6 +18,9 @@ func (n *Namespace) Restart(ctx context.Context, id string) error {
 	if err == nil {
 		err = n.hold(ctx, u)
 	}
+	if err == nil {
+		err = n.prepareFunctions(ctx, u, u.runtime.Spec.Functions)
+	}
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@ func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVo
 	if err != nil {
 		return err
 	}
+	if err := n.prepareFunctions(ctx, u, u.runtime.Spec.Functions); err != nil {
+		return err
+	}
 	grid := u.grid()
 	if grid != nil && (grid.mayWaitForEver() || grid.Spec.Replicas == 0) {
 		pods, err := n.gridPods(ctx, u.base)

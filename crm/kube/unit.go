@@ -10,7 +10,9 @@ import (
 type unit struct {
 	runtime classRuntime
 	// base is the name prefix of its parts.
-	base        string
+	base string
+	// namespace is for messages.
+	namespace   string
 	deployments []deployment
 	// services are read only when Deployments of functions are missing.
 	services []knativeService
@@ -22,11 +24,12 @@ func (n *Namespace) unit(ctx context.Context, id string) (*unit, error) {
 	if name == "" {
 		return nil, invalid("%q cannot be the id of a unit", id)
 	}
-	u := &unit{base: baseName(name)}
+	u := &unit{base: baseName(name), namespace: n.name}
 	var err error
 	if u.runtime, err = get[classRuntime](ctx, n, classRuntimes, name); err != nil {
 		return nil, err
 	}
+	u.runtime.readSecrets()
 	if u.deployments, err = list[deployment](ctx, n, deployments, ownerLabel, name); err != nil {
 		return nil, err
 	}
