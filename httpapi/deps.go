@@ -57,6 +57,9 @@ type Kubernetes interface {
 	CheckVolume(ctx context.Context, unit model.DeploymentUnit) (obstacle string, since time.Time)
 	// Restart replaces the pod of a data grid on a volume.
 	Restart(ctx context.Context, unit model.UnitStatus) error
+	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.
+	RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
+	FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
 	// RunningGrid finds the data grid that serves a unit.
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.

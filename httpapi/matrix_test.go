@@ -41,7 +41,7 @@ var leastRoles = map[model.Role][]string{
 	model.RoleDeveloper: {
 		"createPackage", "updatePackage", "putPackage", "deletePackage", "postDeployment", "putDeployment", "deleteDeployment",
 		"rollbackDeployment", "endUnit", "pauseDeployment", "resumeDeployment", "loseObjects", "putRuntimeState", "apply", "rehearse",
-		"restartDeployment", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects",
+		"restartDeployment", "restartFunctions", "getFunctionRestart", "getLogs", "invoke", "listObjects", "getObject", "exportObjects", "importObjects",
 		"postToGateway", "putToGateway", "deleteAtGateway",
 		"putArtifact", "compileScript", "buildScript", "testScript", "deployScript",
 	},

@@ -795,6 +795,49 @@ paths:
           $ref: '#/components/responses/E409'
         default:
           $ref: '#/components/responses/Error'
+  /api/v1/deployments/{key}/restart-functions:
+    post:
+      operationId: restartFunctions
+      tags: [deployments]
+      summary: "Replace the pods of the functions in all clusters, so that they read their Secrets again"
+      description: >-
+        Needs the role developer, and access to each cluster's Kubernetes. The data grids keep running, and no revision is made.
+        A cluster that fails does not stop the others, so check the state in the answer. It is safe to repeat the request.
+      parameters:
+        - $ref: '#/components/parameters/key'
+      responses:
+        '200':
+          description: Each cluster has accepted the restart or failed
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FunctionRestart'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
+    get:
+      operationId: getFunctionRestart
+      tags: [deployments]
+      summary: "Tell how far each cluster is with the last restart of functions that it accepted"
+      description: Needs the role developer. A cluster that did not accept a restart may be done with an earlier one.
+      parameters:
+        - $ref: '#/components/parameters/key'
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FunctionRestart'
+        '404':
+          $ref: '#/components/responses/E404'
+        '409':
+          $ref: '#/components/responses/E409'
+        default:
+          $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/invoke/{method}:
     post:
       operationId: invoke
@@ -4436,6 +4479,20 @@ components:
               reason: {type: string, enum: [differs, hidden, too_large, refused]}
               message: {type: string}
         data_grids: {type: string, description: 'changes when a data grid starts again, which can lose the objects of earlier batches'}
+    FunctionRestart:
+      type: object
+      required: [state, clusters]
+      properties:
+        state: {type: string, description: that of the cluster that is furthest from done}
+        clusters:
+          type: array
+          items:
+            type: object
+            required: [cluster, state]
+            properties:
+              cluster: {type: string}
+              state: {type: string, description: 'failed; restarting; done: all pods are new and ready, and the old ones are gone; no_pods: all functions are WebAssembly modules'}
+              message: {type: string, description: 'why it failed, or what it waits for'}
     Logs:
       type: object
       properties:

@@ -118,7 +118,7 @@ func (s *Server) handleRestart(rq request) error {
 	units = slices.DeleteFunc(units, func(u model.UnitStatus) bool { return u.Phase == model.UnitDeleting })
 	switch {
 	case slices.ContainsFunc(units, func(u model.UnitStatus) bool { return u.Volume == nil }):
-		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them", d.Key)
+		return model.Errorf(model.CodeConflict, "deployment %q keeps its objects in memory, and a restart would lose them; to restart only its functions, run oprc-pm rollout restart %s --functions", d.Key, shell.Quote(d.Key))
 	case len(units) == 0:
 		return model.Errorf(model.CodeConflict, "deployment %q has no data grid", d.Key)
 	}
@@ -131,4 +131,31 @@ func (s *Server) handleRestart(rq request) error {
 		}
 	}
 	return err
+}
+
+// handleRestartFunctions responds once each cluster has accepted the restart or failed. It is no
+// option of handleRestart, because an older node would ignore that and restart the data grid.
+func (s *Server) handleRestartFunctions(rq request) error {
+	return rq.answerRestart(Kubernetes.RestartFunctions)
+}
+
+func (s *Server) handleFunctionsRestarted(rq request) error {
+	return rq.answerRestart(Kubernetes.FunctionsRestarted)
+}
+
+func (rq request) answerRestart(ask func(Kubernetes, context.Context, []model.UnitStatus) (model.FunctionRestart, error)) error {
+	d, units, err := rq.developerDeployment()
+	if err != nil {
+		return err
+	}
+	if len(units) == 0 {
+		return model.Errorf(model.CodeConflict, "deployment %q runs in no cluster; to see why, run oprc-pm rollout status %s", d.Key, shell.Quote(d.Key))
+	}
+	ctx := rq.deadline(rq.s.live.Load().RequestTimeout)
+	defer ctx.release()
+	restart, err := ask(rq.s.deps.Kubernetes, ctx, units)
+	if err != nil {
+		return err
+	}
+	return rq.answerValue(restart)
 }

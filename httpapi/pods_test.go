@@ -31,6 +31,10 @@ func TestPodsAreForDevelopersOfTheProject(t *testing.T) {
 	w.do(w.viewer[ownWord], "GET", own+"logs", "", 403)
 	w.do(developer, "GET", foreign+"logs", "", 404)
 	w.do(developer, "POST", foreign+"restart", "", 404)
+	for _, method := range []string{"POST", "GET"} {
+		w.do(w.viewer[ownWord], method, own+"restart-functions", "", 403)
+		w.do(developer, method, foreign+"restart-functions", "", 404)
+	}
 
 	// A developer in one project who may view another one.
 	_, token := w.issue(model.RoleViewer, time.Hour)
@@ -42,4 +46,6 @@ func TestPodsAreForDevelopersOfTheProject(t *testing.T) {
 	w.do(developer, "GET", foreign+"units", "", 200)
 	w.do(developer, "GET", foreign+"logs", "", 403)
 	w.do(developer, "POST", foreign+"restart", "", 403)
+	w.do(developer, "POST", foreign+"restart-functions", "", 403)
+	w.do(developer, "GET", foreign+"restart-functions", "", 403)
 }

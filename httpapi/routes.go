@@ -88,6 +88,9 @@ var routes = []route{
 	{post, "/api/v1/deployments/{key}/resume", "resumeDeployment", (*Server).handleResumeDeployment, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/lose-objects", "loseObjects", (*Server).handleLoseObjects, access.Deployments, access.Write, access.One, forTenants},
 	{post, "/api/v1/deployments/{key}/restart", "restartDeployment", (*Server).handleRestart, access.Deployments, access.Write, access.One, forTenants},
+	{post, "/api/v1/deployments/{key}/restart-functions", "restartFunctions", (*Server).handleRestartFunctions, access.Deployments, access.Write, access.One, forTenants | relayed},
+	// Like logs, it reads pods on the caller's behalf, which viewers can't.
+	{get, "/api/v1/deployments/{key}/restart-functions", "getFunctionRestart", (*Server).handleFunctionsRestarted, access.Logs, access.Read, access.One, forTenants | relayed},
 	{post, "/api/v1/deployments/{key}/invoke/{method}", "invoke", (*Server).handleInvoke, access.Deployments, access.Write, access.One, forTenants | relayed},
 	{get, "/api/v1/deployments/{key}/objects", "listObjects", understood((*Server).handleListObjects), access.Objects, access.Read, access.One, forTenants | relayed},
 	{get, "/api/v1/deployments/{key}/object", "getObject", understood((*Server).handleGetObject), access.Objects, access.Read, access.One, forTenants | relayed},

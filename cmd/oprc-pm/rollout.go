@@ -19,7 +19,7 @@ func (p *program) rolloutCommand() *cobra.Command {
   oprc-pm rollout undo Record`,
 	})
 	cmd.AddCommand(p.rolloutStatusCommand(), p.rolloutActionCommand(client.Pause), p.rolloutActionCommand(client.Resume),
-		p.rolloutHistoryCommand(), p.rolloutUndoCommand(), p.rolloutActionCommand(client.Restart))
+		p.rolloutHistoryCommand(), p.rolloutUndoCommand(), p.rolloutRestartCommand())
 	return cmd
 }
 
@@ -46,17 +46,6 @@ objects import when the rollout is complete.`,
   oprc-pm rollout resume Record --lose-objects`,
 		}
 		loseObjectsFlag(cmd, &lose)
-	}
-	if action == client.Restart {
-		cmd = &cobra.Command{
-			Use:   "restart DEPLOYMENT...",
-			Short: "Restart data grids that are on volumes",
-			Long: `Replace the pod of a data grid that is on a volume. Use this to pick up the CRM's current
-image, after you enlarged a full disk, or when a shard failed to open. The objects are
-unavailable for a few seconds, and for up to minutes more while each shard compiles
-WebAssembly modules. A deployment with objects in memory is refused.`,
-			Example: `  oprc-pm rollout restart Record`,
-		}
 	}
 	cmd.Args = usageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = p.completeNames(client.Deployments)

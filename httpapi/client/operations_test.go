@@ -116,6 +116,8 @@ var operations = map[string]calls{
 	"importObjects": {func(ctx context.Context, c pm) error {
 		return only(c.Objects.Import(ctx, "x", []model.Object{{ID: "o"}}, client.InCluster("a"), client.Overwrite()))
 	}},
+	"restartFunctions":   {func(ctx context.Context, c pm) error { return only(c.Deployments.RestartFunctions(ctx, "x")) }},
+	"getFunctionRestart": {func(ctx context.Context, c pm) error { return only(c.Deployments.FunctionRestart(ctx, "x")) }},
 	"getLogs": {func(ctx context.Context, c pm) error {
 		return only(c.Deployments.Logs(ctx, "x", model.LogQuery{Cluster: "a", DataGrid: true, Previous: true, Tail: 5, After: "c"}))
 	}},

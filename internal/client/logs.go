@@ -10,6 +10,9 @@ import (
 // Restart is the action that replaces the pod of a deployment's data grid.
 const Restart = "restart"
 
+// RestartFunctions is the action that replaces the pods of a deployment's functions.
+const RestartFunctions = "restart-functions"
+
 // LogParameters are the query of a request for logs.
 func LogParameters(q model.LogQuery) url.Values {
 	values := url.Values{}

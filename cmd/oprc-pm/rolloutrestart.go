@@ -1,0 +1,207 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+)
+
+func (p *program) rolloutRestartCommand() *cobra.Command {
+	var functions bool
+	var limit time.Duration
+	cmd := p.rolloutActionCommand(client.Restart)
+	cmd.Use, cmd.Short = "restart DEPLOYMENT...", "Restart functions, or data grids that are on volumes"
+	cmd.Long = `With --functions, replace the pods of the functions in all clusters, so that they read
+their Secrets again. This works for any class. An old pod serves until its successor is
+ready, the data grids keep running, and no revision is made. If a cluster fails, the
+others go on, and the command names it and exits with 1. With --wait it exits with 0 when
+no old pod is left, and with 5 on timeout. Until then, keep the old password valid.
+
+Without --functions, replace the pod of a data grid that is on a volume. Use this to pick
+up the CRM's current image, after you enlarged a full disk, or when a shard failed to
+open. The objects are unavailable for a few seconds, and for up to minutes more while each
+shard compiles WebAssembly modules. A deployment with objects in memory is refused.`
+	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
+  kubectl -n oaas create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
+  oprc-pm rollout restart Record --functions --wait
+
+  oprc-pm rollout restart Record`
+	restartGrids := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case functions:
+			return p.restartFunctions(cmd.Context(), args, limit)
+		case limit != 0:
+			return usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
+		}
+		return restartGrids(cmd, args)
+	}
+	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
+	waitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
+	return cmd
+}
+
+// restartPlace is a deployment in one cluster.
+type restartPlace struct{ key, cluster string }
+
+func (r restartPlace) String() string { return "deployment/" + r.key + " in cluster " + r.cluster }
+
+// functionRestart follows the restart of the functions of some deployments.
+type functionRestart struct {
+	p *program
+	c *client.Client
+	// refused holds the places that did not accept the restart. They would later look done, because
+	// their old pods run well.
+	refused map[restartPlace]bool
+	// said holds the last line about each place.
+	said map[restartPlace]string
+	// waiting holds what each deployment waited for when a node last answered.
+	waiting map[string][]string
+}
+
+func (p *program) restartFunctions(ctx context.Context, keys []string, limit time.Duration) error {
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	r := functionRestart{p: p, c: c, refused: map[restartPlace]bool{}, said: map[restartPlace]string{}, waiting: map[string][]string{}}
+	var failures []string
+	for _, key := range keys {
+		failed, err := r.begin(ctx, key)
+		if err != nil {
+			return fmt.Errorf("restart the functions of deployment/%s: %w", key, err)
+		}
+		failures = append(failures, failed...)
+	}
+	if limit != 0 {
+		err = r.wait(ctx, keys, limit)
+	}
+	if len(failures) == 0 {
+		return err
+	}
+	if err != nil {
+		failures = append(failures, err.Error())
+	}
+	return errors.New("not all functions were restarted: " + strings.Join(failures, "; "))
+}
+
+// begin asks for the restart, and returns why clusters did not accept it. The request may be sent
+// twice, because a second restart does no harm.
+func (r *functionRestart) begin(ctx context.Context, key string) (failures []string, _ error) {
+	response, err := r.c.Do(ctx, client.Request{Method: http.MethodPost, Path: client.Resource(client.Deployments, key, client.RestartFunctions)})
+	if err != nil {
+		return nil, err
+	}
+	var restart model.FunctionRestart
+	if err := response.Decode(&restart); err != nil {
+		return nil, err
+	}
+	if restart.State == model.RestartNoPods {
+		r.p.printf("deployment/%s has no pods to restart: its functions are WebAssembly modules\n", key)
+		return nil, nil
+	}
+	for _, one := range restart.Clusters {
+		place := restartPlace{key, one.Cluster}
+		r.said[place] = restartLine(place, one)
+		r.p.printf("%s\n", r.said[place])
+		switch one.State {
+		case model.RestartFailed:
+			r.refused[place] = true
+			failures = append(failures, place.String()+": "+one.Message)
+		case model.RestartUnderWay:
+			r.waiting[key] = append(r.waiting[key], r.said[place])
+		}
+	}
+	return failures, nil
+}
+
+func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errWaitOver)
+	defer cancel()
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		var open []string
+		for _, key := range keys {
+			if len(r.waiting[key]) == 0 {
+				continue
+			}
+			// Nodes keep nothing about a restart, so any node can answer, also after an outage.
+			err := r.look(ctx, key)
+			switch {
+			case err == nil, ctx.Err() != nil:
+			case slices.Contains([]model.Code{model.CodeUnavailable, model.CodeUnknownOutcome, model.CodeThrottled}, model.CodeOf(err)):
+				r.say(restartPlace{}, "note: "+message(err.Error())+"; trying again")
+				open = append(open, err.Error())
+			default:
+				return fmt.Errorf("wait for deployment/%s: %w", key, err)
+			}
+			open = append(open, r.waiting[key]...)
+		}
+		switch {
+		case len(open) == 0:
+			return nil
+		case wait.For(ctx, pause):
+		case errors.Is(context.Cause(ctx), errWaitOver):
+			return timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "; "))
+		default:
+			return ctx.Err()
+		}
+	}
+}
+
+// look reads how far a deployment is. A cluster that can't tell now may be able to later.
+func (r *functionRestart) look(ctx context.Context, key string) error {
+	restart, err := client.Get[model.FunctionRestart](ctx, r.c, client.Resource(client.Deployments, key, client.RestartFunctions), nil)
+	if err != nil {
+		return err
+	}
+	r.waiting[key] = nil
+	for _, one := range restart.Clusters {
+		place := restartPlace{key, one.Cluster}
+		if r.refused[place] {
+			continue
+		}
+		if one.State == model.RestartFailed {
+			one.State = model.RestartUnderWay
+		}
+		line := restartLine(place, one)
+		r.say(place, line)
+		if one.State != model.RestartDone && one.State != model.RestartNoPods {
+			r.waiting[key] = append(r.waiting[key], line)
+		}
+	}
+	return nil
+}
+
+// say prints progress, unless it is the same as before.
+func (r *functionRestart) say(place restartPlace, line string) {
+	if r.said[place] != line {
+		r.said[place] = line
+		r.p.errorf("%s\n", line)
+	}
+}
+
+func restartLine(place restartPlace, one model.ClusterRestart) string {
+	text := message(one.Message)
+	switch {
+	case one.State == model.RestartFailed:
+		text = "not restarted"
+	case one.State == model.RestartDone:
+		text = "all pods are replaced"
+	case one.State == model.RestartNoPods:
+		text = "its functions have no pods"
+	case text == "":
+		text = "its functions are restarting"
+	}
+	return place.String() + ": " + text
+}

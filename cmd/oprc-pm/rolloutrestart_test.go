@@ -1,0 +1,98 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/httpapi/client"
+)
+
+// Fault: a Secret of a class in memory is rotated; later the new pods crash.
+// Expected: no object is lost, and no revision is made. The wait ends with the reason of the crash,
+// and the old pod answers.
+func TestRestartFunctions(t *testing.T) {
+	t.Parallel()
+	server, edge := startCallable(t)
+	run := func(code int, line string) string {
+		t.Helper()
+		r := cli(t, server, "", strings.Fields(line)...).want(t, code)
+		return r.out + r.err
+	}
+	contains(t, run(exitConflict, "rollout restart box"), "in memory", "oprc-pm rollout restart box --functions")
+	contains(t, run(exitUsage, "rollout restart box --wait"), "--wait needs --functions")
+	contains(t, run(exitNotFound, "rollout restart none --functions"), "does not exist")
+	contains(t, run(exitOK, "rollout restart counter --functions --wait"), "deployment/counter has no pods to restart")
+
+	contains(t, run(exitOK, "invoke box put --object b"), `"calls":1`)
+	contains(t, run(exitOK, "rollout restart box mixed --functions --wait=1m"),
+		"deployment/box in cluster edge: all pods are replaced", "deployment/mixed in cluster edge: all pods are replaced")
+	contains(t, run(exitOK, "invoke box put --object b"), `"calls":2`)
+
+	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
+	run(exitOK, "rollout restart box --functions")
+	waitFor(t, "the wait tells why", func() error {
+		r := cli(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, exitUnavailable)
+		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
+	})
+	contains(t, run(exitOK, "invoke box put --object b"), `"calls":3`)
+	edge.SetFaults(sim.Faults{})
+	run(exitOK, "rollout restart box --functions --wait=1m")
+	if history := run(exitOK, "rollout history box"); strings.Count(history, "\n") != 2 {
+		t.Errorf("got this history, want one revision:\n%s", history)
+	}
+}
+
+// Fault: one of two clusters gives no access to its Kubernetes.
+// Expected: the other one is restarted, and the command fails and names the first.
+func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
+	t.Parallel()
+	server, _ := startCallable(t)
+	cli(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, exitOK)
+	contains(t, cli(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, exitFailure).err,
+		"deployment/box in cluster edge: all pods are replaced", "not all functions were restarted: deployment/box in cluster oaas-1: there is no access")
+	c, err := client.New(client.Config{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if got, err := c.Deployments.RestartFunctions(t.Context(), "box"); !errors.Is(err, client.ErrNotRestarted) || got.State != "failed" || len(got.Clusters) != 2 {
+		t.Errorf("the Go client got %+v, %v", got, err)
+	}
+}
+
+// Fault: during the wait no node answers, and then a cluster does not.
+// Expected: the wait goes on until the pods are replaced.
+func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
+	t.Parallel()
+	var down atomic.Bool
+	var looks atomic.Int64
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		state := `"restarting"`
+		switch {
+		case r.Method == http.MethodPost:
+			down.Store(true)
+		case down.Load():
+			panic(http.ErrAbortHandler)
+		case looks.Add(1) == 1:
+			state = `"failed","message":"no answer in time"`
+		default:
+			state = `"done"`
+		}
+		fmt.Fprintf(w, `{"clusters":[{"cluster":"edge","state":%s}]}`, state)
+	}))
+	defer node.Close()
+	waiting := inBackground(t, nil, "rollout", "restart", "box", "--functions", "--wait=1m", "--timeout=1s", "--server", node.URL)
+	waitForText(t, &waiting.err, "trying again")
+	down.Store(false)
+	waitForText(t, &waiting.err, "in cluster edge: no answer in time")
+	waitForText(t, &waiting.err, "all pods are replaced")
+	if code := <-waiting.code; code != exitOK {
+		t.Errorf("got exit code %d, want 0", code)
+	}
+}

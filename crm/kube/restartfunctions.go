@@ -1,0 +1,116 @@
+package kube
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/oprc/oprc-pm/model"
+)
+
+// RestartFunctions has Kubernetes replace the pods of a unit's functions, each as soon as its
+// successor is ready. It leaves the ClassRuntime alone, so the CRM rewrites nothing and the data
+// grid stays. A function that can't be restarted does not stop the others.
+func (n *Namespace) RestartFunctions(ctx context.Context, id string) (model.ClusterRestart, error) {
+	u, err := n.created(ctx, id)
+	if err != nil {
+		return model.ClusterRestart{}, err
+	}
+	restart := model.ClusterRestart{State: model.RestartNoPods}
+	for i, f := range u.runtime.Spec.Functions {
+		if module(f) == "" {
+			restart.State = model.RestartUnderWay
+			err = cmp.Or(err, n.restartFunction(ctx, u, i))
+		}
+	}
+	return restart, err
+}
+
+func (n *Namespace) restartFunction(ctx context.Context, u *unit, i int) error {
+	d, err := u.rolling(i)
+	if err != nil {
+		return err
+	}
+	if ports := d.Spec.Template.Spec.function().Ports; len(ports) > 0 {
+		if err := n.soften(ctx, d, ports[0].ContainerPort); err != nil {
+			return err
+		}
+	}
+	return n.markRestart(ctx, d)
+}
+
+// FunctionsRestarted tells how far the last restart of a unit's functions is. A terminating pod
+// counts as old, because it still answers calls.
+func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.ClusterRestart, error) {
+	u, err := n.created(ctx, id)
+	if err != nil {
+		return model.ClusterRestart{}, err
+	}
+	all, err := list[pod](ctx, n, pods, ownerLabel, u.runtime.Metadata.Name)
+	if err != nil {
+		return model.ClusterRestart{}, err
+	}
+	// An obstacle matters more than the progress of another function.
+	var obstacle, progress State
+	state, several := model.RestartNoPods, len(u.runtime.Spec.Functions) > 1
+	for i, f := range u.runtime.Spec.Functions {
+		if module(f) != "" {
+			continue
+		}
+		d, err := u.rolling(i)
+		if err != nil {
+			return model.ClusterRestart{}, err
+		}
+		state = model.RestartDone
+		own := podsOf(all, d.Metadata.Name)
+		fresh := slices.DeleteFunc(slices.Clone(own), func(p pod) bool {
+			return p.Metadata.deleting() || p.Metadata.Annotations[restartedAt] != d.Spec.Template.Metadata.Annotations[restartedAt]
+		})
+		switch {
+		case !d.settled() || d.Status.AvailableReplicas < d.Spec.Replicas:
+			obstacle.say(explain(d, fresh), f.FunctionKey, several)
+			progress.say("new pods are starting", f.FunctionKey, several)
+		case len(fresh) < len(own):
+			progress.say("old pods are stopping", f.FunctionKey, several)
+		}
+	}
+	if reason := cmp.Or(obstacle.Reason, progress.Reason); reason != "" {
+		return model.ClusterRestart{State: model.RestartUnderWay, Message: reason}, nil
+	}
+	return model.ClusterRestart{State: state}, nil
+}
+
+// created is changeable for a unit that the control plane has a record of.
+func (n *Namespace) created(ctx context.Context, id string) (*unit, error) {
+	u, err := n.changeable(ctx, id)
+	if errors.Is(err, ErrNotFound) {
+		return nil, notYet("the unit has not been created yet; try again when it runs")
+	}
+	return u, err
+}
+
+// rolling returns the Deployment of the function at a position, if a change of its template would
+// replace its pods.
+func (u *unit) rolling(i int) (*deployment, error) {
+	d, key := u.function(i), u.runtime.Spec.Functions[i].FunctionKey
+	switch {
+	case u.service(i) != nil:
+		return nil, invalid("function %s is a Knative service, and only Deployments can be restarted; to get new pods, change a value in its config", key)
+	case d == nil:
+		return nil, notYet("function %s has no Deployment now; try again when the unit runs", key)
+	case d.Spec.Paused:
+		return nil, notYet("the Deployment %s is paused; try again when its change is over, or resume it if you paused it", d.Metadata.Name)
+	}
+	return d, nil
+}
+
+const restartedAt = "kubectl.kubernetes.io/restartedAt"
+
+// markRestart changes the template of a Deployment, so that its pods are replaced.
+func (n *Namespace) markRestart(ctx context.Context, d *deployment) error {
+	d.Metadata.ResourceVersion = "" // its status may change all the time
+	mark := map[string]any{restartedAt: time.Now().UTC().Format(time.RFC3339Nano)}
+	return n.apply(ctx, restartManager, d, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}})
+}

@@ -1,0 +1,32 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	core "github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// ErrNotRestarted means that a cluster did not accept a restart of functions.
+var ErrNotRestarted = errors.New("the functions were not restarted")
+
+// RestartFunctions replaces the pods of a deployment's functions in all its clusters, and leaves the
+// data grids alone. It returns before the new pods run. If some clusters fail, the others go on: the
+// error is [ErrNotRestarted], and the result has the state of each.
+func (s Deployments) RestartFunctions(ctx context.Context, key string) (model.FunctionRestart, error) {
+	restart, err := get[model.FunctionRestart](ctx, s.c, write(http.MethodPost, 0, nil, core.Deployments, key, core.RestartFunctions), nil)
+	for _, one := range restart.Clusters {
+		if one.State == model.RestartFailed {
+			err = errors.Join(err, fmt.Errorf("%w in cluster %s: %s", ErrNotRestarted, one.Cluster, one.Message))
+		}
+	}
+	return restart, err
+}
+
+// FunctionRestart tells how far each cluster is with the last restart that it accepted.
+func (s Deployments) FunctionRestart(ctx context.Context, key string) (model.FunctionRestart, error) {
+	return get[model.FunctionRestart](ctx, s.c, read(nil, core.Deployments, key, core.RestartFunctions), nil)
+}
