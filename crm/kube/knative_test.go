@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -52,5 +53,20 @@ kind: Service`), State{Ready: true, Reason: `Revision "u-2" failed`}},
 				t.Errorf("writes (-got +want):\n%s", diff)
 			}
 		})
+	}
+}
+
+// Fault: a function is a Knative service, or its Deployment is paused, so a restart would do nothing.
+// Expected: it is refused with the reason, and nothing is written.
+func TestRestartOfFunctionsIsRefused(t *testing.T) {
+	t.Parallel()
+	for want, function := range map[string]string{
+		"is a Knative service": sampleKnative,
+		"is paused":            strings.Replace(sampleFunction, "\nspec:\n", "\nspec:\n  paused: true\n", 1),
+	} {
+		s, n := newAPIServer(t, edit(sampleUnit, sampleFunction, function))
+		if _, err := n.RestartFunctions(t.Context(), "u"); err == nil || !strings.Contains(err.Error(), want) || len(s.written()) > 0 {
+			t.Errorf("got %v and the writes %q, want %q and none", err, s.written(), want)
+		}
 	}
 }

@@ -7,9 +7,12 @@ import (
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
-// restartManager owns the annotation that replaces pods, the same one that kubectl rollout restart
-// uses.
-const restartManager = "oprc-pm-restart"
+const (
+	// restartedAt is the annotation that replaces pods, the same one that kubectl rollout restart
+	// uses. restartManager owns it.
+	restartedAt    = "kubectl.kubernetes.io/restartedAt"
+	restartManager = "oprc-pm-restart"
+)
 
 // Restart replaces the pod of a data grid on a volume. It first makes the CRM rewrite the
 // Deployment, so that the new pod gets the CRM's current image and variables.
@@ -37,12 +40,17 @@ func (n *Namespace) Restart(ctx context.Context, id string) error {
 		}
 	}
 	grid := u.grid()
-	grid.Metadata.ResourceVersion = "" // its status changes all the time now
-	mark := map[string]any{"kubectl.kubernetes.io/restartedAt": time.Now().UTC().Format(time.RFC3339Nano)}
-	if err := n.apply(ctx, restartManager, grid, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}}); err != nil {
+	if err := n.markRestart(ctx, grid); err != nil {
 		return err
 	}
 	return n.apply(ctx, manager, grid, true, map[string]any{})
+}
+
+// markRestart changes the template of a Deployment, so that its pods are replaced.
+func (n *Namespace) markRestart(ctx context.Context, d *deployment) error {
+	d.Metadata.ResourceVersion = "" // its status may change all the time
+	mark := map[string]any{restartedAt: time.Now().UTC().Format(time.RFC3339Nano)}
+	return n.apply(ctx, restartManager, d, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}})
 }
 
 // Renew resumes the Deployment of an outdated data grid. Protect pauses it again.

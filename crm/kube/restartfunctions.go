@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -70,6 +69,7 @@ func (n *Namespace) FunctionsRestarted(ctx context.Context, id string) (model.Cl
 		})
 		switch {
 		case !d.settled() || d.Status.AvailableReplicas < d.Spec.Replicas:
+			obstacle.sayRemedy(secretTrouble(fresh, u.namespace), f.FunctionKey, several)
 			obstacle.say(explain(d, fresh), f.FunctionKey, several)
 			progress.say("new pods are starting", f.FunctionKey, several)
 		case len(fresh) < len(own):
@@ -98,19 +98,10 @@ func (u *unit) rolling(i int) (*deployment, error) {
 	switch {
 	case u.service(i) != nil:
 		return nil, invalid("function %s is a Knative service, and only Deployments can be restarted; to get new pods, change a value in its config", key)
-	case d == nil:
+	case d == nil, u.bare(i):
 		return nil, notYet("function %s has no Deployment now; try again when the unit runs", key)
 	case d.Spec.Paused:
 		return nil, notYet("the Deployment %s is paused; try again when its change is over, or resume it if you paused it", d.Metadata.Name)
 	}
 	return d, nil
-}
-
-const restartedAt = "kubectl.kubernetes.io/restartedAt"
-
-// markRestart changes the template of a Deployment, so that its pods are replaced.
-func (n *Namespace) markRestart(ctx context.Context, d *deployment) error {
-	d.Metadata.ResourceVersion = "" // its status may change all the time
-	mark := map[string]any{restartedAt: time.Now().UTC().Format(time.RFC3339Nano)}
-	return n.apply(ctx, restartManager, d, true, map[string]any{"template": map[string]any{"metadata": map[string]any{"annotations": mark}}})
 }
