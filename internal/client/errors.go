@@ -96,7 +96,7 @@ func errorFrom(server string, response *http.Response, body []byte) *Error {
 	if path := surplusPath(server, e.Message); path != "" {
 		// Callers must not conclude that the resource does not exist.
 		e.Code, e.Message = model.CodeInvalid, e.Message+"; give the URL of the server without "+path
-	} else if strings.HasPrefix(e.Message, "no such path: /api/v1/") {
+	} else if strings.HasPrefix(e.Message, "no such path: /api/v1/") || strings.Contains(e.Message, "secrets: unknown field") {
 		e.Message += "; " + server + " may run an older release than this program"
 	}
 	if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && seconds >= 0 {

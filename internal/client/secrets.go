@@ -1,0 +1,20 @@
+package client
+
+import (
+	"bytes"
+	"net/url"
+	"strings"
+)
+
+// keepingSecrets asks the server to refuse unknown fields in a package or deployment that names
+// Secrets. A node of release 0.7 would otherwise drop them, and run the function without them.
+func keepingSecrets(r Request) url.Values {
+	document := strings.HasPrefix(r.Path, Resource(Packages)) || strings.HasPrefix(r.Path, Resource(Deployments))
+	// This matches pull_secrets too. It matches no variable, whose value is never a list.
+	if !document || !bytes.Contains(r.Body, []byte(`secrets":["`)) {
+		return r.Query
+	}
+	query := clone(r.Query)
+	query.Set("strict", "true")
+	return query
+}
