@@ -1,7 +1,10 @@
 package crm
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,6 +70,33 @@ func TestEveryFieldReachesTheCRM(t *testing.T) {
 			fill(reflect.ValueOf(&given).Elem().FieldByIndex(part.Index).FieldByIndex(field.Index))
 			if proto.Equal(sent(&given), sent(&fields{})) {
 				t.Errorf("%s.%s changes nothing that a CRM gets", part.Type, field.Name)
+			}
+		}
+	}
+}
+
+// Fault: over HTTP, a CRM got the names of a unit's Secrets, which it can't set.
+// Expected: gRPC omits them, because they go to Kubernetes. HTTP never comes with access to
+// Kubernetes, so it sends no such unit.
+func TestSecretsReachNoCRM(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the CRM was called") }))
+	t.Cleanup(server.Close)
+	client := newTestClient(t, server.URL, nil)
+	plain := testUnit("u1")
+	plain.Functions = []model.FunctionDeploymentSpec{{FunctionKey: "f"}}
+	for _, f := range []model.FunctionDeploymentSpec{
+		{FunctionKey: "f", Secrets: []string{"oaas.shop.db"}}, {FunctionKey: "f", PullSecrets: []string{"oaas.shop.registry"}},
+	} {
+		unit := plain
+		unit.Functions = []model.FunctionDeploymentSpec{f}
+		if got, want := unitToProto(unit, time.Time{}), unitToProto(plain, time.Time{}); !proto.Equal(got, want) {
+			t.Errorf("over gRPC: got %v, want %v", got, want)
+		}
+		_, deployed := client.Deploy(t.Context(), Origin{}, unit)
+		for _, err := range []error{deployed, client.Change(t.Context(), Origin{}, unit)} {
+			if err == nil || !strings.Contains(err.Error(), "secrets need access") {
+				t.Errorf("over HTTP: got %v, want a refusal", err)
 			}
 		}
 	}

@@ -91,6 +91,9 @@ func (c *HTTPClient) Change(ctx context.Context, from Origin, unit model.Deploym
 
 func (c *HTTPClient) put(ctx context.Context, call string, from Origin, unit model.DeploymentUnit) (model.CRMResponse, error) {
 	from.Deployment = cmp.Or(from.Deployment, unit.DeploymentKey)
+	if unit.HasSecrets() { // the CRM would ignore them, and run the functions without
+		return model.CRMResponse{}, c.notSent(call, ClassTerminal, "secrets need access to the cluster's Kubernetes", nil)
+	}
 	body, err := json.Marshal(unit)
 	if err != nil {
 		return model.CRMResponse{}, c.notSent(call, ClassTerminal, "unit cannot be encoded", err)
