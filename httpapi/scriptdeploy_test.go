@@ -34,9 +34,10 @@ func TestDeployScriptKeepsWhatIsStored(t *testing.T) {
 	const old = `"provision_config":{"wasm_module_url":"https://m/old.wasm","wasm_fuel":7}`
 	a.must(a.do(call{"PUT", pkgs + "/shop?apply_deployments=true", `{"name":"shop","classes":[{"key":"K","function_bindings":[
 		{"name":"add","function_key":"shop-K-wasm","stateless":true,"parameters":["n"]},{"name":"gone","function_key":"shop-K-wasm"},{"name":"mail","function_key":"mail"}]}],
-		"functions":[{"key":"shop-K-wasm","config":{"A":"b"},` + old + `},{"key":"mail","provision_config":{"container_image":"mail:1"}}],
+		"functions":[{"key":"shop-K-wasm","config":{"A":"b"},` + old + `},{"key":"mail","secrets":["smtp"],"pull_secrets":["registry"],"provision_config":{"container_image":"mail:1"}}],
 		"deployments":[{"key":"shop-K","class_key":"K","target_envs":["mars"],"odgm":{"partition_count":2},"rollout":{"strategy":"parallel","return_to":1},
-			"functions":[{"function_key":"shop-K-wasm",` + old + `}],"env_overrides":{"mars":{"provision_config":{"wasm_module_url":"https://m/mars.wasm"}}}}]}`, nil}), 201)
+			"functions":[{"function_key":"shop-K-wasm",` + old + `}],"env_overrides":{"mars":{"provision_config":{"wasm_module_url":"https://m/mars.wasm"}},
+			"moon":{"functions":[{"function_key":"mail","secrets":["relay"]}]}}}]}`, nil}), 201)
 	stored := func() (model.Package, model.Deployment) {
 		return decode[model.Package](t, a.must(a.get(pkgs+"/shop"), 200).body), decode[model.Deployment](t, a.must(a.get(deps+"/shop-K?view=full"), 200).body)
 	}

@@ -100,3 +100,23 @@ func TestHowIsDeployment(t *testing.T) {
 		t.Errorf("while it is rolled out: %+v", got)
 	}
 }
+
+// The operator reads the names of Secrets by the rules of the API.
+func TestReadSecrets(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ kind, spec string }{
+		{kindPackage, `{"name": "p", "functions": [{"key": "f", "secrets": ["NAME"]}]}`},
+		{kindPackage, `{"name": "p", "deployments": [{"key": "a", "class_key": "C", "env_overrides": {"a": {"secrets": ["NAME"]}}}]}`},
+		{kindDeployment, `{"key": "a", "package_name": "p", "class_key": "C", "functions": [{"function_key": "f", "pull_secrets": ["NAME"]}]}`},
+	} {
+		set, err := Read(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", "db")))
+		if text, _ := json.Marshal([]any{set.Packages, set.Deployments}); err != nil || !strings.Contains(string(text), `secrets":["db"]`) {
+			t.Errorf("%s: got %s, %v, want the Secret", test.spec, text, err)
+		}
+		for _, name := range []string{"", "..", "a/b", "DB", "d\u0431", "oaas.bank.db"} {
+			if _, err := Read(test.kind, specOf(t, strings.ReplaceAll(test.spec, "NAME", name))); err == nil || !strings.Contains(err.Error(), "secrets[0]") {
+				t.Errorf("%s with %q: got %v, want a refusal", test.spec, name, err)
+			}
+		}
+	}
+}
