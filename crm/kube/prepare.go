@@ -18,7 +18,7 @@ const (
 	classLabel = "oaas.io/class"
 	// gridContainer is the name that the CRM gives to the container of a data grid.
 	gridContainer = "odgm"
-	// placeholder is the image of a Deployment that the CRM has not written yet.
+	// placeholder is the image of a data grid that the CRM has not written yet.
 	placeholder = "oprc-pm/awaits-crm"
 	// waitsAnnotation is on the Deployment of a data grid that has never started.
 	waitsAnnotation = "oprc-pm/awaits-functions"
@@ -123,10 +123,10 @@ func (n *Namespace) Begin(ctx context.Context, id string) error {
 	return n.apply(ctx, manager, grid, true, map[string]any{})
 }
 
-// unwritten reports whether the CRM has yet to fill in the Deployment that Prepare created.
+// unwritten reports whether the CRM has yet to fill in a Deployment that was prepared for it.
 func (d *deployment) unwritten() bool {
 	containers := d.Spec.Template.Spec.Containers
-	return len(containers) > 0 && containers[0].Image == placeholder
+	return len(containers) > 0 && containers[0].Image == placeholder || d.pausedForSecrets() && d.Metadata.Labels[ownerLabel] == ""
 }
 
 // waits reports whether a data grid was prepared and has not started.

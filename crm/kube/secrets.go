@@ -142,14 +142,15 @@ func (n *Namespace) PrepareSecrets(ctx context.Context, planned *model.Deploymen
 // change of a ClassRuntime's spec, because the CRM then creates whatever is missing.
 func (n *Namespace) prepareFunctions(ctx context.Context, u *unit, functions []model.FunctionDeploymentSpec) error {
 	for i, f := range functions {
-		if !f.HasSecrets() || module(f) != "" || u.container(i) != nil {
+		if !f.HasSecrets() || module(f) != "" || u.container(i) != nil || f.ProvisionConfig == nil || f.ProvisionConfig.ContainerImage == nil {
 			continue
 		}
 		name := functionName(u.base, i, len(functions))
 		labels := map[string]any{"app": name, ownerLabel: u.runtime.Metadata.Name}
 		fields, pod := secretFields(f, &container{})
-		fields["image"] = placeholder
-		// Without force, the placeholder cannot replace an image that the CRM has just written.
+		// Kubernetes derives imagePullPolicy from the first image, so a placeholder would not do.
+		fields["image"] = *f.ProvisionConfig.ContainerImage
+		// Without force, this cannot replace an image that the CRM has just written.
 		err := n.make(ctx, secretsManager, name, false, map[string]any{
 			"metadata": map[string]any{"name": name, "labels": map[string]any{pausedLabel: u.runtime.Metadata.Name}},
 			"spec": map[string]any{
