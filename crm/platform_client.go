@@ -169,7 +169,7 @@ func (c *platformClient) tend(ctx context.Context, id string, functions []model.
 		}
 		return state(conditionDeploying, cmp.Or(seen.Reason, AwaitsFunctions)), nil
 	case seen.Missing:
-		if err := c.namespace.Restore(ctx, id, volume); err != nil && !errors.Is(err, kube.ErrNotYet) {
+		if err := c.namespace.Restore(ctx, id, functions, volume); err != nil && !errors.Is(err, kube.ErrNotYet) {
 			return UnitState{}, err
 		}
 		return state(conditionDeploying, textMadeAgain), nil

@@ -20,13 +20,22 @@ const (
 //
 // The CRM reconciles a resource whenever it changes. But if some of its objects exist, the CRM
 // creates nothing unless the spec changed. In that case Restore changes a value in the spec that
-// the CRM ignores.
-func (n *Namespace) Restore(ctx context.Context, id string, volume *model.UnitVolume) error {
+// the CRM ignores. functions are as for Look.
+func (n *Namespace) Restore(ctx context.Context, id string, functions []model.FunctionDeploymentSpec, volume *model.UnitVolume) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
 		return err
 	}
-	if err := n.prepareFunctions(ctx, u, u.runtime.Spec.Functions); err != nil {
+	// The ClassRuntime of a new unit names the secrets of a function only once that has started.
+	known := slices.Clone(u.runtime.Spec.Functions)
+	if functions = asWritten(functions); sameGrid(known, functions) {
+		for i := range known {
+			if !known[i].HasSecrets() {
+				known[i] = functions[i]
+			}
+		}
+	}
+	if err := n.prepareFunctions(ctx, u, known); err != nil {
 		return err
 	}
 	grid := u.grid()
