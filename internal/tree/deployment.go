@@ -78,7 +78,7 @@ func clusterNode(name string, info model.ClusterInfo, exists bool) model.Resourc
 }
 
 // podTrouble matches the reasons with which package kube explains a pod that cannot start.
-var podTrouble = regexp.MustCompile(`cannot be pulled|container (crashed|ran out of memory|cannot be created|runs, but)|no node has room|pod failed|exceeded quota|machine \S+ does not answer`)
+var podTrouble = regexp.MustCompile(`cannot be pulled|container (crashed|ran out of memory|cannot be created|runs, but)|no node has room|pod failed|the Secret \S+ does not exist|exceeded quota|machine \S+ does not answer`)
 
 // isStuck reports whether a unit that is not down cannot get what it should run. After a change in
 // place the old pods go on serving, so a unit with a bad image is DEPLOYING for ever.

@@ -41,7 +41,8 @@ func (d Deployment) functionsOf(unit model.UnitStatus, standsFor string, environ
 func (d Deployment) partsOf(unit model.UnitStatus, node model.ResourceNode, functions []model.FunctionDeploymentSpec) []model.ResourceNode {
 	var parts []model.ResourceNode
 	for _, f := range functions {
-		parts = append(parts, model.ResourceNode{Kind: model.ResourceFunction, Name: f.FunctionKey, Detail: functionText(f.ProvisionConfig, unit.Runs != "")})
+		detail := functionText(f.ProvisionConfig, unit.Runs != "") + d.secretsText("secret", f.Secrets) + d.secretsText("pull secret", f.PullSecrets)
+		parts = append(parts, model.ResourceNode{Kind: model.ResourceFunction, Name: f.FunctionKey, Detail: strings.TrimPrefix(detail, "; ")})
 	}
 	parts = append(parts, model.ResourceNode{Kind: model.ResourceDataGrid})
 	if unit.Volume != nil {
@@ -122,6 +123,21 @@ func functionText(config *model.ProvisionConfig, pending bool) string {
 	default:
 		return "pods of " + image
 	}
+}
+
+// secretsText continues a function's detail with Secrets of one kind, by their names in Kubernetes.
+func (d Deployment) secretsText(kind string, names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	if len(names) > 1 {
+		kind += "s"
+	}
+	full := make([]string, len(names))
+	for i, name := range names {
+		full[i] = model.SecretName(d.Document.Project, name)
+	}
+	return "; " + kind + " " + strings.Join(full, ", ")
 }
 
 // objectsText says where the objects of a unit are. It is empty if none are known to exist.

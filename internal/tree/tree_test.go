@@ -129,6 +129,18 @@ func TestImagesOfUnits(t *testing.T) {
 	}
 }
 
+func TestSecretsHaveTheProjectsPrefix(t *testing.T) {
+	t.Parallel()
+	add := function("add", "add:1")
+	add.Secrets, add.PullSecrets = []string{"db", "mail"}, []string{"hub"}
+	d := cart([]model.FunctionDeploymentSpec{add}, model.UnitStatus{ID: "u", Cluster: "a", Revision: 2})
+	d.Document.Project = "shop"
+	got := OfDeployment(d, fleet).Children[0].Children[0].Children[0].Detail
+	if want := "pods of add:1; secrets oaas.shop.db, oaas.shop.mail; pull secret oaas.shop.hub"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestPackageIsBounded(t *testing.T) {
 	t.Parallel()
 	var all []model.DeploymentSummary
