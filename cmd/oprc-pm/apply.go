@@ -61,7 +61,8 @@ deployments too. Without --yes they are only listed.
 With --wait the command first waits until each cluster that it changed is healthy, because
 deployments may need it. If a cluster is not healthy in time, the command says why. Then
 it waits for the deployments. It exits with 0 when all of them are running, with 1 if one
-is down, failed to roll out or was rolled back, and with 5 on timeout.`,
+is down, failed to roll out or was rolled back, and with 5 on timeout. If a Secret is
+missing, it prints the command that creates it, and keeps waiting.`,
 		Example: `  oprc-pm apply -f deploy/examples/echo.yml
   oprc-pm apply -f deploy/examples --wait=2m
   oprc-pm apply -f shop.yml --dry-run=server
@@ -108,6 +109,7 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 		p.warnIneffective(set)
 	}
 	p.endWarnings()
+	p.hintAtSecrets(set)
 	set.force, set.takeOver = o.force, o.take
 	if o.dryRun == "client" {
 		set.Each(func(kind, name string) { p.printf("%s/%s valid (dry run)\n", kind, name) })

@@ -180,6 +180,7 @@ func (d *description) describePackage(ctx context.Context, pkg model.Package) er
 		return err
 	}
 	d.section("Functions", functions)
+	d.packageSecrets(pkg)
 	return d.deploymentsSection(ctx, url.Values{"package_name": {pkg.Name}})
 }
 

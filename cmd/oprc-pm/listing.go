@@ -125,7 +125,8 @@ func (p *program) tableFor(k *kind, raws []json.RawMessage, output string) (tabl
 	}
 	for _, row := range t.rows {
 		for i, text := range row {
-			if strings.Contains(text, " ") { // names have no spaces and are never truncated
+			// Names have no spaces and are never truncated. Half a command would create a wrong Secret.
+			if strings.Contains(text, " ") && !model.LacksSecret(text) {
 				row[i] = shorten(text, widestSentence)
 			}
 		}

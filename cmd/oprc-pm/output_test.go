@@ -115,10 +115,10 @@ func TestRedraw(t *testing.T) {
 	t.Parallel()
 	var screen strings.Builder
 	first := table{header: []string{"A"}, rows: [][]string{{"1"}, {"2"}}}
-	drawn := redraw(&screen, first, 0)
+	drawn := redraw(&screen, "", first, 0)
 	equal(t, screen.String(), "\x1b[?7lA\n1\n2\n\x1b[?7h")
 	screen.Reset()
-	drawn = redraw(&screen, table{header: []string{"A"}, rows: [][]string{{"3"}}}, drawn)
+	drawn = redraw(&screen, "", table{header: []string{"A"}, rows: [][]string{{"3"}}}, drawn)
 	equal(t, screen.String(), "\x1b[3A\x1b[J\x1b[?7lA\n3\n\x1b[?7h")
 	if drawn != 2 {
 		t.Errorf("lines drawn: got %d, want 2", drawn)

@@ -178,6 +178,7 @@ func (p *program) printPlans(found plans, wide bool) {
 			if d.Changed() || d.Reason != "" {
 				p.printf("\ndeployment/%s: %s\n", d.ID, wouldText(d.Would))
 				p.printPlanProblems(d)
+				p.printSecrets(d)
 				p.printChanges(d)
 			}
 		}
@@ -192,6 +193,7 @@ func (p *program) printPlans(found plans, wide bool) {
 		p.printf("deployment/%s: %s\n", d.ID, wouldText(d.Would))
 		p.printPlanProblems(d)
 		p.printRequirements(d)
+		p.printSecrets(d)
 		p.printChanges(d)
 		p.printVerdicts(d, wide)
 	}

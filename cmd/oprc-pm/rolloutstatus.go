@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -113,13 +114,15 @@ func (p *program) printNotRunning(ctx context.Context, c *client.Client, d model
 }
 
 // followRollout prints the state of a rollout whenever it changes, to its end.
-func (p *program) followRollout(ctx context.Context, c *client.Client, key string, wait time.Duration) error {
+func (p *program) followRollout(ctx context.Context, c *client.Client, key string, wait time.Duration) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
 	var last model.Deployment
 	var first uint64 // the generation that was followed
 	said := ""
-	err := follow(ctx, c, 0, []storage.Kind{storage.KindDeployment}, func(index uint64) (bool, uint64, error) {
+	var secrets missingSecrets
+	defer func() { err = secrets.explain(err) }()
+	err = follow(ctx, c, 0, []storage.Kind{storage.KindDeployment, storage.KindUnit}, func(index uint64) (bool, uint64, error) {
 		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {uintText(index)}})
 		if err != nil {
 			return false, 0, err
@@ -138,8 +141,16 @@ func (p *program) followRollout(ctx context.Context, c *client.Client, key strin
 			said = line
 			p.printf("deployment/%s %s\n", key, line)
 		}
+		if namesSecrets(revision.Deployment) {
+			if err := secrets.look(ctx, c, key, meta.Index); err != nil {
+				return false, 0, err
+			}
+			p.printf("%s", secrets.news())
+		}
 		return rolloutOver(last), meta.Index, nil
-	}, func(change client.Change) bool { return change.Key == key })
+	}, func(change client.Change) bool {
+		return change.Key == key || strings.HasPrefix(change.Key, key+"/") && model.LacksSecret(string(change.Document))
+	})
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errWaitOver):
 		return timeoutf("after %v the rollout of deployment/%s is not over: %s", wait, key, cell(cmp.Or(last.Summary().Why, "no reason is given")))

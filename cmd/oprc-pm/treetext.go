@@ -145,8 +145,17 @@ func omittedText(node model.ResourceNode) string {
 	return model.Counted(node.Omitted, "more deployment") + ": see oprc-pm get deployments"
 }
 
-// wrap prints a text within treeColumns. first begins its first line, and more all others.
+// wrap prints a text within treeColumns. first begins its first line, and more all others. A
+// command gets a line of its own, however long it is, so that it can be pasted.
 func (p *treePrinter) wrap(first, more, text string) {
+	if before, command, after := model.CutSecretCommand(text); command != "" {
+		p.wrap(first, more, before)
+		p.text.WriteString(more + cell(command) + "\n")
+		if after = strings.TrimLeft(after, "; "); after != "" {
+			p.wrap(more, more, after)
+		}
+		return
+	}
 	line, empty := first, true
 	for _, word := range strings.Fields(cell(text)) {
 		for i, piece := range pieces(word, treeColumns-columnsOf(more)) {

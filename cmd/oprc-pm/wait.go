@@ -48,12 +48,12 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 	r.live = p.terminal(p.err) && len(r.order) <= maxLive
 	err := r.run(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), errWaitOver) {
-		return timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
+		err = timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
 	}
 	if err == nil {
 		r.warn()
 	}
-	return err
+	return r.secrets.explain(err)
 }
 
 // rollout tracks and shows the progress of deployments.
@@ -74,7 +74,8 @@ type rollout struct {
 
 	deployments map[string]model.Deployment
 	// units by deployment, then by cluster and id.
-	units map[string]map[string]model.UnitStatus
+	units   map[string]map[string]model.UnitStatus
+	secrets missingSecrets
 
 	// live redraws a table on a terminal; otherwise each change is a line.
 	live  bool
@@ -139,6 +140,7 @@ func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values)
 	r.units[key] = map[string]model.UnitStatus{}
 	for _, u := range units {
 		r.units[key][u.Cluster+"/"+u.ID] = u
+		r.secrets.note(u)
 	}
 	return nil
 }
@@ -189,6 +191,7 @@ func (r *rollout) take(change client.Change) error {
 			r.opened()
 		}
 		r.units[key][rest] = u
+		r.secrets.note(u)
 		return nil
 	}
 	if change.Document == nil {
@@ -241,7 +244,9 @@ func (r *rollout) outcome() (done bool, err error) {
 		case model.DeploymentRunning:
 			running++
 		case model.DeploymentDown:
-			return true, &downError{key: key, reason: r.reason(d)}
+			if !r.awaitsSecret(d) {
+				return true, &downError{key: key, reason: r.reason(d)}
+			}
 		case model.DeploymentDeleted:
 			return true, model.Errorf(model.CodeNotFound, "deployment/%s was deleted while it was waited for", key)
 		}
@@ -296,7 +301,7 @@ func (r *rollout) table() table {
 			t.rows = append(t.rows, []string{cell(key), conditionText(d), "-", "-", "-", "-"})
 		}
 		for i, u := range units {
-			row := []string{cell(key), conditionText(d), cell(u.Cluster), cell(u.ID), cell(string(u.Phase)), cell(shorten(unitText(u), 60))}
+			row := []string{cell(key), conditionText(d), cell(u.Cluster), cell(u.ID), cell(string(u.Phase)), cell(shorten(withoutSecretCommands(unitText(u)), 60))}
 			if i > 0 {
 				row[0], row[1] = "", ""
 			}
@@ -330,7 +335,7 @@ func unitText(u model.UnitStatus) string {
 // deployment whose state changed.
 func (r *rollout) show() {
 	if r.live {
-		r.drawn = redraw(r.p.err, r.table(), r.drawn)
+		r.drawn = redraw(r.p.err, r.secrets.news(), r.table(), r.drawn)
 		return
 	}
 	for _, key := range r.order {
@@ -351,14 +356,17 @@ func (r *rollout) show() {
 			_, _ = fmt.Fprintln(r.p.err, line)
 		}
 	}
+	r.p.errorf("%s", r.secrets.news())
 }
 
-// redraw prints t over the lines drawn before and returns how many there are now.
-func redraw(w io.Writer, t table, drawn int) int {
+// redraw prints t over the lines drawn before and returns how many there are now. The lines in
+// above are printed first, and stay.
+func redraw(w io.Writer, above string, t table, drawn int) int {
 	var text strings.Builder
 	if drawn > 0 {
 		fmt.Fprintf(&text, "\x1b[%dA\x1b[J", drawn)
 	}
+	text.WriteString(escaped(above))
 	// Without wrapping, a row is one line however narrow the terminal is.
 	text.WriteString("\x1b[?7l")
 	t.write(&text)

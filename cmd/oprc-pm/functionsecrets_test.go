@@ -1,0 +1,248 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Fault: A password stands in config, where every viewer reads it.
+// Expected: apply gives one hint, without a value, and refuses nothing.
+func TestHintAtSecrets(t *testing.T) {
+	t.Parallel()
+	const container, module = "provision_config: {container_image: i}", `provision_config: {wasm_module_url: "oci://r.example/m:1"}`
+	const deployment = "{key: D, package_name: p, class_key: C, target_envs: [a], "
+	inPackage := func(function, rest string) string {
+		return "{name: p, classes: [{key: C, function_bindings: [{name: f, function_key: f}]}], functions: [{key: f, " + function + "}], deployments: [" + deployment + rest + "}]}"
+	}
+	const overrides = "env_overrides: {a: {config: {B_TOKEN: hunter2}, functions: [{function_key: f, config: {C_TOKEN: hunter2}}]}}"
+	for document, want := range map[string]string{
+		inPackage(container+", config: {A_TOKEN: hunter2, MAX_TOKENS: '9'}", ""):                    "A_TOKEN",
+		inPackage(container+", config: {A_TOKEN: hunter2, D_TOKEN: hunter2}", overrides):            "A_TOKEN, B_TOKEN, C_TOKEN, …",
+		inPackage(module+", config: {A_TOKEN: hunter2}", overrides):                                 "",
+		deployment + overrides + "}":                                                                "B_TOKEN, C_TOKEN",
+		deployment + "functions: [{function_key: f, " + container + ", config: {token: hunter2}}]}": "token",
+	} {
+		r := cli(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, exitOK)
+		if got := strings.Count(r.err, "hint:"); got != min(len(want), 1) || strings.Contains(r.err, "hunter2") || strings.Contains(r.out, "hint") {
+			t.Errorf("%s: got\n%s%s", document, r.out, r.err)
+		}
+		if want != "" {
+			contains(t, r.err, "("+want+")", "secrets:")
+		}
+	}
+}
+
+func TestExamplesHoldNoCredentials(t *testing.T) {
+	t.Parallel()
+	valid := 0
+	err := fs.WalkDir(os.DirFS("../../deploy/examples"), ".", func(path string, _ fs.DirEntry, err error) error {
+		if ext := filepath.Ext(path); ext == ".yml" || ext == ".yaml" {
+			r := cli(t, "", "", "apply", "--dry-run=client", "-f", "../../deploy/examples/"+path)
+			if r.code == exitOK {
+				valid++
+			}
+			if strings.Contains(r.err, "hint:") {
+				t.Errorf("%s: %s", path, r.err)
+			}
+		}
+		return err
+	})
+	if err != nil || valid == 0 {
+		t.Errorf("%d examples were checked: %v", valid, err)
+	}
+}
+
+// startTwoPlatformClusters returns a node that may use the Kubernetes of the clusters east and west.
+func startTwoPlatformClusters(t *testing.T) (server string, clusters []*sim.Server) {
+	t.Helper()
+	platform := sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})
+	dir := t.TempDir()
+	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = dir })
+	server = "http://" + node.Addresses().HTTPAddr
+	for _, name := range []string{"east", "west"} {
+		s := sim.StartFor(t, sim.Config{Name: name, Platform: platform})
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o700), s.WriteKubeconfig(filepath.Join(dir, name, "kubeconfig"))); err != nil {
+			t.Fatal(err)
+		}
+		cli(t, server, "", "create", "cluster", name, "--url", s.GRPCURL(), "--kubernetes").want(t, exitOK)
+		clusters = append(clusters, s)
+	}
+	return server, clusters
+}
+
+// shopInTwo returns a package whose function has the given fields, and its deployment.
+func shopInTwo(function, deployment string) string {
+	return `name: shop
+classes: [{key: C, function_bindings: [{name: f, function_key: f, stateless: true}]}]
+functions: [{key: f, provision_config: {container_image: "img:1"}, ` + function + `}]
+deployments: [{key: D, class_key: C, target_envs: [east, west], ` + deployment + `}]`
+}
+
+// Fault: A user must create a Secret, and knows only its short name.
+// Expected: plan, describe and tree give its name in Kubernetes, also if an override adds it.
+func TestSecretsAreShown(t *testing.T) {
+	t.Parallel()
+	server, _ := startTwoPlatformClusters(t)
+	show := func(args ...string) string {
+		t.Helper()
+		return strings.Join(strings.Fields(cli(t, server, "", args...).want(t, exitOK).out), " ")
+	}
+	cli(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	if got := show("describe", "deployment/D", "package/shop") + show("tree", "D") + show("plan", "D"); strings.Contains(strings.ToLower(got), "secret") {
+		t.Errorf("without secrets, got %s", got)
+	}
+	shop := shopInTwo("secrets: [db], pull_secrets: [hub]", "env_overrides: {west: {secrets: [mail], functions: [{function_key: f, pull_secrets: [mirror]}]}}")
+	contains(t, cli(t, server, shop, "diff", "-f", "-").want(t, exitFailure).out, "secrets:", "db", "hub", "mail", "mirror")
+	contains(t, cli(t, server, shop, "plan", "-f", "-").want(t, exitFailure).out,
+		"needs the Secret oaas.default.db in east, west\n", "needs the Secret oaas.default.mirror in west\n")
+	cli(t, server, shop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	contains(t, show("describe", "package", "shop"), "db oaas.default.db variables f hub oaas.default.hub image pull f")
+	contains(t, show("describe", "function", "f"), "secrets: - db", "pull_secrets: - hub")
+	contains(t, show("describe", "deployment", "D"), "db oaas.default.db variables f (all)",
+		"mail oaas.default.mail variables (all) west", "mirror oaas.default.mirror image pull f west")
+	contains(t, show("tree", "D", "-o", "json"), "pods of img:1; secret oaas.default.db; pull secret oaas.default.hub\"",
+		"secrets oaas.default.db, oaas.default.mail; pull secrets oaas.default.hub, oaas.default.mirror")
+}
+
+// Fault: A Secret does not exist in two clusters.
+// Expected: A wait tells so at once, and ends with the clusters and the whole command on a line of
+// its own. If the user creates the Secret meanwhile, the wait succeeds.
+func TestWaitForMissingSecret(t *testing.T) {
+	t.Parallel()
+	command := func(cluster string) string {
+		return "kubectl -n " + cluster + " create secret generic oaas.default.db --from-literal=KEY=VALUE\n"
+	}
+	const lacks = ": the Secret oaas.default.db does not exist; to create it, run\n"
+	end := "deployment/D in east" + lacks + "    " + command("east") + "  deployment/D in west" + lacks + "    " + command("west")
+	for _, c := range []struct {
+		name string
+		runs bool
+		// rollout, if set, ends the rollout once the Secret is known to be missing.
+		rollout string
+	}{
+		{name: "new"},
+		{name: "change", runs: true},
+		{name: "failed", runs: true, rollout: "rollout: {progress_deadline: 1ms}"},
+		{name: "rolled back", runs: true, rollout: "rollout: {progress_deadline: 1ms, on_failure: rollback}"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			server, clusters := startTwoPlatformClusters(t)
+			lack := func(names ...string) {
+				for _, s := range clusters {
+					s.SetFaults(sim.Faults{MissingSecrets: names})
+				}
+			}
+			// A short wait on a busy machine may end before it has read the units.
+			ends := func(code int, stdin, args string) {
+				t.Helper()
+				waitFor(t, args, func() error {
+					if r := cli(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
+						return fmt.Errorf("got %+v", r)
+					}
+					return nil
+				})
+			}
+			if c.runs {
+				cli(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+			}
+			lack("oaas.default.db")
+			shop := shopInTwo("secrets: [db]", "")
+			var progress buffer
+			code := make(chan int, 1)
+			go func() {
+				code <- run(t.Context(), strings.Fields("apply -f - --wait=2m"), strings.NewReader(shop), &progress, &progress, []string{"OPRC_SERVER=" + server})
+			}()
+			waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
+			if c.rollout != "" {
+				cli(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, exitOK)
+				if got := <-code; got != exitFailure || !strings.HasSuffix(progress.String(), end) {
+					t.Errorf("exit code %d:\n%s", got, progress.String())
+				}
+				if c.name == "failed" {
+					ends(exitFailure, "", "rollout status D --wait")
+				}
+				return
+			}
+			ends(exitUnavailable, shop, "apply -f - --wait=500ms")
+			ends(exitUnavailable, "", "rollout status D --wait=500ms")
+			contains(t, cli(t, server, "", "tree", "D").want(t, exitOK).out, "! function f", "  "+command("east"))
+			contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, command("west"))
+			lack()
+			if got := <-code; got != exitOK {
+				t.Errorf("exit code %d:\n%s", got, progress.String())
+			}
+		})
+	}
+}
+
+const lacksDB = "f: the Secret oaas.shop.db does not exist; to create it, run kubectl -n oaas create secret generic oaas.shop.db --from-literal=KEY=VALUE"
+
+// Fault: A table on a terminal cuts long messages.
+// Expected: It keeps a command whole.
+func TestTerminalGetsWholeCommand(t *testing.T) {
+	t.Parallel()
+	device, err := os.Open(os.DevNull) // a character device, like a terminal
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer device.Close()
+	units, err := kindByName("units")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &program{out: device, now: time.Now, environ: []string{"TERM=xterm"}}
+	rows := []json.RawMessage{[]byte(`{"message":"` + lacksDB + `"}`), []byte(`{"message":"` + strings.Repeat("word ", 60) + `"}`)}
+	got, err := p.tableFor(units, rows, outputTable)
+	if err != nil {
+		t.Fatal(err)
+	}
+	contains(t, fmt.Sprint(got.rows), lacksDB, "…")
+}
+
+// Fault: A unit that lacks a Secret counts as down.
+// Expected: The wait goes on, unless another unit is down for another reason.
+func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
+	t.Parallel()
+	var screen strings.Builder
+	r := &rollout{p: &program{err: &screen}, order: []string{"D"}, live: true}
+	r.reset()
+	var d model.Deployment
+	d.Key, d.Condition = "D", model.DeploymentDown
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: lacksDB}
+	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
+	r.secrets.note(unit)
+	if done, err := r.outcome(); done {
+		t.Errorf("the wait ended with %v", err)
+	}
+	r.show()
+	r.show()
+	if got := screen.String(); strings.Count(got, "kubectl") != 1 || !strings.Contains(got, "KEY=VALUE\n\x1b[?7l") {
+		t.Errorf("a terminal got %q, want the command once, above the table", got)
+	}
+	r.units["D"]["west/u"] = model.UnitStatus{Phase: model.UnitDown, Message: "container crashed"}
+	if done, _ := r.outcome(); !done {
+		t.Error("the wait goes on although a container crashed")
+	}
+	other := unit
+	other.Cluster = "west"
+	r.secrets.note(other)
+	equal(t, r.secrets.explain(errors.New("east says "+lacksDB+"; more")).Error(),
+		"east says f: the Secret oaas.shop.db does not exist; more\ndeployment/D in east, west: "+strings.Replace(lacksDB, "run ", "run\n  ", 1))
+	// The user has created the Secret, and something else is wrong.
+	unit.Message, other.Message = "container crashed", ""
+	r.secrets.note(other)
+	r.secrets.note(unit)
+	equal(t, r.secrets.explain(errors.New("down")).Error(), "down")
+}
