@@ -1,14 +1,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, change, useDoing } from "./actions";
 import { ApiError, deploymentPath, read, send, words } from "./api";
-import { Ways } from "./cells";
+import { Ways, Why } from "./cells";
 import { EventTable } from "./events";
 import { Revisions, RollBack } from "./history";
 import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -185,7 +185,8 @@ function WaysOn({ name, version }: { name: string; version: number }) {
   return <Ways of={plan?.ways} />;
 }
 
-const sentence = (text: string): string => (/[.!?]$/.test(text) ? text : text + ".");
+/** A full stop after a command would be pasted with it. */
+const sentence = (text: string): string => (/[.!?]$/.test(text) || secretCommand.test(text) ? text : text + ".");
 
 /** Where the objects are, and what ends them. */
 function ObjectPlaces({ document }: { document: Deployment }) {
@@ -227,12 +228,14 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
                     {u.cluster}
                   </a>
                   {trouble(u.cluster) && <span class="warn"> {trouble(u.cluster)}</span>}
-                  <span class="below">{u.last_error || u.message}</span>
+                  <span class="below">
+                    <Said text={u.last_error || u.message || ""} />
+                  </span>
                 </>
               ),
             },
             { title: "Revision", kind: "number wide", cell: (u: Unit) => (u.revision && target && u.revision !== target ? `${u.revision} → ${target}` : u.revision) },
-            { title: "Message", kind: "why", cell: (u: Unit) => <span title={u.last_error || u.message}>{u.last_error || u.message}</span> },
+            { title: "Message", kind: "why", cell: (u: Unit) => <Why text={u.last_error || u.message || ""} /> },
             { title: "Next try", kind: "time wide", cell: (u: Unit) => <Until at={u.next_retry_at} /> },
             { title: "Since", kind: "time", cell: (u: Unit) => <Ago at={u.last_transition_time} /> },
           ]}

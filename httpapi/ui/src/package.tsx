@@ -108,6 +108,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
           />
         </>
       )}
+      <Secrets document={document} />
       <h2>Deployments</h2>
       {asked.error && <Failure error={asked.error} />}
       {mine.length === 0 ? <Empty>This package has no deployments.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
@@ -121,6 +122,31 @@ function Contents({ document, changes }: { document: Package; changes: number })
 }
 
 const imageOf = (f: NonNullable<Package["functions"]>[number]): string => f.provision_config?.container_image ?? f.provision_config?.wasm_module_url ?? "";
+
+/** The Secrets that the functions name, by their names in Kubernetes (model.SecretName). */
+function Secrets({ document }: { document: Package }) {
+  const rows = (document.functions ?? []).flatMap((f) => [
+    ...(f.secrets ?? []).map((name) => ({ name, use: "variables of " + f.key })),
+    ...(f.pull_secrets ?? []).map((name) => ({ name, use: "image of " + f.key })),
+  ]);
+  if (rows.length === 0) return null;
+  return (
+    <>
+      <h2>Secrets</h2>
+      <Table
+        label="Secrets"
+        wraps
+        keyOf={(s) => s.name + " " + s.use}
+        rows={rows}
+        columns={[
+          { title: "Secret", kind: "name", cell: (s) => s.name },
+          { title: "In Kubernetes", kind: "why alone", cell: (s) => <code class="whole">{`oaas.${document.project || "default"}.${s.name}`}</code> },
+          { title: "For", kind: "why alone", cell: (s) => s.use },
+        ]}
+      />
+    </>
+  );
+}
 
 function tallyOf(all: Summary[], key: string): Tally {
   const some = all.filter((d) => d.class_key === key);

@@ -131,9 +131,25 @@ export function Sender({ of }: { of: ChangedBy }) {
 
 const instants = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d))/;
 
-/** A sentence of the server, with its times as the reader's clock shows them. */
+/** The command in a message about a missing Secret, as model.CutSecretCommand finds it. */
+export const secretCommand = /(kubectl [^;]*create secret [^;]*)/;
+
+/** A sentence of the server, with its times as the reader's clock shows them. One click selects a command in it. */
 export function Said({ text }: { text: string }) {
-  return <>{text.split(instants).map((part, i) => (i % 2 ? <Moment at={part} key={i} /> : part))}</>;
+  const withTimes = (words: string) => words.split(instants).map((part, i) => (i % 2 ? <Moment at={part} key={i} /> : part));
+  return (
+    <>
+      {text.split(secretCommand).map((part, i) =>
+        i % 2 ? (
+          <code class="whole" key={i}>
+            {part}
+          </code>
+        ) : (
+          withTimes(part)
+        ),
+      )}
+    </>
+  );
 }
 
 /** What went wrong, in the server's words, and the way on. */

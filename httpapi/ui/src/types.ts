@@ -278,7 +278,9 @@ export interface Package {
   resource_version: number;
   generation: number;
   classes?: { key: string; function_bindings?: { name: string; function_key: string }[] }[];
-  functions?: { key: string; function_type?: string; provision_config?: { container_image?: string; wasm_module_url?: string } | null }[];
+  /** Absent for the default project. */
+  project?: string;
+  functions?: { key: string; function_type?: string; provision_config?: { container_image?: string; wasm_module_url?: string } | null; secrets?: string[]; pull_secrets?: string[] }[];
   dependencies?: string[];
   updated_at?: string;
 }
