@@ -2,9 +2,9 @@
 // the state of one unit, and their data planes. It also combines the inventory's view of the
 // clusters with the latest results of this node's monitor.
 //
-// It only reads: it never changes a CRM and never writes to the store. A slow, hung or broken CRM
-// delays nothing past its own deadline. The response then has the results of the other CRMs and
-// lists those that did not answer.
+// It also passes on what users ask of pods, such as a restart. It never writes to the store. A slow,
+// hung or broken CRM delays nothing past its own deadline. The response then has the results of the
+// other CRMs and lists those that did not answer.
 //
 // Each query runs a limited number of goroutines, all of which have ended when it returns. Only a
 // few queries per cluster run at a time, to leave room for the dispatcher's calls. A Reader is safe
