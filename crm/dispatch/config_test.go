@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/model"
 )
 
 func TestConfig(t *testing.T) {
@@ -34,6 +35,17 @@ func TestConfig(t *testing.T) {
 	}
 	if _, err := New(DefaultConfig(), Deps{Policy: plan.DefaultPolicy()}); err == nil || !strings.Contains(err.Error(), "needs a store") {
 		t.Errorf("nothing to work with: got %v, want it named", err)
+	}
+}
+
+// Fault: A unit that has been polled for hours loses a Deployment. Its repair takes several calls.
+// Expected: They follow each other as quickly as for a new unit.
+func TestOldUnitIsRepairedQuickly(t *testing.T) {
+	t.Parallel()
+	r := (&Dispatcher{cfg: DefaultConfig()}).newRun(1)
+	result := &callResult{call: callStatus, condition: string(model.UnitDeploying)}
+	if got := r.delayAfterSuccess(&unitCache{polls: 1000}, model.UnitStatus{Phase: model.UnitRunning}, result, time.Now()); got > time.Second {
+		t.Errorf("got %v until the next call, want less than a second", got)
 	}
 }
 

@@ -192,6 +192,8 @@ func (r *run) delayAfterSuccess(t *unitCache, record model.UnitStatus, o *callRe
 	switch {
 	case o.replaced, o.modules.State == model.ModulesFailed && o.modules != record.Modules:
 		t.polls = 0
+	case record.Phase == model.UnitRunning:
+		t.polls = 0 // a repair takes several calls, however long the unit has run
 	case o.modules.State == model.ModulesCompiling && t.verdictAge(record.Modules, now) < r.cfg.ProgressDeadline:
 		t.polls = min(t.polls, eagerPolls-1) // minutes are normal here, and somebody waits for the end
 	}
