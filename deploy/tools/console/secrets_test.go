@@ -21,10 +21,11 @@ deployments: [{key: cart, class_key: Cart, target_envs: [oaas-1, oaas-2], env_ov
 	b.wait("the command", `/^kubectl .* oaas.default.mail --from-literal=KEY=VALUE$/.test(document.querySelector(".reason code:last-child")?.innerText)`)
 	b.wait("no full stop", `document.querySelector(".reason").innerText.endsWith("VALUE")`)
 	b.picture("secrets", "deployment", "light")
-	eval[string](b, `document.querySelector("[aria-label=Units]").scrollIntoView() ?? ""`)
+	eval[string](b, `document.querySelector("[aria-label=Units]").scrollIntoView(), ""`)
 	b.picture("secrets", "units", "light")
 	b.goTo("#/packages/shop")
+	b.see("class Cart")
 	b.wait("the table", `/oaas.default.db\s+variables of Cart.add/.test(document.querySelector("[aria-label=Secrets]")?.innerText)`)
-	eval[string](b, `document.querySelector("[aria-label=Secrets]").scrollIntoView() ?? ""`)
+	eval[string](b, `document.querySelector("[aria-label=Secrets]").scrollIntoView(), ""`)
 	b.picture("secrets", "package", "light")
 }
