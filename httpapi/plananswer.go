@@ -36,8 +36,8 @@ type planAnswer struct {
 	Stranded []string `json:"stranded"`
 	Stays    string   `json:"stays,omitempty"`
 	Template string   `json:"template"`
-	// Waits describes the objects that would be lost, and is empty if there are none. Ways lists
-	// the user's options.
+	// Waits describes the objects that would be lost, and the clusters where secrets can't be set.
+	// Ways lists the user's options for the objects.
 	Waits string   `json:"waits,omitempty"`
 	Ways  []string `json:"ways,omitempty"`
 	// Objects describes where the objects will be stored. Warning concerns the volume of a
@@ -79,6 +79,9 @@ func (rq request) plan(s planSubject, explain bool) (planAnswer, error) {
 		answer.Changes = plan.Compare(made, s.have)
 		if len(made.Stakes) > 0 {
 			answer.Waits, answer.Ways = made.StakesText(), made.Ways(s.lose)
+		}
+		if made.NoAccess != "" {
+			answer.Waits = strings.TrimPrefix(answer.Waits+"; "+made.NoAccess, "; ")
 		}
 	}
 	answer.Units, answer.PlacedOn, answer.Requirements = made.Units, made.Placed, made.Requirements

@@ -8,6 +8,10 @@ import (
 // SecretPrefix begins the name of every Secret that a function can use.
 const SecretPrefix = "oaas."
 
+// ReasonSecretsNeedAccess is the reason of ConditionPlanned when a unit with secrets waits for
+// access to the Kubernetes of its cluster, and of ConditionProgressing once nothing else is left.
+const ReasonSecretsNeedAccess = "SecretsNeedAccess"
+
 // SecretName returns the name in Kubernetes of the Secret that a document in a project calls name.
 // All projects share a namespace, often with the control plane, so a free choice of names would give
 // every developer the keys of the others. A project's name has no dot, so prefixes never overlap.

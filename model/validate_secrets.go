@@ -30,7 +30,7 @@ func (c *checker) secrets(config *ProvisionConfig, secrets, pullSecrets []string
 
 // secretProblem describes what is wrong with the short name of a Secret, or returns "".
 func secretProblem(name string) string {
-	if isSecretName(name) {
+	if IsSecretName(name) {
 		return ""
 	}
 	rest, prefixed := strings.CutPrefix(name, SecretPrefix)
@@ -38,7 +38,7 @@ func secretProblem(name string) string {
 	switch {
 	case name == "":
 		return "must not be empty"
-	case prefixed && ValidProject(project) && isSecretName(short):
+	case prefixed && ValidProject(project) && IsSecretName(short):
 		return "write " + echo(short) + ", not " + echo(name) + ": the control plane adds " + SecretPrefix + "PROJECT. with the package's own project"
 	case len(name) > maxSecretLength:
 		return "must be at most " + strconv.Itoa(maxSecretLength) + " characters, got " + strconv.Itoa(len(name))
@@ -46,7 +46,7 @@ func secretProblem(name string) string {
 	return "may only hold lower case letters, digits and '-', and must not begin or end with '-', got " + echo(name)
 }
 
-// isSecretName reports whether name is a DNS label.
-func isSecretName(name string) bool {
+// IsSecretName reports whether name can be the short name of a Secret: a DNS label.
+func IsSecretName(name string) bool {
 	return len(name) <= maxSecretLength && !strings.Contains(name, ".") && isDNSSubdomain(name)
 }

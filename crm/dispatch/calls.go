@@ -221,6 +221,9 @@ func (r *run) report(c unitCall, o callResult) {
 // failure. The failure is nil if the cluster answered, whatever it said about the unit.
 func aboutCluster(err error) (says bool, failure error) {
 	var call *crm.CallError
+	if errors.As(err, &call) && call.Reason == noAccessText {
+		return false, nil
+	}
 	switch crm.ClassOf(err) {
 	case crm.ClassCanceled:
 		return false, nil
@@ -248,6 +251,10 @@ func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {
 	id := c.record.CRMID
 	if id == "" {
 		id = c.record.ID // never accepted, or the response was lost
+	}
+	if _, able := client.(crm.Watcher); !able && c.unit.HasSecrets() && (c.call == callDeploy || c.call == callChange) {
+		o.err = errNoAccess(c) // the CRM would run the functions without their secrets
+		return o
 	}
 	if volumes, able := client.(crm.Volumes); able && c.claimUsed && (c.call == callDeploy || c.call == callChange) {
 		if o.err = volumes.RequireClaim(ctx, c.from, c.record.Volume.Claim); o.err != nil {

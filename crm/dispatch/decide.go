@@ -99,7 +99,7 @@ func (in input) rollout(revision model.Revision, rollback rollbackTarget, placed
 		before: d.RolloutStatus, generation: d.Generation, revision: revision.Revision, name: nameOf(revision, d.PackageName),
 		clusters: clusterStates(in.desired, placed, in.units, in.open, func(cluster string) bool { return in.outage != nil && in.outage(cluster) != nil }), unknown: in.desired.plan.Missing(),
 		partial: in.cfg.RollbackOnPartial, deadline: in.cfg.ProgressDeadline, rollback: rollback,
-		stood: in.insight.stood, now: in.now,
+		stood: in.insight.stood, now: in.now, noAccess: in.desired.plan.NoAccess,
 	}
 	for i := range r.clusters {
 		p := &r.clusters[i]

@@ -122,13 +122,13 @@ func (s desiredStep) move(record model.UnitStatus, wanted map[storage.UnitRef]*m
 			return enter(record, model.UnitPending, "wanted again", now)
 		}
 		return s.settle(record, *unit, now)
-	case record.Runs != "" && isRefused(record):
+	case record.Runs != "" && (isRefused(record) || couldServe(record) && s.plan.Spares(record.Cluster)):
 		// Without its change the unit is polled again, so it is seen to serve.
 		return s.move(takeBack(record, now), wanted, selected, kept, now)
 	case atStake(s.plan.Stakes, record), atStake(s.plan.Leaving, record):
 		record.Runs = "" // the change in progress is no longer wanted
 		return record
-	case slices.Contains(s.plan.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster):
+	case slices.Contains(s.plan.UnknownEnvs, record.Cluster), kept[record.Cluster] == record.ID, !s.known(record.Cluster), s.plan.Spares(record.Cluster):
 		return record
 	case selected[record.Cluster]:
 		return enter(record, model.UnitDeleting, "replaced", now)

@@ -97,7 +97,9 @@ type clusterState struct {
 	refused bool
 	// held means that the change would lose objects there, and waits for the user's permission.
 	held bool
-	unit model.UnitStatus
+	// blocked means that the unit waits for access to Kubernetes. It is held, too.
+	blocked bool
+	unit    model.UnitStatus
 	// ran is how long the desired unit has been seen running. heard is the cluster's last message
 	// about it while it was not running.
 	ran   time.Duration
@@ -119,8 +121,9 @@ func clusterStates(desired desiredState, placed []model.PlacedCluster, units []m
 			}
 		}
 		record, exists := findUnit(units, storage.UnitRef{Cluster: p.cluster, Unit: unit.ID})
-		p.held = !exists && heldFor(desired.plan, placed, p.cluster, lost)
-		if exists && record.Content() == unit.Content() {
+		p.blocked = slices.Contains(desired.plan.Blocked, p.cluster)
+		p.held = p.blocked || !exists && heldFor(desired.plan, placed, p.cluster, lost)
+		if exists && !p.blocked && record.Content() == unit.Content() {
 			p.stage, p.unit = stageMoving, record
 			p.refused = isRefused(record)
 			if record.Phase == model.UnitRunning && record.Runs == "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -108,7 +109,7 @@ func applyResult(record model.UnitStatus, o callResult, now time.Time) (next mod
 const lingersText = "deleted; its data grid may go on for half a minute, which nobody can see without access to Kubernetes"
 
 // unknownContent is recorded when we do not know what a unit runs.
-const unknownContent = "unknown"
+const unknownContent = plan.UnknownContent
 
 func applyFailure(record model.UnitStatus, o callResult, now time.Time) model.UnitStatus {
 	class := crm.ClassOf(o.err)

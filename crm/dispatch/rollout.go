@@ -20,6 +20,8 @@ type rollout struct {
 	clusters []clusterState
 	// unknown lists the targets that have no place.
 	unknown []string
+	// noAccess is plan.Plan.NoAccess.
+	noAccess string
 	// partial means that a revision is abandoned unless it comes up everywhere.
 	partial bool
 	// deadline applies if the spec sets none.
@@ -93,17 +95,27 @@ func (r rollout) advance() progress {
 // the status, and a user must decide how to continue.
 func (r rollout) hold(p *progress) {
 	held := 0
+	var blocked []string
 	for _, place := range r.clusters {
 		if place.held {
 			held++
 			delete(p.start, place.cluster)
 		}
+		if place.blocked {
+			blocked = append(blocked, place.cluster)
+		}
 	}
 	if held == 0 || r.count(stageMoving) > 0 || len(p.started(r.clusters)) > 0 {
 		return
 	}
-	if p.status.Phase == model.RolloutProgressing || p.status.Phase == model.RolloutComplete {
+	switch {
+	case p.status.Phase != model.RolloutProgressing && p.status.Phase != model.RolloutComplete:
+	case held > len(blocked):
 		p.status.Phase, p.status.Message = model.RolloutPaused, "objects would be lost"
+	case r.noAccess != "":
+		p.status.Phase, p.status.Message = model.RolloutPaused, r.noAccess
+	default:
+		p.status.Message = awaitingText(blocked)
 	}
 }
 

@@ -106,6 +106,8 @@ func (o observer) planned() model.Condition {
 		return verdict(kind, model.ConditionFalse, o.desired.planErr.Reason, "%s", o.desired.planErr.Message)
 	case len(p.UnknownEnvs) > 0:
 		return verdict(kind, model.ConditionFalse, plan.ReasonUnknownEnvironment, "%s", unknownMessage(p.UnknownEnvs))
+	case p.NoAccess != "":
+		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", p.NoAccess)
 	case p.Shortfall != "" && len(o.desired.unprobed) > 0:
 		return verdict(kind, model.ConditionFalse, ReasonAwaitingProbes, "%s; %s", p.Shortfall, awaitingText(o.desired.unprobed))
 	case p.Shortfall != "":
@@ -177,6 +179,8 @@ func (o observer) progressing() model.Condition {
 		return verdict(kind, model.ConditionFalse, model.ReasonNotPlanned, "there is no plan to carry out")
 	case len(o.desired.plan.Stakes) > 0:
 		return verdict(kind, model.ConditionFalse, ReasonObjectsAtStake, "the change waits: %s", o.desired.plan.StakesText())
+	case o.progress.Phase == model.RolloutPaused && o.progress.Message == o.desired.plan.NoAccess:
+		return verdict(kind, model.ConditionFalse, model.ReasonSecretsNeedAccess, "%s", o.progress.Message)
 	}
 	switch o.progress.Phase {
 	case model.RolloutComplete:

@@ -42,7 +42,8 @@ func newsOf(c inventory.Change) clusterNews {
 	return clusterNews{
 		document: c.Before.Spec.ResourceVersion != c.After.Spec.ResourceVersion,
 		returned: usable(c.After.Health) && !usable(c.Before.Health) ||
-			c.After.Health.Status == model.ClusterHealthy && c.Before.Health.Status != model.ClusterHealthy,
+			c.After.Health.Status == model.ClusterHealthy && c.Before.Health.Status != model.ClusterHealthy ||
+			c.After.Capabilities().Seen() && !c.Before.Capabilities().Seen(),
 		probed: isUnprobed(c.Before.Health.Reason) && !isUnprobed(c.After.Health.Reason),
 	}
 }
@@ -221,7 +222,7 @@ func (desired desiredState) wants(d model.DeploymentObserved) (another, soon boo
 		return false, false
 	}
 	soon = desired.plan.Shortfall != "" || len(desired.staying()) > 0 || desired.awaits() || desired.planErr != nil && desired.planErr.Reason == plan.ReasonNoFit
-	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0
+	another = soon || desired.planErr != nil || len(desired.plan.UnknownEnvs) > 0 || len(desired.avoided) > 0 || len(desired.plan.Blocked) > 0
 	for _, place := range d.PlacedOn {
 		another = another || place.For != "" || place.Unfit
 	}

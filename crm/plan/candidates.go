@@ -26,6 +26,7 @@ const (
 	rejectedWeight
 	rejectedUnhealthy
 	rejectedUnknown
+	rejectedNoAccess
 	// The following depend on the rest of the selection.
 	rejectedSpread
 	rejectedAvailability
@@ -70,6 +71,9 @@ type work struct {
 	d      *model.Deployment
 	policy Policy
 	want   demand
+	// functions are the deployment's, before overrides. secrets means that it has some in any place.
+	functions []model.FunctionDeploymentSpec
+	secrets   bool
 	// clusters holds the existing clusters and those that the deployment's places refer to, sorted
 	// by name. states holds their states, in the same order.
 	clusters []Cluster
@@ -220,7 +224,7 @@ func (w *work) weight(i int) uint32 {
 }
 
 // rejectNew returns why a cluster cannot get a new place, ignoring the rest of the selection. asked
-// means that the cluster was requested by name, so its weight and health are ignored.
+// means that the cluster was requested by name, so its weight, health and access are ignored.
 func (w *work) rejectNew(i int, asked bool) rejection {
 	c, s := &w.clusters[i], &w.states[i]
 	switch {
@@ -242,6 +246,8 @@ func (w *work) rejectNew(i int, asked bool) rejection {
 		return fits
 	case w.weight(i) == 0:
 		return rejectedWeight
+	case rejectHealth(c) == fits && w.lacksAccess(i):
+		return rejectedNoAccess
 	}
 	return rejectHealth(c)
 }

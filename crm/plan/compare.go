@@ -18,7 +18,11 @@ func Compare(p Plan, have []model.UnitStatus) []Change {
 		wanted[p.Units[n].TargetCluster] = &p.Units[n]
 	}
 	for n := range p.Units {
-		changes = append(changes, arrival(p, n, have))
+		change := arrival(p, n, have)
+		if slices.Contains(p.Blocked, change.Cluster) {
+			change.Reason, change.Waits = "its secrets need access to Kubernetes", true
+		}
+		changes = append(changes, change)
 	}
 	for _, record := range have {
 		if record.Adoption != "" {
@@ -94,6 +98,8 @@ func departure(p Plan, unit *model.DeploymentUnit, record model.UnitStatus) Chan
 		change.Action, change.Reason, change.Waits = ChangeKeep, "stays for the objects of "+p.Class+" in its data grid", true
 	case record.Phase == model.UnitDeleting:
 		change.Reason = "being removed"
+	case p.Spares(record.Cluster):
+		change.Action, change.Reason = ChangeKeep, "stays until its successor can get its secrets"
 	case len(p.Units) == 0:
 		change.Action, change.Reason = ChangeKeep, "there is no plan, so everything stays"
 	case unit != nil:

@@ -173,6 +173,9 @@ func (w *work) candidate(i int) bool {
 
 func (w *work) notAsked(i int) []string {
 	for n, backup := range w.backups {
+		if backup == i && w.lacksAccess(i) {
+			return []string{fmt.Sprintf("number %d of failover.backups, but %s", n+1, w.detailOf(i, rejectedNoAccess))}
+		}
 		if backup == i {
 			return []string{fmt.Sprintf("number %d of failover.backups: not needed, or not usable (%s)", n+1, healthText(&w.clusters[i]))}
 		}
@@ -231,6 +234,8 @@ func (w *work) appendDetail(dst []byte, i int, reason rejection) []byte {
 		return append(dst, "of weight 0, so only used where it is named"...)
 	case rejectedUnhealthy, rejectedUnknown:
 		return appendHealth(dst, c)
+	case rejectedNoAccess:
+		return append(append(dst, WithoutAccess+"; "...), accessWay(c.Name, c.Capabilities)...)
 	case rejectedSpread:
 		return w.appendSpread(dst, i)
 	case rejectedAvailability:

@@ -38,16 +38,18 @@ type Stake struct {
 // Keep matches a plan with the recorded units. A planned unit takes the id of a recorded unit that
 // has the same content, or that can be changed in place because its data grid stays the same. Units
 // whose deletion would lose objects are listed in the plan's Stakes, or in Leaving if other units
-// receive the objects first. The given plan is not modified.
+// receive the objects first. Nothing is at stake for a unit that is Blocked. The given plan is not
+// modified.
 func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Capabilities) Plan {
 	long := func(u model.DeploymentUnit) bool { return len(u.ID) > maxGridUnitID }
-	if len(p.Units) == 0 || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
-		return p
-	}
 	byCluster := func(a, b model.UnitStatus) int { return strings.Compare(a.Cluster, b.Cluster) }
 	if !slices.IsSortedFunc(have, byCluster) {
 		have = slices.Clone(have)
 		slices.SortStableFunc(have, byCluster)
+	}
+	p.findBlocked(have, capabilities)
+	if len(p.Units) == 0 || len(have) == 0 && !slices.ContainsFunc(p.Units, long) {
+		return p
 	}
 	kept := make(map[string]string, len(p.Units)) // ids by cluster
 	units := p.Units
@@ -71,7 +73,7 @@ func Keep(p Plan, have []model.UnitStatus, capabilities func(cluster string) Cap
 	p.Units, p.Stakes, p.Leaving = units, nil, nil
 	for i := range have {
 		record := &have[i]
-		if id, selected := kept[record.Cluster]; selected && id == record.ID || record.Adoption != "" {
+		if id, selected := kept[record.Cluster]; selected && id == record.ID || record.Adoption != "" || p.Spares(record.Cluster) {
 			continue
 		}
 		switch {

@@ -43,6 +43,8 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	d := &in.Deployment
 	w := newWork(&in, class, onVolume)
 	defer w.release()
+	functions, unresolved := resolveFunctions(d, &in.Package, class)
+	w.functions, w.secrets = functions, len(secretsOf(d, functions)) > 0
 	plan := Plan{UnknownEnvs: w.readTargets()}
 	if err := w.checkTargets(plan.UnknownEnvs); err != nil {
 		w.explain(&plan)
@@ -59,9 +61,8 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 		}
 		return plan, Errorf(ReasonNoFit, "no cluster fits: %s", plan.Shortfall)
 	}
-	functions, err := resolveFunctions(d, &in.Package, class)
-	if err != nil {
-		return plan, err
+	if unresolved != nil {
+		return plan, unresolved
 	}
 	functions = in.rewordFunctions(functions)
 	w.assignNodeIDs()
@@ -75,7 +76,7 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	plan.Units, plan.Vacant, plan.Placed = units, vacant, w.record()
 	plan.Functions, plan.Template = functions, hashTemplate(d, class, functions)
 	plan.Grid, plan.Bindings = d.ODGM, namesOf(class.FunctionBindings)
-	plan.ShardType, plan.Avoided = in.ShardType, d.AvoidedClusters
+	plan.ShardType, plan.Avoided, plan.Undetected = in.ShardType, d.AvoidedClusters, w.undetected()
 	plan.Deployment, plan.Class, plan.Stateful = d.Key, d.PackageName+"."+d.ClassKey, holdsObjects(d, class)
 	if onVolume && d.ODGM != nil && (d.ODGM.ShardType != nil && *d.ODGM.ShardType != "none" || d.ODGM.ReplicaCount != nil && *d.ODGM.ReplicaCount > 1) {
 		plan.Requirements.note("odgm: on a volume, shard_type is none and replica_count is 1")

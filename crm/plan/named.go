@@ -71,7 +71,7 @@ func (w *work) settleStandIn(t target, at int) (unsettled, bool) {
 	}
 	place := &w.d.PlacedOn[at]
 	i := w.find(place.Cluster)
-	usable := w.rejectNew(t.cluster, true) == fits
+	usable := w.rejectNew(t.cluster, true) == fits && !w.lacksAccess(t.cluster)
 	healthy := w.clusters[t.cluster].Status == model.ClusterHealthy
 	reason := w.rejectPlaced(i, place, w.namedWish)
 	switch {
@@ -157,6 +157,10 @@ func (w *work) pickBackup() int {
 	for _, i := range w.backups {
 		c, s := &w.clusters[i], &w.states[i]
 		if s.taken || s.reserved || s.named || w.rejectNew(i, true) != fits || rejectHealth(c) != fits {
+			continue
+		}
+		if w.lacksAccess(i) {
+			s.last = rejectedNoAccess
 			continue
 		}
 		if !w.spreads(i, scope) {

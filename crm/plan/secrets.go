@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 
 	"github.com/oprc/oprc-pm/model"
@@ -24,19 +23,40 @@ func withFullNames(functions []model.FunctionDeploymentSpec, project string) []m
 	return functions
 }
 
+// SecretsOf returns the full names of the Secrets that a deployment uses in any place, sorted. The
+// package is not needed if the deployment lists its functions, as that of a revision does.
+func SecretsOf(d *model.Deployment, p *model.Package) []string {
+	var class model.Class
+	if at := slices.IndexFunc(p.Classes, func(c model.Class) bool { return c.Key == d.ClassKey }); at >= 0 {
+		class = p.Classes[at]
+	}
+	functions, _ := resolveFunctions(d, p, class) // without functions there are no secrets
+	return secretsOf(d, functions)
+}
+
+func secretsOf(d *model.Deployment, functions []model.FunctionDeploymentSpec) (names []string) {
+	add := func(functions []model.FunctionDeploymentSpec) {
+		for i := range functions {
+			for _, name := range slices.Concat(functions[i].Secrets, functions[i].PullSecrets) {
+				names = append(names, model.SecretName(d.Project, name))
+			}
+		}
+	}
+	add(functions)
+	for _, override := range d.EnvOverrides {
+		add(override.Apply(functions))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // projectOfSecrets returns the deployment's project if it decides which Secrets are used, else "".
 func projectOfSecrets(d *model.Deployment, functions []model.FunctionDeploymentSpec) string {
-	uses := model.DeploymentUnit{Functions: functions}.HasSecrets()
-	for _, override := range d.EnvOverrides {
-		uses = uses || model.DeploymentUnit{Functions: override.Apply(functions)}.HasSecrets()
-	}
-	if !uses {
+	if len(secretsOf(d, functions)) == 0 {
 		return ""
 	}
 	return cmp.Or(d.Project, model.DefaultProject)
 }
-
-var secretName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
 
 // checkSecrets returns an error if a unit names a Secret that its function can't get in any
 // cluster. It checks the names again, because a stored document may not have been validated.
@@ -45,7 +65,7 @@ func checkSecrets(units []model.DeploymentUnit, project string) error {
 	for i := range units {
 		for _, f := range units[i].Functions {
 			for _, name := range slices.Concat(f.Secrets, f.PullSecrets) {
-				if !secretName.MatchString(name[prefix:]) {
+				if !model.IsSecretName(name[prefix:]) {
 					return Errorf(ReasonInvalidSecrets, "function %s: %.80q is not a valid name for a secret", f.FunctionKey, name[prefix:])
 				}
 			}

@@ -100,7 +100,11 @@ func (w *work) tally(clusters []int) string {
 		parts = append(parts, fmt.Sprintf("%d %s (%s%s)",
 			len(list), rejection(reason).brief(), strings.Join(list[:min(len(list), enough)], ", "), more))
 	}
-	return strings.Join(parts, ", ")
+	text := strings.Join(parts, ", ")
+	if lacking := names[rejectedNoAccess]; len(lacking) > 0 {
+		text += "; " + accessWay(lacking[0], w.clusters[w.find(lacking[0])].Capabilities)
+	}
+	return text
 }
 
 // brief returns a short reason why clusters are not used.
@@ -128,6 +132,8 @@ func (r rejection) brief() string {
 		return "Unhealthy"
 	case rejectedUnknown:
 		return "of unknown health"
+	case rejectedNoAccess:
+		return WithoutAccess
 	case rejectedSpread:
 		return "against the required spread"
 	case rejectedAvailability:

@@ -63,7 +63,7 @@ type Cluster struct {
 	// ToLeave means that the cluster is being drained, but the deployment placed there has not been
 	// asked to leave yet. Until then the cluster counts as cordoned.
 	ToLeave bool
-	// Capabilities describes how its CRM handles units. It does not affect placement.
+	// Capabilities describes how its CRM handles units. It affects placement only for secrets.
 	Capabilities Capabilities
 	// Undetected means that access to the cluster's Kubernetes may still be detected.
 	Undetected bool
@@ -153,6 +153,13 @@ type Plan struct {
 	// Leaving are units that are deleted as soon as other units of the plan have their objects;
 	// Keep fills them in.
 	Leaving []Stake
+	// Blocked are the clusters whose unit waits for access to Kubernetes, to get its secrets.
+	// NoAccess explains this to users; it is empty while access may still be detected in all of
+	// them. Keep fills in both.
+	Blocked  []string
+	NoAccess string
+	// Undetected are the selected clusters in which access may still be detected, if there are secrets.
+	Undetected []string
 	// ShardType is Input.ShardType, or raft for a new STRONG class in one cluster.
 	ShardType string
 	// NoVolume is why objects are in memory though a volume was asked for.
@@ -196,7 +203,8 @@ type Change struct {
 	// Replaces is the unit that is deleted once this one runs.
 	Replaces string `json:"replaces,omitempty"`
 	Reason   string `json:"reason,omitempty"`
-	// Waits means that the step waits until a user allows the loss of objects.
+	// Waits means that the step waits until a user allows the loss of objects, or gives access to
+	// Kubernetes.
 	Waits bool `json:"waits,omitempty"`
 }
 

@@ -78,6 +78,8 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 	switch c := &in.Clusters[at]; {
 	case c.Capabilities.Seen(), in.Deployment.VolumeClaim != "":
 		return "", nil
+	case p.Units[0].HasSecrets():
+		return "", nil // it waits for access anyway
 	case c.Undetected:
 		// Falling back to memory is final, so wait until the facts are known.
 		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)

@@ -142,7 +142,7 @@ func (r *Report) judge(first, last picture) {
 // stuck reports whether a condition requires a user to act.
 func stuck(c model.Condition) bool {
 	switch c.Reason {
-	case dispatch.ReasonObjectsAtStake, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack), string(model.RolloutPaused):
+	case dispatch.ReasonObjectsAtStake, model.ReasonSecretsNeedAccess, dispatch.ReasonStranded, string(model.RolloutFailed), string(model.RolloutRolledBack), string(model.RolloutPaused):
 		return true
 	}
 	return false
