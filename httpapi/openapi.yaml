@@ -3013,7 +3013,7 @@ paths:
       operationId: movePackages
       tags: [access]
       summary: "Put packages into a project, with their deployments"
-      description: "All that hangs on them goes along, and what runs stays as it is. Refused with 409 while one of them would depend on a package of another project than `shared`, or one of another project on it."
+      description: "All that hangs on them goes along, and what runs stays as it is, except that functions with secrets are rolled out with the Secrets of that project. Refused with 409 while one of them would depend on a package of another project than `shared`, or one of another project on it."
       parameters:
         - $ref: '#/components/parameters/projectName'
         - $ref: '#/components/parameters/dryRunMove'
@@ -4829,7 +4829,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/PlanChange'
-        waits: {type: string, description: 'which objects would be lost, so that the change waits'}
+        waits: {type: string, description: 'why the change waits: which objects would be lost, or where secrets cannot be set'}
         objects: {type: string, description: where they will be}
         warning: {type: string, description: about the volume of a persistent class}
         ways:
@@ -5001,7 +5001,7 @@ components:
         reason: {type: string}
         message: {type: string}
         shortfall: {type: string}
-        waits: {type: string, description: objects would be lost; it waits until that is allowed}
+        waits: {type: string, description: it waits until the loss of objects is allowed or secrets can be set}
         ways:
           type: array
           description: what can be done about a change that waits
@@ -5018,7 +5018,7 @@ components:
         unit: {type: string}
         replaces: {type: string}
         reason: {type: string}
-        waits: {type: boolean, description: objects would be lost; it waits until that is allowed}
+        waits: {type: boolean, description: it waits until the loss of objects is allowed or secrets can be set}
     PackagePlan:
       type: object
       required: [id, would]
@@ -5424,6 +5424,13 @@ components:
           description: Those of the packages
           items:
             type: string
+        secrets:
+          type: object
+          description: By deployment, the full names of the Secrets that it uses in the new project
+          additionalProperties:
+            type: array
+            items:
+              type: string
     Artifact:
       type: object
       required: [id, size, url, has_source]

@@ -1,8 +1,12 @@
 package httpapi
 
 import (
+	"bytes"
+	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -17,6 +21,8 @@ type moveAnswer struct {
 	Packages []string `json:"packages"`
 	// Deployments move with their packages.
 	Deployments []string `json:"deployments"`
+	// Secrets has the new full names for each deployment that uses Secrets and changes its project.
+	Secrets map[string][]string `json:"secrets,omitempty"`
 }
 
 // maxMovedPackages limits how many packages one request moves.
@@ -52,6 +58,9 @@ func (s *Server) handleMovePackages(rq request) error {
 	if dryRun {
 		return rq.dryRunMove(command, answer)
 	}
+	if _, err := rq.view(storage.ReadOptions{}, answer.addSecrets); err != nil {
+		return err
+	}
 	result, err := rq.apply(command, requestID(key, ""))
 	if err != nil {
 		return err
@@ -76,6 +85,9 @@ func (rq request) dryRunMove(command storage.MovePackages, answer moveAnswer) er
 			return err
 		}
 		answer.Would = wouldWord(results[0].Outcome)
+		if err := answer.addSecrets(r); err != nil {
+			return err
+		}
 		return answer.addDeployments(r)
 	})
 	if err != nil {
@@ -91,6 +103,36 @@ func (a *moveAnswer) addDeployments(r storage.Reader) error {
 		err := storage.ByPackage.Scan(r, name, "", func(key string) (bool, error) {
 			a.Deployments = append(a.Deployments, key)
 			return true, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSecrets lists the Secrets that the deployments will use. r is the state before the move.
+func (a *moveAnswer) addSecrets(r storage.Reader) error {
+	a.Secrets = map[string][]string{}
+	for _, name := range a.Packages {
+		document, err := r.Get(storage.PackageKey(name))
+		if err != nil {
+			return err
+		}
+		if document == nil || cmp.Or(storage.ProjectOf(document), model.DefaultProject) == a.Project {
+			continue
+		}
+		pkg, err := model.ParsePackage(bytes.Clone(document))
+		if err != nil {
+			return fmt.Errorf("read package %q: %w", name, err)
+		}
+		err = storage.ByPackage.Scan(r, name, "", func(key string) (bool, error) {
+			d, _, err := readDeployment(r, key)
+			d.Project = a.Project
+			if names := plan.SecretsOf(&d, &pkg); len(names) > 0 && d.DeletionRequestedAt == nil {
+				a.Secrets[key] = names
+			}
+			return true, err
 		})
 		if err != nil {
 			return err

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -143,6 +145,10 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 		if r.GoodSince == nil || r.Template == present || r.Revision >= from {
 			continue
 		}
+		if at := slices.IndexFunc(revisions, func(now model.Revision) bool { return now.Template == present }); at >= 0 && sameButProject(r, revisions[at]) {
+			return r, model.Errorf(model.CodeConflict, "revision %d of deployment %q would be next, but it has the same document as the present one; "+
+				"if oprc-pm project move gave it other Secrets, move the package back, or else choose the revision to roll back to", r.Revision, d.Key)
+		}
 		lost, err := gone(slices.DeleteFunc(slices.Clone(r.Deployment.TargetEnvs), func(env string) bool { return slices.Contains(d.TargetEnvs, env) }))
 		if err == nil && len(lost) > 0 {
 			err = model.Errorf(model.CodeConflict, "revision %d of deployment %q would be next, but it runs in %s, which no longer exists; choose the revision to roll back to",
@@ -154,6 +160,12 @@ func returnTo(d model.Deployment, revisions []model.Revision, wanted uint64, gon
 		return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q was rolled back to revision %d, and no earlier retained revision ran everywhere; choose a revision", d.Key, from)
 	}
 	return model.Revision{}, model.Errorf(model.CodeConflict, "deployment %q has no earlier revision that ran everywhere; choose a revision", d.Key)
+}
+
+// sameButProject reports whether two revisions may differ only in the project of their Secrets,
+// which no rollback changes.
+func sameButProject(a, b model.Revision) bool {
+	return len(plan.SecretsOf(&a.Deployment, &model.Package{})) > 0 && reflect.DeepEqual(a.Deployment, b.Deployment)
 }
 
 // goneTargets returns a function that finds the targets that are neither a cluster nor a cluster's

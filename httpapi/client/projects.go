@@ -49,10 +49,12 @@ type ProjectMove struct {
 	// Packages lists the moved packages, and Deployments the deployments that moved with them.
 	Packages    []string `json:"packages"`
 	Deployments []string `json:"deployments"`
+	// Secrets has the new full names for each moved deployment that uses Secrets.
+	Secrets map[string][]string `json:"secrets,omitempty"`
 }
 
 // Move moves packages into a project, with everything that belongs to them. Running units are not
-// affected.
+// affected, except that functions with secrets are rolled out with the Secrets of that project.
 func (s Projects) Move(ctx context.Context, project string, packages []string, opts ...Option) (ProjectMove, error) {
 	k, err := move(project, packages)
 	if err != nil {
