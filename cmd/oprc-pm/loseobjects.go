@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -13,6 +15,13 @@ import (
 func waitsForObjects(d model.Deployment) bool {
 	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
 		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
+	})
+}
+
+// waitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
+func waitsForAccess(d model.Deployment) bool {
+	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
+		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonSecretsNeedAccess
 	})
 }
 
@@ -46,8 +55,8 @@ func (p *program) warnOfAllStakes(ctx context.Context, c *client.Client, set man
 }
 
 // tellStakes reports which of the applied deployments are on hold because their change would lose
-// objects. With lose it allows the loss. A server that can't report this is an older one, whose
-// dispatcher never holds a change.
+// objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
+// report this is an older one, whose dispatcher never holds a change.
 func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []appliedDeployment, lose bool) error {
 	for i := range applied {
 		if !applied[i].changed && !applied[i].repackaged && !lose {
@@ -59,8 +68,10 @@ func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []ap
 			continue
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].key, err)
+		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason != "" && strings.Contains(planned.Message, plan.WithoutAccess):
+			_, _ = fmt.Fprintf(p.err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cell(planned.Reason), cell(planned.Message))
 		case planned.Waits == "":
-		case !lose:
+		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects
 			p.warnOfStakes(planned)
 		default:
 			result, err := c.ActOnDeployment(ctx, applied[i].key, client.LoseObjects, client.WriteOptions{})

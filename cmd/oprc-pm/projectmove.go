@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,8 @@ func (p *program) projectMoveCommand() *cobra.Command {
 		Use:   "move PACKAGE... --to PROJECT",
 		Short: "Move packages to another project",
 		Long: `Move packages to another project, with their deployments and everything that belongs to
-those. Running units don't change. Packages that depend on each other must move together,
+those. Running units don't change, except that functions with secrets are rolled out with
+the Secrets of the new project. Packages that depend on each other must move together,
 because a package can depend only on packages in its own project or in shared.`,
 		Example: `  oprc-pm project move shop --to shop
   oprc-pm project move base site --to web --dry-run`,
@@ -33,6 +35,7 @@ because a package can depend only on packages in its own project or in shared.`,
 		var moved struct {
 			Status, Would         string
 			Packages, Deployments []string
+			Secrets               map[string][]string
 		}
 		if err := p.ask(cmd.Context(), http.MethodPost, path, map[string]any{"packages": args}, &moved); err != nil {
 			return fmt.Errorf("project move: %w", err)
@@ -49,6 +52,12 @@ because a package can depend only on packages in its own project or in shared.`,
 		}
 		for _, key := range moved.Deployments {
 			p.printf("deployment/%s %s\n", key, does)
+			if names := moved.Secrets[key]; len(names) > 0 {
+				p.printf("  its Secrets there: %s\n", cell(strings.Join(names, ", ")))
+			}
+		}
+		if len(moved.Secrets) > 0 {
+			p.printf("Other Secrets start a rollout. Create them in each cluster; until they exist, the old pods go on.\n")
 		}
 		return nil
 	}

@@ -2,9 +2,44 @@ package main
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/crm/sim"
 )
+
+// TestSecretsInMovesAndWithoutAccess: project move names the new Secrets, and apply says why
+// secrets can't be set.
+func TestSecretsInMovesAndWithoutAccess(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	inBackground(t, nil, serverArgs(dir)...)
+	env := []string{"OPRC_SERVER=http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr}
+	run := func(input string, args ...string) result { return runIn(t.Context(), env, input, args...) }
+	run("name: a\nbase_url: "+sim.StartFor(t, sim.Config{Name: "a"}).URL()+"\n", "apply", "-f", "-").want(t, exitOK)
+	const shop = `name: shop
+classes: [{key: Cart, function_bindings: [{name: add, function_key: add}]}]
+functions: [{key: add, function_type: CUSTOM, provision_config: {container_image: img}, secrets: [db]}]
+deployments: [{key: cart, class_key: Cart, target_envs: [a], env_overrides: {a: {pull_secrets: [registry]}}}]
+`
+	stuck := run(shop, "apply", "-f", "-", "--wait").want(t, exitFailure).err
+	if contains(t, stuck, "oprc-pm clusters access a", "--as platform"); strings.Contains(stuck, "rollout resume") {
+		t.Errorf("a resume would not help:\n%s", stuck)
+	}
+	project := func(args ...string) result {
+		return cli(t, "", "", slices.Concat([]string{"project"}, args, []string{"--data-dir", filepath.Join(dir, "data")})...)
+	}
+	project("create", "web").want(t, exitOK)
+	const names = "its Secrets there: oaas.web.db, oaas.web.registry"
+	contains(t, project("move", "shop", "--to", "web", "--dry-run").want(t, exitOK).out, names)
+	contains(t, project("move", "shop", "--to", "web").want(t, exitOK).out, names)
+	if again := project("move", "shop", "--to", "web").want(t, exitOK).out; strings.Contains(again, "Secrets") {
+		t.Errorf("nothing moved, but:\n%s", again)
+	}
+	module := strings.Replace(shop, "pull_secrets: [registry]", "provision_config: {wasm_module_url: 'http://modules.example/add.wasm'}", 1)
+	contains(t, run(module, "apply", "-f", "-").err, "WASM module")
+}
 
 // TestSharingAPlatform follows docs/security.md from one team to two: a package moves to its own
 // project, and a user manages only that project.

@@ -67,6 +67,8 @@ func rolloutNext(d model.Deployment) string {
 		return ""
 	case waitsForObjects(d):
 		return "describe deployment " + d.Key + " shows your options"
+	case waitsForAccess(d):
+		return "it then continues by itself"
 	case r.Phase == model.RolloutFailed:
 		return "rollout resume tries it again, rollout undo rolls it back"
 	case r.Phase == model.RolloutPaused:

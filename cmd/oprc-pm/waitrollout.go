@@ -20,7 +20,7 @@ type pausedError struct{ deployment model.Deployment }
 func (e *pausedError) Error() string {
 	d := e.deployment
 	next := "oprc-pm rollout resume " + d.Key + " continues it"
-	if waitsForObjects(d) {
+	if waitsForObjects(d) || waitsForAccess(d) {
 		next = rolloutNext(d)
 	}
 	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Message, next)
@@ -154,7 +154,7 @@ func comes(c plan.Change) bool {
 // outdated reports whether a failure refers to a status that the leader has yet to replace. A change
 // of the package leaves the deployment's generation as it is, so only the plan can tell.
 func (r *rollout) outdated(ctx context.Context, failure error) bool {
-	if paused, is := errors.AsType[*pausedError](failure); is && waitsForObjects(paused.deployment) {
+	if paused, is := errors.AsType[*pausedError](failure); is && (waitsForObjects(paused.deployment) || waitsForAccess(paused.deployment)) {
 		planned, err := r.c.GetPlan(ctx, paused.deployment.Key)
 		return err == nil && planned.Reason == "" && planned.Waits == ""
 	}
