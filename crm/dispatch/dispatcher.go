@@ -37,6 +37,9 @@ type Inventory interface {
 	WaitFor(ctx context.Context, index uint64) error
 	Cluster(name string) (inventory.ClusterView, bool)
 	PlanClusters(except string) []plan.Cluster
+	PlanClustersInto(buffer []plan.Cluster, except string) []plan.Cluster
+	PlanClustersNamed(names []string, except string) []plan.Cluster
+	Unprobed() []string
 	DeploymentsOn(cluster string) []string
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
@@ -81,6 +84,8 @@ type Dispatcher struct {
 	cfg     Config
 	deps    Deps
 	metrics *dispatcherMetrics
+	// clusterBuffers holds lists of all clusters for reuse. No plan points into them.
+	clusterBuffers sync.Pool
 
 	// mu guards current (the active run), polled (the clusters whose units are polled one by one)
 	// and remembered (the states that earlier runs saw).
@@ -117,6 +122,7 @@ func New(cfg Config, deps Deps) (*Dispatcher, error) {
 		deps.Heard = func(string, time.Time, uint64, bool, error) {}
 	}
 	d := &Dispatcher{cfg: cfg, deps: deps, polled: map[string]bool{}}
+	d.clusterBuffers.New = func() any { return new([]plan.Cluster) }
 	d.metrics = newDispatcherMetrics(deps.Metrics, d)
 	return d, nil
 }

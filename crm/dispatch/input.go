@@ -80,7 +80,7 @@ func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates
 	}
 	in.desired = desiredBuilder{
 		stored: in.stored, asked: pending.asked, stuck: pending.stuck, now: in.now, make: planner,
-		unprobed: func() []string { return unprobed(r.deps.Inventory.PlanClusters("")) },
+		unprobed: r.deps.Inventory.Unprobed,
 	}.build()
 	if !in.desired.unplanned && !in.desired.deleting {
 		in.units, in.shardType = plan.Adopt(in.desired.plan, in.units), in.desired.plan.ShardType
@@ -91,9 +91,28 @@ func (r *run) planDesired(ctx context.Context, in *input, pending pendingUpdates
 // PlanInput returns the input that the dispatcher would use to plan a deployment now, so callers
 // can predict the plan. It may be called on any node.
 func (d *Dispatcher) PlanInput(deployment model.Deployment, pkg model.Package) plan.Input {
+	in := d.inputWithoutClusters(deployment, pkg)
+	in.Clusters = planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment)
+	return in
+}
+
+// makePlan plans an input of inputWithoutClusters. It reads only the clusters that the plan needs.
+func (d *Dispatcher) makePlan(in plan.Input) (plan.Plan, error) {
+	buffer := d.clusterBuffers.Get().(*[]plan.Cluster)
+	defer d.clusterBuffers.Put(buffer)
+	return plan.MakeNarrow(in,
+		func(names []string) []plan.Cluster {
+			return planClusters(d.deps.Inventory.PlanClustersNamed(names, in.Deployment.Key), in.Deployment)
+		},
+		func() []plan.Cluster {
+			*buffer = d.deps.Inventory.PlanClustersInto(*buffer, in.Deployment.Key)
+			return planClusters(*buffer, in.Deployment)
+		})
+}
+
+func (d *Dispatcher) inputWithoutClusters(deployment model.Deployment, pkg model.Package) plan.Input {
 	return plan.Input{
 		Deployment: deployment, Package: pkg,
-		Clusters:   planClusters(d.deps.Inventory.PlanClusters(deployment.Key), deployment),
 		Neighbours: d.deps.Inventory, Policy: d.deps.Policy, ShardType: shardType(deployment),
 		DefaultCluster: d.defaultCluster(deployment), NoVolume: d.notUpgraded(&deployment),
 	}

@@ -114,9 +114,9 @@ func (r *run) planner(ctx context.Context, s storedState, shardType, noVolume st
 		}
 		d := s.deployment
 		d.AvoidedClusters = avoided
-		in := r.PlanInput(d, *s.pkg)
+		in := r.inputWithoutClusters(d, *s.pkg)
 		in.ShardType, in.Before, in.NoVolume = shardType, s.revision, cmp.Or(noVolume, in.NoVolume)
-		made, err := plan.Make(in)
+		made, err := r.makePlan(in)
 		if err == nil {
 			r.mu.Lock()
 			k := r.cacheOf(d.Key)

@@ -50,16 +50,6 @@ func newsOf(c inventory.Change) clusterNews {
 
 func isUnprobed(reason string) bool { return reason == inventory.ReasonNotProbed }
 
-// unprobed returns the clusters that have not been probed yet, in order.
-func unprobed(clusters []plan.Cluster) (names []string) {
-	for _, c := range clusters {
-		if isUnprobed(c.Reason) {
-			names = append(names, c.Name)
-		}
-	}
-	return names
-}
-
 func usable(h model.ClusterHealth) bool {
 	return h.Status != model.ClusterUnhealthy && h.Circuit != model.CircuitOpen
 }

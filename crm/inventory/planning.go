@@ -15,10 +15,16 @@ var _ plan.Neighbours = (*Inventory)(nil)
 // deployment except are not counted; pass "" to count all. The caller owns the slice, but the data
 // that its elements point to is shared.
 func (i *Inventory) PlanClusters(except string) []plan.Cluster {
+	return i.PlanClustersInto(nil, except)
+}
+
+// PlanClustersInto is PlanClusters for a caller that plans often. It overwrites buffer, and
+// allocates only if that is too small.
+func (i *Inventory) PlanClustersInto(buffer []plan.Cluster, except string) []plan.Cluster {
 	s := i.current.Load()
 	// Health and documents change rarely, but unit counts change constantly. So only the counts are
 	// filled in on each call.
-	clusters := slices.Clone(s.base.get(s.planBase))
+	clusters := append(buffer[:0], s.base.get(s.planBase)...)
 	at := 0
 	s.counts.Scan(func(name string, units int) bool {
 		for at < len(clusters) && clusters[at].Name < name {
@@ -29,7 +35,43 @@ func (i *Inventory) PlanClusters(except string) []plan.Cluster {
 		}
 		return at < len(clusters)
 	})
-	if except == "" {
+	return s.discount(clusters, except)
+}
+
+// PlanClustersNamed is PlanClusters for the given names, which must be sorted. It skips those that
+// are not clusters. Its cost does not depend on the other clusters.
+func (i *Inventory) PlanClustersNamed(names []string, except string) []plan.Cluster {
+	s := i.current.Load()
+	clusters := make([]plan.Cluster, 0, len(names))
+	for _, name := range names {
+		if entry := s.visible(name); entry != nil {
+			view := s.view(name, entry)
+			cluster := view.planned(name)
+			cluster.Units = view.Units
+			clusters = append(clusters, cluster)
+		}
+	}
+	return s.discount(clusters, except)
+}
+
+// Unprobed returns the clusters that have not been probed yet, sorted. The slice is shared; do not
+// modify it.
+func (i *Inventory) Unprobed() []string {
+	s := i.current.Load()
+	return s.unprobed.get(func() (names []string) {
+		s.clusters.Scan(func(name string, entry *clusterEntry) bool {
+			if entry.spec != nil && (entry.health == nil || entry.health.Reason == ReasonNotProbed) {
+				names = append(names, name)
+			}
+			return true
+		})
+		return names
+	})
+}
+
+// discount subtracts the units of a deployment from clusters, which are sorted by name.
+func (s *snapshot) discount(clusters []plan.Cluster, deployment string) []plan.Cluster {
+	if deployment == "" {
 		return clusters
 	}
 	under(s.byDeployment, func(_ string, ref *UnitRef) bool {
@@ -38,7 +80,7 @@ func (i *Inventory) PlanClusters(except string) []plan.Cluster {
 			clusters[at].Units--
 		}
 		return true
-	}, except)
+	}, deployment)
 	return clusters
 }
 

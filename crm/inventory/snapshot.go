@@ -30,8 +30,9 @@ type snapshot struct {
 	classUnits *btree.Map[string, int]
 
 	// Computed on first use, and replaced when their inputs change.
-	base *once[[]plan.Cluster]
-	list *once[[]ClusterView]
+	base     *once[[]plan.Cluster]
+	list     *once[[]ClusterView]
+	unprobed *once[[]string]
 }
 
 // clusterEntry is a cluster's document and health; it is replaced, not changed.
@@ -92,6 +93,7 @@ func newSnapshot() *snapshot {
 		classUnits:   &btree.Map[string, int]{},
 		base:         &once[[]plan.Cluster]{},
 		list:         &once[[]ClusterView]{},
+		unprobed:     &once[[]string]{},
 	}
 }
 
@@ -108,6 +110,7 @@ func (s *snapshot) edit() *snapshot {
 		classUnits:   s.classUnits.Copy(),
 		base:         s.base,
 		list:         s.list,
+		unprobed:     s.unprobed,
 	}
 }
 
@@ -140,7 +143,7 @@ func (s *snapshot) setCluster(name string, entry clusterEntry) {
 	} else {
 		s.clusters.Set(name, &entry)
 	}
-	s.base, s.list = &once[[]plan.Cluster]{}, &once[[]ClusterView]{}
+	s.base, s.list, s.unprobed = &once[[]plan.Cluster]{}, &once[[]ClusterView]{}, &once[[]string]{}
 }
 
 func (s *snapshot) entry(name string) clusterEntry {

@@ -114,6 +114,20 @@ func TestPlanClusters(t *testing.T) {
 	if diff := cmp.Diff([]plan.Cluster{a, b, c}, w.inventory.PlanClusters("cart")); diff != "" {
 		t.Errorf("without those of a deployment: want -, got +:\n%s", diff)
 	}
+	if diff := cmp.Diff([]plan.Cluster{b, c}, w.inventory.PlanClustersNamed([]string{"", "b", "c", "prod"}, "cart")); diff != "" {
+		t.Errorf("by name: want -, got +:\n%s", diff)
+	}
+	if diff := cmp.Diff([]plan.Cluster{a, b, c}, w.inventory.PlanClustersInto([]plan.Cluster{c, b, a, a}, "cart")); diff != "" {
+		t.Errorf("into a used buffer: want -, got +:\n%s", diff)
+	}
+	if diff := cmp.Diff([]string{"b", "c"}, w.inventory.Unprobed()); diff != "" {
+		t.Errorf("not probed: want -, got +:\n%s", diff)
+	}
+	w.must(health("b", model.ClusterHealthy, nil))
+	w.sync()
+	if diff := cmp.Diff([]string{"c"}, w.inventory.Unprobed()); diff != "" {
+		t.Errorf("not probed, after a probe: want -, got +:\n%s", diff)
+	}
 	mine := w.inventory.PlanClusters("")
 	mine[0].Units = 99
 	if got := w.inventory.PlanClusters("")[0].Units; got != 2 {

@@ -95,6 +95,8 @@ type work struct {
 	stranded []string
 	// dropped are named targets that cannot be used.
 	dropped []int
+	// searched means that the selection depends on clusters that have no place and are not named.
+	searched bool
 	// memory backs the long lists above.
 	memory *scratch
 	words  words

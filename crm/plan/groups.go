@@ -138,6 +138,7 @@ func (w *work) number(g *group, staying []int) {
 // appendBest appends, highest first, the availabilities of the members that could get a new place.
 // It skips members that are selected or hold one of the places in except.
 func (w *work) appendBest(list []float64, g *group, except []int) []float64 {
+	w.searched = true
 	for _, i := range g.fit {
 		s := &w.states[i]
 		if !s.taken && !s.reserved && (s.placed < 0 || !slices.Contains(except, s.placed)) {

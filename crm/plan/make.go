@@ -11,8 +11,8 @@ import (
 
 // Make computes where a deployment belongs and which units should exist. It is pure: the same input
 // gives the same plan, ids included. Any error is an *Error; the plan then has no units, but still
-// lists the unknown targets, requirements and verdicts. The plan shares memory with the input;
-// treat it as read-only. Safe for concurrent use.
+// lists the unknown targets, requirements and verdicts. The plan shares memory with the input,
+// though not with the slice in.Clusters; treat it as read-only. Safe for concurrent use.
 func Make(in Input) (Plan, error) {
 	d := &in.Deployment
 	d.NFRRequirements = d.NFRRequirements.Fractions()
@@ -46,11 +46,17 @@ func makePlan(in Input, class model.Class, onVolume bool) (Plan, error) {
 	functions, unresolved := resolveFunctions(d, &in.Package, class)
 	w.functions, w.secrets = functions, len(secretsOf(d, functions)) > 0
 	plan := Plan{UnknownEnvs: w.readTargets()}
+	if in.narrowed && (len(plan.UnknownEnvs) > 0 || len(w.named)+len(w.groups) == 0) {
+		return Plan{}, errNeedsAll
+	}
 	if err := w.checkTargets(plan.UnknownEnvs); err != nil {
 		w.explain(&plan)
 		return plan, err
 	}
 	w.choose()
+	if in.narrowed && w.searched {
+		return Plan{}, errNeedsAll
+	}
 	slices.Sort(w.stranded)
 	plan.Stranded, plan.Stays, plan.Shortfall = w.stranded, w.whyStays(), w.shortfall()
 	plan.Requirements = w.requirements()

@@ -152,6 +152,7 @@ func (w *work) fitStandIns() []int {
 // pickBackup returns the first usable backup, preferring healthy over degraded clusters, or -1.
 // Backups are requested by name, so their weight is ignored.
 func (w *work) pickBackup() int {
+	w.searched = true
 	best, bestHealth := -1, 0
 	scope := w.measure(w.standInScope)
 	for _, i := range w.backups {

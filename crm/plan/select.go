@@ -186,6 +186,7 @@ func (w *work) succeed() {
 // pick returns the best of the given clusters for a new place, or -1. floor is the minimum
 // availability; healthy excludes degraded clusters.
 func (w *work) pick(fit []int, s scope, floor float64, healthy bool) int {
+	w.searched = true
 	w.measure(s)
 	best, bestRank, bestHealth := -1, 0.0, 0
 	for _, i := range fit {

@@ -32,6 +32,8 @@ type Input struct {
 	// Explain requests a verdict for every cluster. This costs time, so the dispatcher does not set
 	// it.
 	Explain bool
+	// narrowed means that Clusters holds only those that the deployment mentions, see MakeNarrow.
+	narrowed bool
 }
 
 // Cluster is what planning knows of a cluster.

@@ -88,7 +88,7 @@ const quietLog = "warn"
 // recreated.
 func (w *work) newDefaults(grid *model.UnitODGM) {
 	if grid.ShardType == nil {
-		grid.ShardType = &w.in.ShardType
+		grid.ShardType = new(w.in.ShardType) // a pointer into the input would keep all of it alive
 	}
 	if w.d.ODGM == nil || w.d.ODGM.Log == nil {
 		quiet := quietLog
