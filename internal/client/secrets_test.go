@@ -39,4 +39,7 @@ func TestOlderNodeDoesNotDropSecrets(t *testing.T) {
 			}
 		}
 	}
+	if _, err := c.ImportObjects(t.Context(), "d", "", []byte(`{"secrets":["a"]}`), false); err != nil {
+		t.Errorf("objects are no document, but got %v", err)
+	}
 }
