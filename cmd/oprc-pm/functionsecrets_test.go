@@ -246,3 +246,25 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	r.secrets.note(unit)
 	equal(t, r.secrets.explain(errors.New("down")).Error(), "down")
 }
+
+// Fault: The name of an image is mistyped, and its function has a pull secret.
+// Expected: The wait ends once the deployment is down, and gives the reason once, with the command.
+func TestWaitEndsWhenImageIsNotPulled(t *testing.T) {
+	t.Parallel()
+	const why = "image img:1 cannot be pulled: not found; check the Secret oaas.default.hub; to create it, run"
+	const command = "kubectl -n oaas create secret docker-registry oaas.default.hub --docker-server=HOST"
+	r := &rollout{order: []string{"D"}}
+	r.reset()
+	var d model.Deployment
+	d.Key, d.Condition = "D", model.DeploymentDown
+	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: why + " " + command}
+	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
+	r.secrets.note(unit)
+	const end = "\ndeployment/D in east: " + why + "\n  " + command
+	equal(t, r.secrets.explain(errors.New("waiting for east; east says "+unit.Message+"; more")).Error(), "waiting for east; more"+end)
+	done, err := r.outcome()
+	if !done || err == nil {
+		t.Fatalf("got done %t and the error %v, want a failure", done, err)
+	}
+	equal(t, r.secrets.explain(err).Error(), "deployment/D is down"+end)
+}

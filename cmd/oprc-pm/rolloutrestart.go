@@ -152,7 +152,8 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 			return nil
 		case wait.For(ctx, pause):
 		case errors.Is(context.Cause(ctx), errWaitOver):
-			return timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "; "))
+			// A line may end with a command to paste.
+			return timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "\n"))
 		default:
 			return ctx.Err()
 		}

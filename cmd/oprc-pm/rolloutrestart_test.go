@@ -96,3 +96,15 @@ func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
 		t.Errorf("got exit code %d, want 0", code)
 	}
 }
+
+// Fault: the wait times out while two clusters lack a Secret.
+// Expected: each command ends a line, so that it can be pasted.
+func TestRestartFunctionsEndsWithWholeCommands(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"clusters":[{"cluster":"east","state":"restarting","message":%[1]q},{"cluster":"west","state":"restarting","message":%[1]q}]}`, lacksDB)
+	}))
+	defer node.Close()
+	r := cli(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, exitUnavailable)
+	contains(t, r.err, "may still run: deployment/box in cluster east: "+lacksDB+"\n", "west: "+lacksDB+"\n")
+}

@@ -89,7 +89,15 @@ func (m *missingSecrets) explain(err error) error {
 	if errors.Is(err, errSilent) {
 		return &exitError{exitFailure, errors.New(all)}
 	}
-	return &rewordedError{withoutSecretCommands(err.Error()) + "\n" + all, err}
+	// The error may quote the units, whose messages follow whole.
+	text := withoutSecretCommands(err.Error())
+	for _, u := range m.units {
+		why := withoutSecretCommands(cell(unitText(u)))
+		for _, before := range []string{"; " + u.Cluster + " says ", ": " + u.Cluster + " says ", "; " + u.Cluster + ": ", ": " + u.Cluster + ": "} {
+			text = strings.ReplaceAll(text, before+why, "")
+		}
+	}
+	return &rewordedError{text + "\n" + all, err}
 }
 
 // rewordedError gives an error another text.
@@ -115,14 +123,21 @@ func withoutSecretCommands(text string) string {
 // once the user has created that, so the wait goes on. The deployment and its units arrive one by
 // one, so either may be the one that says it.
 func (r *rollout) awaitsSecret(d model.Deployment) bool {
-	awaits := model.LacksSecret(d.Summary().Why)
+	awaits := surelyLacksSecret(d.Summary().Why)
 	for _, u := range r.units[d.Key] {
 		if u.Phase == model.UnitDown {
-			if !model.LacksSecret(unitText(u)) {
+			if !surelyLacksSecret(unitText(u)) {
 				return false
 			}
 			awaits = true
 		}
 	}
 	return awaits && (d.Status == nil || d.Status.LastError == "")
+}
+
+// surelyLacksSecret reports whether a message says that a Secret does not exist. If an image can't be
+// pulled, the pull secret is only a guess: the image's name may be wrong.
+func surelyLacksSecret(message string) bool {
+	_, command, _ := model.CutSecretCommand(message)
+	return strings.Contains(command, " create secret generic ")
 }
