@@ -50,11 +50,11 @@ func (a *applier) storeDeployment(p storage.Proposal, c storage.PutDeployment, o
 			return deref(rejected), err
 		}
 	}
-	known, err := hasClass(pkg, c.Class)
+	declared, err := declaredClasses.Of(c.Package, pkg)
 	if err != nil {
 		return storage.Result{}, fmt.Errorf("read package %s: %w", c.Package, err)
 	}
-	if !known {
+	if !declared[c.Class] {
 		return a.rejectField(model.CodeInvalid, "class_key", "package %q has no class %q", c.Package, c.Class)
 	}
 	if rejected, err := a.countChange(storage.KindDeployment, old, project, c.Document); rejected != nil || err != nil {

@@ -36,7 +36,7 @@ func TestTermsAreReadFromTheHead(t *testing.T) {
 		t.Errorf("package terms: error %v (-want +got):\n%s", err, diff)
 	}
 	for class, want := range map[string]bool{"one": true, "two": true, "f": false, "": false} {
-		if got, err := hasClass(storedDocument(c.Document), class); got != want || err != nil {
+		if got, err := classesOf(storedDocument(c.Document)); got[class] != want || err != nil {
 			t.Errorf("has class %q: got %t, %v, want %t", class, got, err, want)
 		}
 	}
@@ -58,7 +58,7 @@ func TestTermsOfDamagedDocuments(t *testing.T) {
 	for _, doc := range []string{"", "{", "[]", `{"metadata":[]}`, `{"metadata":{"tags":1}}`, `{"dependencies":{}}`, `{"target_envs":7}`, `{"package_name":7}`, `{"classes":7}`} {
 		_, packageErr := packageTerms([]byte(doc))
 		_, deploymentErr := deploymentTerms([]byte(doc))
-		_, classErr := hasClass([]byte(doc), "x")
+		_, classErr := classesOf([]byte(doc))
 		if packageErr == nil && deploymentErr == nil && classErr == nil {
 			t.Errorf("terms of %q: got no error, want one", doc)
 		}

@@ -157,6 +157,10 @@ func (a *applier) checkDeployedClasses(c storage.PutPackage) (*storage.Result, e
 
 // checkClassesOfDeployments is checkDeployedClasses for a package that has deployments.
 func (a *applier) checkClassesOfDeployments(c storage.PutPackage) (*storage.Result, error) {
+	declared := make(map[string]bool, len(c.Classes))
+	for _, class := range c.Classes {
+		declared[class] = true
+	}
 	var classes []string
 	deployments := map[string][]string{}
 	err := storage.ByPackage.Scan(a.tx, c.Name, "", func(name string) (bool, error) {
@@ -171,7 +175,7 @@ func (a *applier) checkClassesOfDeployments(c storage.PutPackage) (*storage.Resu
 		if err != nil {
 			return false, fmt.Errorf("read deployment %s: %w", name, err)
 		}
-		if slices.Contains(c.Classes, terms.class) {
+		if declared[terms.class] {
 			return true, nil
 		}
 		if deployments[terms.class] == nil {
@@ -328,9 +332,13 @@ func decodeTerms(document []byte) (indexTerms, error) {
 	return terms, err
 }
 
-// hasClass reports whether a stored package declares the class.
-func hasClass(document []byte, class string) (bool, error) {
-	found := false
+// declaredClasses spares each deployment of a large package the decoding of all its classes. It
+// serves all machines in the process, because every dry run has a new one.
+var declaredClasses = storage.DocumentCache[map[string]bool]{Decode: classesOf}
+
+// classesOf returns the keys of the classes that a stored package declares.
+func classesOf(document []byte) (map[string]bool, error) {
+	found := map[string]bool{}
 	var failed error
 	err := members(document, func(name string, value jsontext.Value) bool {
 		if name != "classes" {
@@ -339,7 +347,7 @@ func hasClass(document []byte, class string) (bool, error) {
 		var classes []struct{ Key string }
 		failed = json.Unmarshal(value, &classes)
 		for _, c := range classes {
-			found = found || c.Key == class
+			found[c.Key] = true
 		}
 		return false
 	})
