@@ -122,8 +122,11 @@ func (rq request) warnNamed(d model.Deployment) {
 	functions.Add(model.Manifest{Deployments: []model.Deployment{d}})
 	// On an error, only the warning is lost.
 	_, _ = rq.look(storage.ReadOptions{Consistency: storage.Stale}, func(r storage.Reader) error {
-		rq.warnMistakes(functions.StoredProblems(context.Background(), storedIn{r}))
-		return nil
+		part, err := storage.DecodePackageFor(r, &d)
+		if part != nil && functions.Misses(part) { // the warning lists functions of the whole package
+			rq.warnMistakes(functions.StoredProblems(context.Background(), storedIn{r}))
+		}
+		return err
 	})
 }
 

@@ -245,7 +245,8 @@ func (s *Server) handleDeploymentPlan(rq request) error {
 // planSubject is a deployment to plan, as it is stored or as it would be stored.
 type planSubject struct {
 	deployment model.Deployment
-	pkg        model.Package
+	// pkg may lack what concerns only other deployments.
+	pkg model.Package
 	// before is the deployment's newest revision, or nil if it has none.
 	before *model.Revision
 	// have lists the recorded units.
@@ -275,15 +276,13 @@ func readSubject(r storage.Reader, key string) (planSubject, error) {
 	if !found {
 		return s, deploymentMissing(key)
 	}
-	doc, err := r.Get(storage.PackageKey(d.PackageName))
+	pkg, err := storage.DecodePackageFor(r, &d)
 	if err != nil {
 		return s, err
 	}
 	s.deployment = d
-	if doc != nil {
-		if s.pkg, err = model.ParsePackage(bytes.Clone(doc)); err != nil {
-			return s, fmt.Errorf("read package %q: %w", d.PackageName, err)
-		}
+	if pkg != nil {
+		s.pkg = *pkg
 	}
 	if s.format, err = storage.FormatOfContent(r); err != nil {
 		return s, err

@@ -120,13 +120,9 @@ func functionsOf(r storage.Reader, d *model.Deployment) ([]model.FunctionDeploym
 	if err != nil || found && len(revision.Deployment.Functions) > 0 {
 		return revision.Deployment.Functions, err
 	}
-	doc, err := r.Get(storage.PackageKey(d.PackageName))
-	if err != nil || doc == nil {
+	p, err := storage.DecodePackageFor(r, d)
+	if p == nil {
 		return nil, err
-	}
-	p, err := model.ParsePackage(doc)
-	if err != nil {
-		return nil, fmt.Errorf("decode package %q: %w", d.PackageName, err)
 	}
 	return p.FunctionsOf(d.ClassKey), nil
 }

@@ -24,9 +24,9 @@ func (rq request) answerMethods(key string) error {
 		if d, found, err = readDeployment(r, key); err != nil || !found {
 			return err
 		}
-		document, err := r.Get(storage.PackageKey(d.PackageName))
-		if document != nil {
-			p, err = model.ParsePackage(document)
+		part, err := storage.DecodePackageFor(r, &d)
+		if part != nil {
+			p = *part
 		}
 		return err
 	}); err != nil {

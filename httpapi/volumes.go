@@ -57,7 +57,7 @@ func (rq request) planWithVolume(in plan.Input, have []model.UnitStatus) (made p
 	return made, warning, err
 }
 
-var persistentMark, volumeMark, moduleMark = []byte(`persistent":true`), []byte(`"volume":{`), []byte(`"wasm_module_url":"`)
+var volumeMark, moduleMark = []byte(`"volume":{`), []byte(`"wasm_module_url":"`)
 
 // warnVolumes adds the warnings of planWithVolume for deployments that were stored up to a log
 // index. On an error, only the warning is lost.
@@ -68,9 +68,8 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 	for _, d := range stored {
 		var subject planSubject
 		_, err := rq.look(storage.ReadOptions{Consistency: storage.Stale, MinIndex: index}, func(r storage.Reader) error {
-			pkg, err := r.Get(storage.PackageKey(d.Package))
-			if bytes.Contains(pkg, persistentMark) || bytes.Contains(d.Document, volumeMark) ||
-				bytes.Contains(pkg, moduleMark) || bytes.Contains(d.Document, moduleMark) {
+			pkg, err := storage.DecodePackageFor(r, &model.Deployment{PackageName: d.Package, ClassKey: d.Class})
+			if pkg != nil && hasVolumesOrModules(pkg) || bytes.Contains(d.Document, volumeMark) || bytes.Contains(d.Document, moduleMark) {
 				subject, err = readSubject(r, d.Key)
 			}
 			return err
@@ -86,4 +85,10 @@ func (rq request) warnVolumes(index uint64, stored ...storage.PutDeployment) {
 			rq.warn(warning)
 		}
 	}
+}
+
+// hasVolumesOrModules reports whether a package has a persistent class or a function with a module.
+func hasVolumesOrModules(p *model.Package) bool {
+	return slices.ContainsFunc(p.Classes, func(c model.Class) bool { return c.StateSpec != nil && c.StateSpec.Persistent }) ||
+		slices.ContainsFunc(p.Functions, func(f model.Function) bool { return f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil })
 }

@@ -13,7 +13,7 @@ import (
 // storedState is everything that is recorded about a deployment.
 type storedState struct {
 	deployment model.Deployment
-	// pkg is nil when the package is gone.
+	// pkg is nil when the package is gone. It may lack what concerns only other deployments.
 	pkg   *model.Package
 	units []model.UnitStatus // sorted
 	// revision is the deployment's newest revision, or nil if there is none yet.
@@ -25,8 +25,8 @@ type storedState struct {
 
 // rawState holds the undecoded parts of a storedState.
 type rawState struct {
-	deployment, pkg, revision []byte
-	units                     [][]byte
+	deployment, revision []byte
+	units                [][]byte
 }
 
 // load reads everything that is recorded about a deployment in one view. As much as possible is
@@ -46,6 +46,9 @@ func (r *run) load(ctx context.Context, key string) (s storedState, exists bool,
 		// Decode this now: it holds the package name and the revision number.
 		if s.deployment, err = model.ParseDeployment(docs.deployment); err != nil {
 			return fmt.Errorf("decode deployment: %w", err)
+		}
+		if s.pkg, err = storage.DecodePackageFor(reader, &s.deployment); err != nil {
+			return err
 		}
 		return docs.read(reader, s.deployment)
 	})
@@ -76,19 +79,10 @@ func (docs *rawState) read(reader storage.Reader, d model.Deployment) error {
 		}
 		docs.revision = bytes.Clone(document)
 	}
-	document, err := reader.Get(storage.PackageKey(d.PackageName))
-	docs.pkg = bytes.Clone(document)
-	return err
+	return nil
 }
 
 func (s *storedState) decode(docs rawState) error {
-	if docs.pkg != nil {
-		pkg, err := model.ParsePackage(docs.pkg)
-		if err != nil {
-			return fmt.Errorf("decode package: %w", err)
-		}
-		s.pkg = &pkg
-	}
 	if docs.revision != nil {
 		revision, err := model.ParseRevision(docs.revision)
 		if err != nil {

@@ -105,6 +105,11 @@ func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Proble
 	return e.named.problems(stored)
 }
 
+// Misses reports whether the deployments name a function that p should define, and does not.
+func (e *Functions) Misses(p *model.Package) bool {
+	return len(e.named.problems(map[string]functionKeys{p.Name: keysOf(p)})) > 0
+}
+
 // TellsOfFunctions reports whether a server's warning is one that Functions also finds.
 func TellsOfFunctions(warning string) bool {
 	return strings.HasSuffix(warning, NothingToRun) || strings.Contains(warning, notInPackage)
