@@ -76,6 +76,11 @@ type rollout struct {
 	// units by deployment, then by cluster and id.
 	units   map[string]map[string]model.UnitStatus
 	secrets missingSecrets
+	// touched lists the deployments that were read or have changed since review last ran. A change
+	// costs a look at these, not at all.
+	touched []string
+	// coming holds the deployments that are on their way, and failing those that have an error.
+	coming, failing map[string]bool
 
 	// live redraws a table on a terminal; otherwise each change is a line.
 	live  bool
@@ -89,6 +94,7 @@ func (r *rollout) reset() {
 	r.said = map[string]string{}
 	r.before = map[string]model.RolloutStatus{}
 	r.behind = map[string]bool{}
+	r.coming, r.failing = map[string]bool{}, map[string]bool{}
 }
 
 func (r *rollout) run(ctx context.Context) error {
@@ -137,7 +143,7 @@ func (r *rollout) lookAtUnits(ctx context.Context, key string, fresh url.Values)
 	if err != nil {
 		return fmt.Errorf("wait for deployment/%s: %w", key, err)
 	}
-	r.units[key] = map[string]model.UnitStatus{}
+	r.units[key], r.touched = map[string]model.UnitStatus{}, append(r.touched, key)
 	for _, u := range units {
 		r.units[key][u.Cluster+"/"+u.ID] = u
 		r.secrets.note(u)
@@ -150,8 +156,7 @@ func (r *rollout) follow(ctx context.Context) error {
 	stream := r.c.Watch(ctx, r.since, storage.KindDeployment, storage.KindUnit)
 	defer stream.Close()
 	for {
-		r.show()
-		if done, err := r.outcome(); done {
+		if done, err := r.review(); done {
 			if err != nil {
 				if !r.outdated(ctx, err) {
 					return err
@@ -175,9 +180,10 @@ func (r *rollout) follow(ctx context.Context) error {
 
 func (r *rollout) take(change client.Change) error {
 	key, rest, isUnit := strings.Cut(change.Key, "/")
-	if !slices.Contains(r.order, key) {
+	if _, followed := r.units[key]; !followed {
 		return nil
 	}
+	r.touched = append(r.touched, key)
 	if change.Kind == storage.KindUnit && isUnit {
 		if change.Document == nil {
 			delete(r.units[key], rest)
@@ -220,38 +226,63 @@ func (e *moduleError) Error() string {
 	return fmt.Sprintf("the unit of deployment/%s in %s is down: %s", e.unit.DeploymentKey, e.unit.Cluster, cell(e.unit.Modules.Message))
 }
 
-// outcome reports whether the wait is over, and its error if it failed.
-func (r *rollout) outcome() (done bool, err error) {
-	running := 0
-	for _, key := range r.order {
-		d := r.deployments[key]
-		if d.ObservedGeneration < d.Generation {
-			continue
-		}
-		if err := r.givenUp(d); err != nil {
-			return true, err
-		}
-		if why := unplanned(d); why != "" && !r.applied[key].repackaged {
-			// After a package change this may be an outdated status; caughtUp checks that case.
-			return true, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
-		}
-		for _, u := range r.sorted(key) {
-			if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision {
-				return true, &moduleError{u}
-			}
-		}
-		switch d.Condition {
-		case model.DeploymentRunning:
-			running++
-		case model.DeploymentDown:
-			if !r.awaitsSecret(d) {
-				return true, &downError{key: key, reason: r.reason(d)}
-			}
-		case model.DeploymentDeleted:
-			return true, model.Errorf(model.CodeNotFound, "deployment/%s was deleted while it was waited for", key)
+// review shows what has changed, and returns the outcome.
+func (r *rollout) review() (done bool, err error) {
+	r.show()
+	for _, key := range r.touched {
+		delete(r.coming, key)
+		delete(r.failing, key)
+		if running, err := r.outcomeOf(key); err != nil {
+			r.failing[key] = true
+		} else if !running {
+			r.coming[key] = true
 		}
 	}
-	return running == len(r.order), nil
+	r.touched = r.touched[:0]
+	if len(r.coming) > 0 && len(r.failing) == 0 {
+		return false, nil
+	}
+	return r.outcome()
+}
+
+// outcome reports whether the wait is over, and its error if it failed.
+func (r *rollout) outcome() (done bool, err error) {
+	done = true
+	for _, key := range r.order {
+		running, err := r.outcomeOf(key)
+		if err != nil {
+			return true, err
+		}
+		done = done && running
+	}
+	return done, nil
+}
+
+// outcomeOf reports whether a deployment runs, and its error if it failed.
+func (r *rollout) outcomeOf(key string) (running bool, err error) {
+	d := r.deployments[key]
+	if d.ObservedGeneration < d.Generation {
+		return false, nil
+	}
+	if err := r.givenUp(d); err != nil {
+		return false, err
+	}
+	if why := unplanned(d); why != "" && !r.applied[key].repackaged {
+		// After a package change this may be an outdated status; caughtUp checks that case.
+		return false, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
+	}
+	for _, u := range r.sorted(key) {
+		if u.Phase == model.UnitDown && u.Modules.State == model.ModulesFailed && u.Revision == d.Revision {
+			return false, &moduleError{u}
+		}
+	}
+	switch {
+	case d.Condition == model.DeploymentDown && !r.awaitsSecret(d):
+		return false, &downError{key: key, reason: r.reason(d)}
+	case d.Condition == model.DeploymentDeleted:
+		return false, model.Errorf(model.CodeNotFound, "deployment/%s was deleted while it was waited for", key)
+	}
+	return d.Condition == model.DeploymentRunning, nil
 }
 
 // reason returns the deployment's own explanation of why it is not running. A unit's error is
@@ -338,7 +369,7 @@ func (r *rollout) show() {
 		r.drawn = redraw(r.p.err, r.secrets.news(), r.table(), r.drawn)
 		return
 	}
-	for _, key := range r.order {
+	for _, key := range r.touched {
 		var units []string
 		for _, u := range r.sorted(key) {
 			text := u.Cluster + " " + string(u.Phase)
