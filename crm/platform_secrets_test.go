@@ -400,6 +400,32 @@ func TestDeploymentThatLostItsSecrets(t *testing.T) {
 	})
 }
 
+// Fault: A change waits for a Secret, and an administrator takes it back with kubectl rollout undo.
+// Expected: The old pod goes on. The Deployment does not stay paused, and runs once the Secret exists.
+func TestSecretsTakenBackByHand(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ was, next, envFrom string }{
+		{v1Plain, v1DB, "null"}, {v1Plain, v2DB, "null"}, {v1API, v2DB, `[{"secretRef":{"name":"oaas.shop.api"}}]`},
+	} {
+		t.Run(c.was+" to "+c.next, func(t *testing.T) {
+			t.Parallel()
+			s, next := newSite(t, quickCRM), cartUnit(c.next)
+			s.start(cartUnit(c.was))
+			s.withoutSecrets("oaas.shop.db")
+			s.must(s.change(next))
+			s.lacks(next, "", "oaas.shop.db")
+			s.kubectl(http.MethodPatch, "deployments/u", `{"spec":{"template":{"spec":{"containers":[{"name":"function","image":"img:1","envFrom":`+c.envFrom+`}]}}}}`)
+			s.pass(10 * time.Second)
+			s.lacks(next, "", "oaas.shop.db")
+			s.wantResults("f0: " + c.was)
+			s.withoutSecrets()
+			s.runs(next)
+			s.wantResults("f0: "+c.was, "f0: "+c.next)
+			s.nothingLost()
+		})
+	}
+}
+
 // Fault: We may not create Deployments.
 // Expected: The CRM gets a unit with secrets only once we may, and the call can be repeated.
 func TestSecretsNeedTheRightToCreate(t *testing.T) {

@@ -27,7 +27,7 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 	}
 	for i, f := range wanted {
 		if f.HasSecrets() && u.service(i) != nil {
-			return invalid("function %s runs on Knative, where it cannot get secrets", f.FunctionKey)
+			return invalid("function %s runs on Knative, where it cannot get secrets; for a new unit with Deployments, set env_templates: {CLUSTER: k8s_deployment}", f.FunctionKey)
 		}
 	}
 	// The CRM rewrites its Deployments on every change of the resource, and the data grid's
@@ -35,8 +35,12 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 	if err := n.hold(ctx, u); err != nil {
 		return err
 	}
+	awaitsCRM := false
 	for i, f := range wanted {
 		d := u.function(i)
+		if d != nil && (d.pausedForSecrets() || !d.hasSecretsOf(f)) {
+			awaitsCRM = awaitsCRM || !d.Spec.Template.Spec.function().runs(f)
+		}
 		if d != nil && !d.hasSecretsOf(f) {
 			if err := n.applySecrets(ctx, u, d, f, true); err != nil {
 				return err
@@ -46,11 +50,16 @@ func (n *Namespace) Change(ctx context.Context, id string, functions []model.Fun
 			return err
 		}
 	}
-	if sameFunctions(u.runtime.Spec.Functions, wanted) {
+	same := sameFunctions(u.runtime.Spec.Functions, wanted)
+	if same && (!awaitsCRM || u.runtime.Status.ObservedGeneration != u.runtime.Metadata.Generation) {
 		return nil
 	}
 	if err := n.prepareFunctions(ctx, u, wanted); err != nil {
 		return err
+	}
+	if same {
+		// Somebody has edited the Deployment, and it would stay paused unless the CRM writes it again.
+		return n.merge(ctx, u.runtime.Metadata.Name, map[string]any{"spec": map[string]any{"addons": askAgain(u.runtime.Spec.Addons)}})
 	}
 	spec, meta := splitSecrets(wanted)
 	change := map[string]any{"spec": map[string]any{"functions": spec}}

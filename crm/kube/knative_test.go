@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -53,6 +54,21 @@ kind: Service`), State{Ready: true, Reason: `Revision "u-2" failed`}},
 				t.Errorf("writes (-got +want):\n%s", diff)
 			}
 		})
+	}
+}
+
+// Fault: a function that runs on Knative is given a secret.
+// Expected: the change is refused with a way on, nothing is written, and the unit is not current.
+func TestRunningKnativeFunctionGetsNoSecrets(t *testing.T) {
+	t.Parallel()
+	s, n := newAPIServer(t, edit(sampleUnit, sampleFunction, sampleKnative))
+	wanted := sampleFunctions("x:1")
+	wanted[0].Secrets = []string{"oaas.shop.db"}
+	if err := n.Change(t.Context(), "u", wanted); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "env_templates") || len(s.written()) > 0 {
+		t.Errorf("got %v, want a refusal that names env_templates, and no write", err)
+	}
+	if got, err := n.Look(t.Context(), "u", wanted); err != nil || got.Current || !got.Ready || !got.Differs {
+		t.Errorf("got %+v, %v, want a unit that serves and differs", got, err)
 	}
 }
 

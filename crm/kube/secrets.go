@@ -185,16 +185,18 @@ func (d *deployment) hasSecretsOf(f model.FunctionDeploymentSpec) bool {
 
 func (d *deployment) pausedForSecrets() bool { return d.Metadata.Labels[pausedLabel] != "" }
 
-// bare reports whether the function at a position has lost all its secrets. The CRM creates such a
-// Deployment if it notices before we do that a unit's Deployments are gone.
+// bare reports whether the CRM has recreated the function at a position without its secrets. It
+// does so if it notices before we do that a unit's Deployments are gone. Such a Deployment has no
+// probe either. One with a probe was edited or rolled back by hand, and Change corrects it.
 func (u *unit) bare(i int) bool {
 	d := u.function(i)
-	return d != nil && u.runtime.Spec.Functions[i].HasSecrets() && !d.pausedForSecrets() && d.hasSecretsOf(model.FunctionDeploymentSpec{})
+	return d != nil && u.runtime.Spec.Functions[i].HasSecrets() && !d.pausedForSecrets() &&
+		d.hasSecretsOf(model.FunctionDeploymentSpec{}) && d.Spec.Template.Spec.function().ReadinessProbe == nil
 }
 
 // TendSecrets resumes the paused functions of a unit that the CRM has written by now. It deletes a
-// Deployment that has lost its secrets, because a rolling update would leave its pods answering for
-// as long as a Secret is missing. Restore then has it recreated. functions are as for Look.
+// bare Deployment, because a rolling update would leave its pods answering for as long as a Secret
+// is missing. Restore then has it recreated. functions are as for Look.
 func (n *Namespace) TendSecrets(ctx context.Context, id string, functions []model.FunctionDeploymentSpec) error {
 	u, err := n.changeable(ctx, id)
 	if err != nil {
