@@ -110,13 +110,14 @@ func TestSecretsInWaves(t *testing.T) {
 	w.settlesOn("img:1 db api")
 	w.putPackage(needing("img:2"))
 	w.settlesOn("img:2")
-
-	// The deadline must suffice for the rollback, which is quick.
-	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: new(model.Duration("2s")), OnFailure: model.OnFailureRollback}
-	w.put(d)
 	w.phase(model.RolloutComplete)
+
 	w.sims["b"].SetFaults(lacking("other"))
 	w.putPackage(needing("img:3", "other"))
+	w.namesSecret("b", "other")
+	// Only the stuck rollout gets this deadline, because the rollback restores the earlier document.
+	d.Rollout = &model.Rollout{Strategy: model.RolloutWaves, ProgressDeadline: length("50ms"), OnFailure: model.OnFailureRollback}
+	w.put(d)
 	until(t, "it is rolled back", func() bool { return slices.Contains(w.events("cart"), "RolledBack") })
 	w.settlesOn("img:2")
 
