@@ -25,9 +25,11 @@ func (d *Dispatcher) Wake(deployment string) {
 }
 
 // WakeCluster queues all deployments that have units in a cluster, and resets the backoff of failed
-// calls there. Call it when the cluster's circuit closes or the cluster changes.
+// calls there. It also has the cluster's notes listed again. Call it when the cluster's circuit
+// closes or the cluster changes.
 func (d *Dispatcher) WakeCluster(cluster string) {
 	if r := d.running(); r != nil {
+		r.listAgain(cluster)
 		r.clusterReturned(cluster)
 	}
 }

@@ -41,6 +41,7 @@ type Inventory interface {
 	PlanClustersNamed(names []string, except string) []plan.Cluster
 	Unprobed() []string
 	DeploymentsOn(cluster string) []string
+	UnitsOn(cluster string) []inventory.UnitRef
 	Subscribe(fn func(inventory.Change)) (cancel func())
 }
 
@@ -149,6 +150,7 @@ func (d *Dispatcher) Run(ctx context.Context, term uint64) {
 
 	unsubscribe := d.deps.Inventory.Subscribe(r.clusterChanged)
 	defer unsubscribe()
+	r.followNotes(ctx)
 	stop := context.AfterFunc(ctx, r.queue.close)
 	defer stop()
 	r.wg.Go(func() { r.queue.runTimer(ctx) })

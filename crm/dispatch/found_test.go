@@ -160,7 +160,7 @@ func TestManyAreFound(t *testing.T) {
 	w := newWorld(t, onPlatform(&p, true))
 	w.putPackage(twoRoutes("img:1"))
 	stop := w.lead(1)
-	keys := make([]string, fewAsked+2)
+	keys := make([]string, 10)
 	for i := range keys {
 		keys[i] = fmt.Sprintf("cart-%d", i)
 	}

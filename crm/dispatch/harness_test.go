@@ -205,6 +205,9 @@ func (w *world) startInventory() {
 	w.t.Cleanup(fleet.Close)
 	w.inventory = inventory.New(w.store, w.logger, metrics.NewSet())
 	w.inventory.Subscribe(func(inventory.Change) {
+		if w.bubble {
+			return // it has a fleet of its own
+		}
 		var clusters []model.Cluster
 		for _, view := range w.inventory.Clusters() {
 			clusters = append(clusters, view.Spec)

@@ -27,6 +27,8 @@ type run struct {
 	// comparing has one slot for each data grid comparison in progress. Comparisons may take
 	// seconds and must not delay other calls.
 	comparing chan struct{}
+	// notes knows where units without a record are.
+	notes *noteIndex
 	// wg counts every goroutine of the run, calls included.
 	wg sync.WaitGroup
 
@@ -47,8 +49,6 @@ type run struct {
 	changed map[string]clusterNews
 	// unraised is when the format last could not be raised because some node cannot read it.
 	unraised time.Time
-	// notes caches the notes on the units of each cluster.
-	notes map[string]*clusterNotes
 	// outages holds the outages of clusters. An entry stays until the cluster has answered for a
 	// while.
 	outages map[string]*outage
@@ -69,7 +69,7 @@ func (d *Dispatcher) newRun(term uint64) *run {
 		waiting:     map[string]map[string]bool{},
 		changed:     map[string]clusterNews{},
 		outages:     map[string]*outage{},
-		notes:       map[string]*clusterNotes{},
+		notes:       newNoteIndex(),
 	}
 }
 

@@ -21,15 +21,20 @@ func claimUsed(units []model.UnitStatus, record model.UnitStatus) bool {
 	})
 }
 
-// searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
-// the new one is placed there. If there are several claims, the newest wins.
-func (r *run) searchClaim(ctx context.Context, s storedState, cluster string) {
+// seeksClaim reports whether a new deployment asks all clusters for its claim: its class is
+// persistent, and it names no cluster.
+func (r *run) seeksClaim(s storedState) bool {
 	d := &s.deployment
-	client, _ := r.deps.Fleet.Client(cluster)
-	admin, able := client.(crm.VolumeAdmin)
 	persistent := func(c model.Class) bool { return c.Key == d.ClassKey && c.StateSpec != nil && c.StateSpec.Persistent }
 	named := func(name string) bool { _, exists := r.deps.Inventory.Cluster(name); return exists }
-	if !able || s.pkg == nil || !slices.ContainsFunc(s.pkg.Classes, persistent) || slices.ContainsFunc(d.TargetEnvs, named) || !r.deps.Gate.Allow(cluster) {
+	return s.pkg != nil && !slices.ContainsFunc(d.TargetEnvs, named) && slices.ContainsFunc(s.pkg.Classes, persistent)
+}
+
+// searchClaim finds the claim that an earlier deployment of this name left in a cluster, so that
+// the new one is placed there. If there are several claims, the newest wins.
+func (r *run) searchClaim(ctx context.Context, d *model.Deployment, cluster string, k *deploymentCache) {
+	admin, able := r.watcherOf(cluster).(crm.VolumeAdmin)
+	if !able {
 		return
 	}
 	// A cluster that does not answer cannot be chosen.
@@ -38,7 +43,7 @@ func (r *run) searchClaim(ctx context.Context, s storedState, cluster string) {
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k := r.cacheOf(d.Key); made.After(k.claimMade) {
+	if made.After(k.claimMade) {
 		k.claimIn, k.claimMade = cluster, made
 	}
 }

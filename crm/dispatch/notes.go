@@ -1,0 +1,235 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/crm/inventory"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// probePatience is how long the first listing of a cluster waits for the cluster's first probe.
+const probePatience = 10 * time.Second
+
+// noteIndex tells a new deployment in which clusters it may have units without a record, so that
+// it need not ask all clusters. Each cluster with access to Kubernetes has a goroutine that lists
+// its notes.
+type noteIndex struct {
+	// mu guards the fields below.
+	mu sync.Mutex
+	// ctx is the context of the listings. It is nil before and after they may be started.
+	ctx context.Context
+	// listers holds, by cluster, the channel that asks its goroutine for another listing. Closing
+	// the channel ends the goroutine after the listing that is under way.
+	listers map[string]chan struct{}
+	// listed is closed when all first listings that have begun so far have succeeded or failed.
+	listed chan struct{}
+	// unrecorded holds, by deployment, the units that had a note but no record when they were
+	// listed. They may be gone by now.
+	unrecorded map[string][]storage.UnitRef
+}
+
+func newNoteIndex() *noteIndex {
+	x := &noteIndex{listers: map[string]chan struct{}{}, listed: make(chan struct{}), unrecorded: map[string][]storage.UnitRef{}}
+	close(x.listed)
+	return x
+}
+
+// followNotes starts to list the notes of all clusters, and of those that come later, until ctx ends.
+func (r *run) followNotes(ctx context.Context) {
+	x := r.notes
+	unsubscribe := r.deps.Inventory.Subscribe(r.listChanged)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.ctx = ctx
+	for _, c := range r.deps.Inventory.PlanClusters("") {
+		r.startLister(c.Name)
+	}
+	r.wg.Go(func() {
+		<-ctx.Done()
+		unsubscribe()
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.ctx = nil
+	})
+}
+
+// listChanged starts over with a cluster whose name leads to another Kubernetes now. The inventory
+// calls it, so a deployment that was put after the change waits for the listing.
+func (r *run) listChanged(c inventory.Change) {
+	x := r.notes
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	same := c.Before != nil && c.After != nil && sameTime(c.Before.Spec.CreatedAt, c.After.Spec.CreatedAt) &&
+		c.Before.Spec.BaseURL == c.After.Spec.BaseURL && reflect.DeepEqual(c.Before.Spec.Kubernetes, c.After.Spec.Kubernetes)
+	if again := x.listers[c.Cluster]; again != nil && !same {
+		close(again)
+		delete(x.listers, c.Cluster)
+	}
+	r.startLister(c.Cluster)
+}
+
+// listAgain lists the notes of a cluster that answers again, or that has another client.
+func (r *run) listAgain(cluster string) {
+	r.notes.mu.Lock()
+	defer r.notes.mu.Unlock()
+	select {
+	case r.notes.listers[cluster] <- struct{}{}:
+	default: // already requested, or there is no goroutine
+		r.startLister(cluster)
+	}
+}
+
+// startLister starts the goroutine of a cluster that has access to Kubernetes, unless it has one.
+// The caller holds notes.mu.
+func (r *run) startLister(cluster string) {
+	x := r.notes
+	if x.ctx == nil || x.listers[cluster] != nil || !r.capabilitiesOf(cluster).Seen() {
+		return
+	}
+	ctx, again, first := x.ctx, make(chan struct{}, 1), make(chan struct{})
+	earlier, listed := x.listed, make(chan struct{})
+	x.listers[cluster], x.listed = again, listed
+	r.wg.Go(func() { r.runLister(ctx, cluster, again, sync.OnceFunc(func() { close(first) })) })
+	r.wg.Go(func() {
+		<-first
+		<-earlier
+		close(listed)
+	})
+}
+
+// runLister lists the notes of a cluster, and again on request or after a failure. It calls tried
+// when the first attempt has ended, so a cluster that hangs delays new deployments only once.
+func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}, tried func()) {
+	defer tried()
+	if !r.awaitCallable(ctx, cluster, again) {
+		return
+	}
+	for failures, wanted := 0, true; wanted; {
+		var retry <-chan time.Time
+		if err := r.listNotes(ctx, cluster); err == nil {
+			failures = 0
+		} else {
+			// Until the listing succeeds, new deployments miss the units there: so it is retried soon.
+			pause := doubled(r.cfg.BackoffMin, r.cfg.PollMax, failures)
+			if isForbidden(err) {
+				pause = doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures)
+			} else if failures == 0 && ctx.Err() == nil {
+				r.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "error", err)
+			}
+			failures, retry = failures+1, time.After(pause)
+		}
+		tried()
+		select {
+		case <-ctx.Done():
+			return
+		case <-retry:
+		case _, wanted = <-again:
+		}
+	}
+}
+
+// awaitCallable waits for the first probe of a cluster, and reports whether its Kubernetes may be
+// called. If not, it takes the goroutine off the index: the first listing begins anew, and is
+// waited for, when the cluster answers.
+func (r *run) awaitCallable(ctx context.Context, cluster string, again chan struct{}) bool {
+	for began := time.Now(); time.Since(began) < probePatience; {
+		if view, _ := r.deps.Inventory.Cluster(cluster); !isUnprobed(view.Health.Reason) || !wait.For(ctx, r.cfg.PollMin) {
+			break
+		}
+	}
+	x := r.notes
+	for {
+		callable := r.watcherOf(cluster) != nil
+		x.mu.Lock()
+		current, requested := x.listers[cluster] == again, len(again) > 0
+		switch {
+		case requested:
+			<-again // the cluster may have become callable just now
+		case current && !callable:
+			delete(x.listers, cluster)
+		}
+		x.mu.Unlock()
+		if !requested {
+			return callable
+		}
+	}
+}
+
+// watcherOf returns the client of a cluster whose Kubernetes may be called now, or nil.
+func (r *run) watcherOf(cluster string) crm.Watcher {
+	client, _ := r.deps.Fleet.Client(cluster)
+	if watcher, able := client.(crm.Watcher); able && r.deps.Gate.Allow(cluster) {
+		return watcher
+	}
+	return nil
+}
+
+// listNotes adds the units of a cluster that have no record to the index.
+func (r *run) listNotes(ctx context.Context, cluster string) error {
+	watcher := r.watcherOf(cluster)
+	if watcher == nil {
+		return nil // WakeCluster asks again
+	}
+	notes, err := watcher.Notes(ctx, crm.Origin{Term: r.deps.Fence(cluster, r.term)}, "")
+	if err != nil || len(notes) == 0 {
+		return err
+	}
+	recorded := map[[2]string]bool{}
+	for _, unit := range r.deps.Inventory.UnitsOn(cluster) {
+		recorded[[2]string{unit.Deployment, unit.Unit}], recorded[[2]string{unit.Deployment, unit.CRMID}] = true, true
+	}
+	x := r.notes
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, note := range notes {
+		ref := storage.UnitRef{Cluster: cluster, Unit: note.Unit}
+		if !recorded[[2]string{note.Deployment, note.Unit}] && !slices.Contains(x.unrecorded[note.Deployment], ref) {
+			x.unrecorded[note.Deployment] = append(x.unrecorded[note.Deployment], ref)
+		}
+	}
+	return nil
+}
+
+// isForbidden reports whether Kubernetes refused a call for its credentials or rights.
+func isForbidden(err error) bool {
+	var failed *crm.CallError
+	return errors.As(err, &failed) && failed.Status == http.StatusForbidden
+}
+
+// clustersOf returns the clusters in which a deployment may have units without a record. While first
+// listings are under way, listed is closed when they have ended; otherwise it is nil.
+func (x *noteIndex) clustersOf(key string) (clusters []string, listed <-chan struct{}) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, ref := range x.unrecorded[key] {
+		clusters = append(clusters, ref.Cluster)
+	}
+	slices.Sort(clusters)
+	select {
+	case <-x.listed:
+	default:
+		listed = x.listed
+	}
+	return slices.Compact(clusters), listed
+}
+
+// drop takes the units of a deployment that have got a record off the index.
+func (x *noteIndex) drop(key string, units []model.UnitStatus) {
+	recorded := func(ref storage.UnitRef) bool { _, exists := findUnit(units, ref); return exists }
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if left := slices.DeleteFunc(x.unrecorded[key], recorded); len(left) > 0 {
+		x.unrecorded[key] = left
+	} else {
+		delete(x.unrecorded, key)
+	}
+}
