@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -267,4 +268,42 @@ func TestWaitEndsWhenImageIsNotPulled(t *testing.T) {
 		t.Fatalf("got done %t and the error %v, want a failure", done, err)
 	}
 	equal(t, r.secrets.explain(err).Error(), "deployment/D is down"+end)
+}
+
+// Fault: A deployment lists a function to scale it, and so drops the Secrets that its package names.
+// Expected: apply warns once, whether the package is in the files or stored. It refuses nothing.
+func TestOwnFunctionWithoutSecrets(t *testing.T) {
+	t.Parallel()
+	server, _ := startTwoPlatformClusters(t)
+	const own = `functions: [{function_key: f, provision_config: {container_image: "img:1", min_scale: 2}`
+	const alone = "{key: E, package_name: shop, class_key: C, target_envs: [east], "
+	for _, c := range []struct {
+		document string
+		warnings int
+	}{
+		{shopInTwo("", own+"}]"), 0},
+		{shopInTwo("pull_secrets: [hub]", own+"}]"), 1},
+		{shopInTwo("secrets: [db]", own+"}]"), 1},
+		{alone + own + "}]}", 1},
+		{alone + own + ", secrets: [staging]}]}", 0},
+		{alone + own + "}], env_overrides: {east: {secrets: [staging]}}}", 0},
+		{alone + own + "}], rollout: {return_to: 1}}", 0},
+		{alone + "env_overrides: {east: {functions: [{function_key: f, config: {A: b}}]}}}", 0},
+	} {
+		r := cli(t, server, c.document, "apply", "--strict", "-f", "-").want(t, exitOK)
+		if got := strings.Count(r.err, "without the secrets"); got != c.warnings {
+			t.Errorf("%s: got %d warnings, want %d:\n%s", c.document, got, c.warnings, r.err)
+		}
+	}
+	// The node warns too, because other programs don't check.
+	c, err := client.New(client.Config{Servers: []string{server}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	result, err := c.Deployments.Put(t.Context(), model.Deployment{Key: "F", PackageName: "shop", ClassKey: "C", Functions: []model.FunctionDeploymentSpec{{FunctionKey: "f"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	contains(t, strings.Join(result.Warnings, "\n"), "without the secrets")
 }

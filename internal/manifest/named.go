@@ -13,6 +13,10 @@ import (
 // notInPackage is the text shared by all messages about undefined functions.
 const notInPackage = " is not defined in package "
 
+// dropsSecrets ends the message about a deployment's function that lacks the package's Secrets.
+const dropsSecrets = "replaces the package's function, so it runs without the secrets and pull_secrets named there; " +
+	"repeat them here, or use env_overrides"
+
 // namedFunctions holds the functions that deployments name, and those that packages define.
 type namedFunctions struct {
 	// defined holds the functions of each package in the documents.
@@ -20,8 +24,8 @@ type namedFunctions struct {
 	named   []namedFunction
 }
 
-// functionKeys is the set of a package's functions. There may be thousands.
-type functionKeys map[string]bool
+// functionKeys holds a package's functions. There may be thousands.
+type functionKeys map[string]*model.Function
 
 // namedFunction is a function that a deployment names.
 type namedFunction struct {
@@ -32,6 +36,8 @@ type namedFunction struct {
 	// overridden is true for a name in env_overrides. Only that override is lost, and --strict has
 	// always accepted it, so it is not reported as a mistake.
 	overridden bool
+	// bare is true if the deployment gives the function no Secret at all.
+	bare bool
 }
 
 func (n *namedFunctions) add(m model.Manifest) {
@@ -43,47 +49,64 @@ func (n *namedFunctions) add(m model.Manifest) {
 	}
 	for i := range m.Deployments {
 		d := &m.Deployments[i]
-		note := func(function, within string, at int) {
-			if n.defined[d.PackageName][function] {
+		note := func(function, within string, at int, bare bool) {
+			if f := n.defined[d.PackageName][function]; f != nil && (!bare || !hasSecrets(f)) {
 				return
 			}
 			path := fmt.Sprintf("%sfunctions[%d].function_key", within, at)
-			n.named = append(n.named, namedFunction{d.Key, d.PackageName, function, path, m.LineOf(fmt.Sprintf("deployments[%d].%s", i, path)), within != ""})
+			n.named = append(n.named, namedFunction{d.Key, d.PackageName, function, path, m.LineOf(fmt.Sprintf("deployments[%d].%s", i, path)), within != "", bare})
 		}
 		for at, f := range d.Functions {
-			note(f.FunctionKey, "", at)
+			note(f.FunctionKey, "", at, isBare(d, f))
 		}
 		for _, env := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
 			for at, f := range d.EnvOverrides[env].Functions {
-				note(f.FunctionKey, "env_overrides."+env+".", at)
+				note(f.FunctionKey, "env_overrides."+env+".", at, false)
 			}
 		}
 	}
+}
+
+func hasSecrets(f *model.Function) bool { return len(f.Secrets)+len(f.PullSecrets) > 0 }
+
+// isBare reports whether one of a deployment's own functions could have Secrets and gets none. After
+// a rollback that is intended.
+func isBare(d *model.Deployment, f model.FunctionDeploymentSpec) bool {
+	for _, override := range d.EnvOverrides {
+		if override.Apply([]model.FunctionDeploymentSpec{f})[0].HasSecrets() {
+			return false
+		}
+	}
+	return !f.HasSecrets() && d.PinnedTo() == 0 && (f.ProvisionConfig == nil || f.ProvisionConfig.WasmModuleURL == nil)
 }
 
 func keysOf(p *model.Package) functionKeys {
 	keys := make(functionKeys, len(p.Functions))
 	for i := range p.Functions {
-		keys[p.Functions[i].Key] = true
+		keys[p.Functions[i].Key] = &p.Functions[i]
 	}
 	return keys
 }
 
-// problems reports the functions that their package does not define. It skips packages that are not
-// in defined. The first problems also list the known functions.
+// problems reports the functions that their package does not define, and those that lose its Secrets.
+// It skips packages that are not in defined. The first problems also list the known functions.
 func (n *namedFunctions) problems(defined map[string]functionKeys) []model.Problem {
 	const enough = 10
 	var problems []model.Problem
 	for _, one := range n.named {
 		known, found := defined[one.pkg]
-		if !found || known[one.function] {
+		path, f := "deployment/"+one.deployment+": "+one.path, known[one.function]
+		if f != nil && one.bare && hasSecrets(f) {
+			problems = append(problems, model.Problem{Path: path, Message: fmt.Sprintf("%q %s", one.function, dropsSecrets), Line: one.line})
+		}
+		if !found || f != nil {
 			continue
 		}
 		message := fmt.Sprintf("function %q%s%s", one.function, notInPackage, one.pkg)
 		if len(known) > 0 && len(problems) < enough {
 			message += "; known: " + model.KnownNames(one.function, slices.Sorted(maps.Keys(known)))
 		}
-		problems = append(problems, model.Problem{Path: "deployment/" + one.deployment + ": " + one.path, Message: message, Line: one.line, Mistake: !one.overridden})
+		problems = append(problems, model.Problem{Path: path, Message: message, Line: one.line, Mistake: !one.overridden})
 	}
 	return problems
 }
@@ -105,12 +128,12 @@ func (e *Functions) StoredProblems(ctx context.Context, c Stored) []model.Proble
 	return e.named.problems(stored)
 }
 
-// Misses reports whether the deployments name a function that p should define, and does not.
+// Misses reports whether the deployments name a function that p does not define, or drop its Secrets.
 func (e *Functions) Misses(p *model.Package) bool {
 	return len(e.named.problems(map[string]functionKeys{p.Name: keysOf(p)})) > 0
 }
 
 // TellsOfFunctions reports whether a server's warning is one that Functions also finds.
 func TellsOfFunctions(warning string) bool {
-	return strings.HasSuffix(warning, NothingToRun) || strings.Contains(warning, notInPackage)
+	return strings.HasSuffix(warning, NothingToRun) || strings.HasSuffix(warning, dropsSecrets) || strings.Contains(warning, notInPackage)
 }
