@@ -78,7 +78,7 @@ test-proc: ## only the tests that run the built program
 BENCHFLAGS ?=
 
 .PHONY: bench
-bench: build bench-etcd ## measure what is promised about speed: twelve minutes, a table and bench/results/latest.html
+bench: build bench-etcd ## measure what is promised about speed: twenty minutes, a table and bench/results/latest.html
 	@$(BIN) bench suite --out bench/results/latest.json $(BENCHFLAGS)
 
 .PHONY: bench-smoke

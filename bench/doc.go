@@ -16,6 +16,7 @@
 // An experiment is a type of options that implements Experiment. The rest is shared: experiment
 // starts and stops servers and collects the report, plane holds the packages, and takeTurns measures
 // recorders. A recorder's during adds what goes on meanwhile. snapshotload.go is a good example.
+// orchestration adds simulated clusters, and etcdPlane gives etcd the loads of a plane.
 //
 // Goroutines: a turn runs one per client and waits for all of them. A Process has one that waits
 // for the child. An experiment has one for each stream that it watches, and one for its work

@@ -50,6 +50,8 @@ type experiment struct {
 	// closers stop what was started, in reverse order.
 	closers   []func() error
 	recorders []*recorder
+	// suffix ends the names of its figures.
+	suffix string
 }
 
 // conduct calls fn with an experiment that has a folder of its own. Afterwards, even after an error,
@@ -68,9 +70,7 @@ func (h Host) conduct(run Run, fn func(*experiment) error) (Run, error) {
 	}
 	x := &experiment{host: h, dir: dir, run: run, closers: []func() error{remove}}
 	err = fn(x)
-	for _, stop := range slices.Backward(x.closers) {
-		closing(&err, stop)
-	}
+	closing(&err, x.close)
 	for _, r := range x.recorders {
 		if len(r.turns) > 0 {
 			x.run.Subjects = append(x.run.Subjects, r.report())
@@ -80,6 +80,25 @@ func (h Host) conduct(run Run, fn func(*experiment) error) (Run, error) {
 		return x.run, fmt.Errorf("run %s: %w", run.Name, err)
 	}
 	return x.run, nil
+}
+
+// close stops what was started.
+func (x *experiment) close() (err error) {
+	for _, stop := range slices.Backward(x.closers) {
+		closing(&err, stop)
+	}
+	return err
+}
+
+// part returns an experiment for a smaller size of the same work. At the end of x it stops, and x
+// gets its figures, whose names end in suffix.
+func (x *experiment) part(suffix string) *experiment {
+	part := &experiment{host: x.host, dir: x.dir, run: Run{Name: x.run.Name}, suffix: suffix}
+	x.atEnd(func() error {
+		x.run.Figures = append(x.run.Figures, part.run.Figures...)
+		return part.close()
+	})
+	return part
 }
 
 // atEnd calls stop at the end of the experiment.
@@ -119,6 +138,7 @@ func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
 
 // figure adds a figure to the report and prints it as progress.
 func (x *experiment) figure(f Figure) {
+	f.Name += x.suffix
 	x.run.Figures = append(x.run.Figures, f)
 	x.host.progress("%s: %s", x.run.Name, f)
 }

@@ -47,6 +47,14 @@ var experiments = []struct {
 	{"tokens", SmokeTokensOptions(), DefaultTokensOptions(), []string{"gets with a token, over those without"}},
 	{"snapshot under load", SmokeSnapshotOptions(), DefaultSnapshotOptions(), []string{"time of a backup", "backups, each whole"}},
 	{"deploy", SmokeDeployOptions(), DefaultDeployOptions(), []string{"initial convergence"}},
+	{"fleet", smokeFleet(), suiteFleet(), []string{
+		"leader peak memory while converging", "leader peak memory while nothing changes, with 2 clusters", "p99 of a plan, its answer included",
+		"… with probes and drift",
+	}},
+	{"platform", smokePlatform(), suitePlatform(), []string{
+		"initial convergence", "calls for a deployment with named targets, large over small", "time to RUNNING beside a Kubernetes that hangs, over without",
+	}},
+	{"package", smokePackage(), suitePackage(), []string{"CPU for apply, large"}},
 	{"restart", RestartOptions{Packages: 200, Bytes: 2048, Turns: 1, NoJoin: true, JoinLimit: 1}, DefaultRestartOptions(), []string{
 		"ready after a stop", "ready after a kill", "ready after a loss of power",
 	}},

@@ -137,7 +137,7 @@ func htmlPromises(promises []Promise) []htmlPromise {
 	for i, p := range promises {
 		row := htmlPromise{
 			Part: p.Part, Wanted: p.wantedText(), Value: p.valueText(), Spread: spreadText(p.Spread, p.Unit),
-			Verdict: p.verdict(), Class: p.class(), Note: p.Note,
+			Verdict: p.verdict(), Class: p.class(), Note: joinNotes(p.Beside, p.Note),
 		}
 		if d := p.gauge(); d != nil {
 			row.Gauge = d.html()

@@ -13,6 +13,8 @@ type IdleOptions struct {
 	// Settle is how long there must be no writes before the measurement starts. Quiet is how long
 	// the measurement lasts.
 	Settle, Quiet time.Duration
+	// etcd lets an etcd of the same size be idle at the same time.
+	etcd bool
 }
 
 // DefaultIdleOptions returns options for a run of half a minute.
@@ -32,11 +34,8 @@ func (o IdleOptions) Validate() error {
 	return errors.Join(within("number of nodes", o.Nodes, 1, 9), longEnough("settle", o.Settle), longEnough("quiet", o.Quiet))
 }
 
-// The promised limits for an idle node: CPU in percent of a core, and total resident memory in MiB.
-const (
-	idleCPUPromise    = 1
-	idleMemoryPromise = 64
-)
+// idleMemoryPromise is the promised resident memory of an idle node, in MiB.
+const idleMemoryPromise = 64
 
 func (o IdleOptions) describe() Run {
 	return Run{Name: "idle, " + countText(o.Nodes, "node"), TurnSeconds: o.Quiet.Seconds(), Settings: settings(map[string]any{"nodes": o.Nodes})}
@@ -44,6 +43,14 @@ func (o IdleOptions) describe() Run {
 
 // measure records the resource usage of idle nodes. It fails if the log grows meanwhile.
 func (o IdleOptions) measure(ctx context.Context, x *experiment) error {
+	var members []Process
+	if o.etcd {
+		etcd, err := x.start(ctx, x.host.startEtcd, o.Nodes)
+		if err != nil {
+			return err
+		}
+		members = etcd.Processes()
+	}
 	local, err := x.start(ctx, x.host.startLocal, o.Nodes)
 	if err != nil {
 		return err
@@ -59,6 +66,7 @@ func (o IdleOptions) measure(ctx context.Context, x *experiment) error {
 	if err != nil {
 		return err
 	}
+	etcdBefore := sampleUsage(members)
 	before, began := sampleUsage(local.Processes()), time.Now()
 	points := make([][][2]float64, len(local.nodes))
 	last := before
@@ -74,6 +82,7 @@ func (o IdleOptions) measure(ctx context.Context, x *experiment) error {
 	}
 	took := time.Since(began).Seconds()
 	usages := last.since(before)
+	_, theirs := cpuOf(sampleUsage(members).since(etcdBefore))
 	if len(usages) != len(local.nodes) {
 		return errors.New("the use of the machine cannot be measured here")
 	}
@@ -82,6 +91,10 @@ func (o IdleOptions) measure(ctx context.Context, x *experiment) error {
 		return err
 	}
 	o.report(x, local, leader, usages, took)
+	if _, ours := cpuOf(usages); o.etcd {
+		x.figure(Figure{Name: "CPU of the busiest node" + ofEtcd, Value: 100 * theirs / took, Unit: "% of a core"})
+		x.figure(Figure{Name: "CPU of the busiest node, over that of etcd", Value: ours / max(theirs, clockTick.Seconds()), Unit: "×", Most: promised(1)})
+	}
 	for i, node := range local.nodes {
 		if o.Quiet >= 2*time.Second {
 			x.series("CPU of "+node.cfg.name, "% of a core", points[i])
@@ -106,7 +119,7 @@ func (o IdleOptions) report(x *experiment, local *Local, leader *child, usages [
 		resident = append(resident, float64(u.ResidentBytes)/(1<<20))
 		anonymous = append(anonymous, float64(u.AnonymousBytes)/(1<<20))
 	}
-	x.figure(Figure{Name: "CPU of the busiest node", Value: spreadOf(cpu).Max, Unit: "% of a core", Most: promised(idleCPUPromise)})
+	x.figure(Figure{Name: "CPU of the busiest node", Value: spreadOf(cpu).Max, Unit: "% of a core"})
 	x.figure(Figure{Name: "memory of the largest node", Value: spreadOf(resident).Max, Unit: "MiB", Most: promised(idleMemoryPromise), Note: "resident, with mapped pages of the program and of the state file"})
 	x.figure(Figure{Name: "… without mapped files", Value: spreadOf(anonymous).Max, Unit: "MiB"})
 	for i, node := range local.nodes {

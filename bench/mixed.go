@@ -88,7 +88,7 @@ func (o MixedOptions) describe() Run {
 // changes returns the maximum number of changes. Each turn of the control plane is measured twice,
 // once with rollouts.
 func (o MixedOptions) changes() int {
-	return int(mostChangeRate * (o.Mix.Warmup + o.Mix.Duration).Seconds() * float64(2*o.Turns))
+	return mostChanges(o.Mix, 2*o.Turns)
 }
 
 // measure records reads, writes and watchers together, compares them with an etcd under the same

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -25,6 +26,9 @@ type OrchestrateOptions struct {
 	// Plan is the load of dry runs, PlanTurns how often it is measured.
 	Plan      Load
 	PlanTurns int
+	// platformSecond, if set, makes the clusters of the platform's kind. It is the real duration of
+	// one of their seconds.
+	platformSecond time.Duration
 }
 
 // DefaultOrchestrateOptions returns options for a run of a few minutes.
@@ -78,12 +82,8 @@ func Orchestrate(ctx context.Context, h Host, o OrchestrateOptions) (*Report, er
 		return nil, err
 	}
 	report := NewReport(h.Version, time.Now())
-	head := Run{
-		Name: "orchestrate, " + countText(o.Nodes, "node"), Clients: preparers,
-		Settings: settings(map[string]any{"clusters": o.Clusters, "deployments": o.Deployments, "units_each": o.UnitsEach}),
-	}
 	var plans Run
-	run, err := h.conduct(head, func(x *experiment) error {
+	run, err := h.conduct(o.describe("orchestrate", 1), func(x *experiment) error {
 		b, err := x.startOrchestration(ctx, o)
 		if err != nil {
 			return err
@@ -105,6 +105,10 @@ type orchestration struct {
 	options OrchestrateOptions
 	farm    *Farm
 	local   *Local
+	// named counts the deployments with named targets, which come on top of those of options.
+	named int
+	// restingCPU is the share of a core that all nodes together took while nothing changed.
+	restingCPU float64
 }
 
 func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOptions) (*orchestration, error) {
@@ -112,7 +116,15 @@ func (x *experiment) startOrchestration(ctx context.Context, o OrchestrateOption
 	if err != nil {
 		return nil, err
 	}
-	local, err := x.start(ctx, x.host.startLocal, o.Nodes)
+	host := x.host
+	if o.platformSecond > 0 {
+		secrets, err := farm.writeKubeconfigs(x.dir, o.Clusters)
+		if err != nil {
+			return nil, fmt.Errorf("write kubeconfigs: %w", err)
+		}
+		host.Env = append(slices.Clone(host.Env), "CRM_SECRETS_DIR="+secrets)
+	}
+	local, err := x.start(ctx, host.startLocal, o.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +151,7 @@ func (b *orchestration) until(ctx context.Context, what string, every time.Durat
 func (b *orchestration) registerClusters(ctx context.Context) error {
 	began := time.Now()
 	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Clusters, func(c *connection, i int) error {
-		name, baseURL := b.farm.cluster(i)
-		_, err := c.call(ctx, fasthttp.MethodPost, clustersPath, fmt.Appendf(nil,
-			`{"name":%q,"base_url":%q,"protocol":"http","labels":{"zone":"z%d","region":"r%d"}}`, name, baseURL, i%10, i%3))
+		_, err := c.call(ctx, fasthttp.MethodPost, clustersPath, b.farm.document(i))
 		return err
 	})
 	if err != nil {
@@ -177,32 +187,66 @@ const (
 	deploymentsPath = "/api/v1/deployments"
 )
 
-const orchestratePackage = `{"name":"bench-orchestrate","version":"1","classes":[{"key":"Cart",` +
+// orchestrateName is the name of the package, and orchestratePackage the format of its document.
+const orchestrateName = "bench-orchestrate"
+
+const orchestratePackage = `{"name":%q,"version":"1","classes":[{"key":"Cart",` +
 	`"function_bindings":[{"name":"add","function_key":"Cart.add","access_modifier":"PUBLIC"}]}],` +
 	`"functions":[{"key":"Cart.add","provision_config":{"container_image":"registry.example/cart:1"}}]}`
 
-// deployment is the document of deployment number i.
+// deploymentFormat takes the key, the package, and the member that says where the deployment runs.
+const deploymentFormat = `{"key":%q,"package_name":%q,"class_key":"Cart",%s}`
+
+// anywhere lets the control plane choose the clusters.
+func (b *orchestration) anywhere() string {
+	return fmt.Sprintf(`"placement":{"clusters":%d}`, b.options.UnitsEach)
+}
+
+// deployment is the document of a deployment that may run anywhere.
 func (b *orchestration) deployment(dst []byte, key string) []byte {
-	return fmt.Appendf(dst, `{"key":%q,"package_name":"bench-orchestrate","class_key":"Cart","placement":{"clusters":%d}}`, key, b.options.UnitsEach)
+	return fmt.Appendf(dst, deploymentFormat, key, orchestrateName, b.anywhere())
+}
+
+func storePackage(ctx context.Context, c *connection, name string) error {
+	if _, err := c.call(ctx, fasthttp.MethodPut, packagesPath+"/"+name, fmt.Appendf(nil, orchestratePackage, name)); err != nil {
+		return fmt.Errorf("store package: %w", err)
+	}
+	return nil
+}
+
+// create creates a deployment. On a platform it gets a package of its own, because a cluster has
+// room for one data grid of a class.
+func (b *orchestration) create(ctx context.Context, c *connection, key, where string) error {
+	name := orchestrateName
+	if b.options.platformSecond > 0 {
+		name = key
+		if err := storePackage(ctx, c, name); err != nil {
+			return err
+		}
+	}
+	_, err := c.call(ctx, fasthttp.MethodPost, deploymentsPath, fmt.Appendf(nil, deploymentFormat, key, name, where))
+	return err
 }
 
 // converge creates the deployments and waits until all run.
 func (b *orchestration) converge(ctx context.Context) error {
 	c := newConnection(b.local.Addrs()[0], b.host.opTimeout())
 	defer c.close()
-	if _, err := c.call(ctx, fasthttp.MethodPut, packagesPath+"/bench-orchestrate", []byte(orchestratePackage)); err != nil {
-		return fmt.Errorf("store package: %w", err)
+	if err := storePackage(ctx, c, orchestrateName); err != nil {
+		return err
 	}
 	before, began := sampleUsage(b.local.Processes()), time.Now()
-	err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Deployments, func(c *connection, i int) error {
-		_, err := c.call(ctx, fasthttp.MethodPost, deploymentsPath, b.deployment(nil, deploymentName(i)))
-		return err
+	peak, err := peakMemory(ctx, b.local.Processes(), func() error {
+		err := forEach(ctx, b.local.Addrs(), b.host.opTimeout(), b.options.Deployments, func(c *connection, i int) error {
+			return b.create(ctx, c, deploymentName(i), b.anywhere())
+		})
+		if err != nil {
+			return fmt.Errorf("create deployments: %w", err)
+		}
+		b.figure(Figure{Name: "deployments accepted", Value: float64(b.options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
+		return b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, b.allRunning(ctx))
 	})
 	if err != nil {
-		return fmt.Errorf("create deployments: %w", err)
-	}
-	b.figure(Figure{Name: "deployments accepted", Value: float64(b.options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
-	if err := b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, b.allRunning(ctx)); err != nil {
 		return err
 	}
 	took := time.Since(began)
@@ -212,7 +256,17 @@ func (b *orchestration) converge(ctx context.Context) error {
 		Processes: usage.since(before), ClientCPUSeconds: (usage.self - before.self).Seconds(),
 	})
 	b.figure(Figure{Name: "initial convergence", Value: float64(b.options.units()) / took.Seconds(), Unit: "units/s"})
+	b.leaderFigures("while converging", usage.since(before), took.Seconds(), peak)
 	return nil
+}
+
+// leaderFigures reports what the leader needed in a period. It takes the busiest and the largest
+// node for the leader, so that an election in that period hides nothing.
+func (b *orchestration) leaderFigures(when string, usages []ProcessUsage, seconds, peak float64) {
+	if _, most := cpuOf(usages); len(usages) > 0 {
+		b.figure(Figure{Name: "leader CPU " + when, Value: most / seconds, Unit: "of a core"})
+		b.figure(Figure{Name: "leader peak memory " + when, Value: peak, Unit: "MiB", Note: "without mapped files"})
+	}
 }
 
 func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
@@ -220,7 +274,7 @@ func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 // allRunning checks cheaply whether all deployments are running: it fetches only the last expected
 // entry of the list, which exists only if all others do.
 func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (bool, string, error) {
-	path := fmt.Sprintf("%s?condition=RUNNING&limit=1&offset=%d", deploymentsPath, b.options.Deployments-1)
+	path := fmt.Sprintf("%s?condition=RUNNING&limit=1&offset=%d", deploymentsPath, b.options.Deployments+b.named-1)
 	return func(c *connection) (bool, string, error) {
 		var last []struct {
 			Key string `json:"key"`

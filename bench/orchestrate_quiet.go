@@ -31,8 +31,8 @@ func (b *orchestration) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(held) != b.options.units() {
-		return wrongf("the control plane", "the clusters hold %d units, want %d", len(held), b.options.units())
+	if want := b.options.units() + b.named*b.options.UnitsEach; len(held) != want {
+		return wrongf("the control plane", "the clusters hold %d units, want %d", len(held), want)
 	}
 	return nil
 }
@@ -75,7 +75,8 @@ func (b *orchestration) keep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := pause(ctx, b.options.Quiet); err != nil {
+	peak, err := peakMemory(ctx, b.local.Processes(), func() error { return pause(ctx, b.options.Quiet) })
+	if err != nil {
 		return err
 	}
 	after, err := b.sample(ctx, leader)
@@ -84,9 +85,16 @@ func (b *orchestration) keep(ctx context.Context) error {
 	}
 	took := after.at.Sub(before.at).Seconds()
 	b.figure(Figure{Name: "writes through Raft while nothing changes", Value: float64(after.index-before.index) / took, Unit: "/s", Most: promised(writesPromise)})
-	if usage := after.usage.since(before.usage); len(usage) == 1 {
-		b.figure(Figure{Name: "leader CPU while nothing changes", Value: usage[0].CPUSeconds / took, Unit: "of a core"})
-		b.figure(Figure{Name: "leader memory", Value: float64(usage[0].ResidentBytes) / (1 << 20), Unit: "MiB"})
+	usages := after.usage.since(before.usage)
+	b.leaderFigures("while nothing changes", usages, took, peak)
+	for _, usage := range usages {
+		b.restingCPU += usage.CPUSeconds / took
+		if usage.Name == leader.cfg.name {
+			b.figure(Figure{Name: "leader memory", Value: float64(usage.ResidentBytes) / (1 << 20), Unit: "MiB"})
+		}
+	}
+	if len(usages) > 0 {
+		b.figure(Figure{Name: "CPU of all nodes while nothing changes", Value: b.restingCPU, Unit: "of a core", Note: "probes, drift and heartbeats"})
 	}
 	b.figure(Figure{Name: "calls to CRMs while nothing changes", Value: float64(after.calls-before.calls) / took, Unit: "/s"})
 	return nil
@@ -111,7 +119,7 @@ func (b *orchestration) sample(ctx context.Context, leader *child) (s quietSampl
 	for _, n := range calls {
 		s.calls += n
 	}
-	s.usage, s.at = sampleUsage([]Process{leader.process()}), time.Now()
+	s.usage, s.at = sampleUsage(b.local.Processes()), time.Now()
 	return s, nil
 }
 

@@ -23,6 +23,8 @@ type Promise struct {
 	Value  *float64 `json:"value"`
 	Spread *Spread  `json:"spread,omitempty"`
 	Met    bool     `json:"met"`
+	// Beside gives other figures of the same run that help to judge the value, mostly etcd's.
+	Beside string `json:"beside,omitempty"`
 	// Note explains what limits the value, or why there is none.
 	Note string `json:"note,omitempty"`
 }
@@ -110,7 +112,7 @@ func (r *Report) writePromises(out io.Writer) {
 	met, missed, absent := tallyPromises(r.Promises)
 	fmt.Fprintf(out, "Promises: %d met, %d missed, %d not measured\n", met, missed, absent)
 	columns := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(columns, "\t\tmust reach\tmeasured\tlowest–highest\t")
+	fmt.Fprintln(columns, "\t\tmust reach\tmeasured\tlowest–highest\t\t")
 	last := ""
 	for _, p := range r.Promises {
 		work := p.Work
@@ -118,8 +120,8 @@ func (r *Report) writePromises(out io.Writer) {
 			work = ""
 		}
 		last = p.Work
-		fmt.Fprintf(columns, "%s\t%s\t%s\t%s\t%s\t%s\n", work, p.Part, p.wantedText(), p.valueText(),
-			strings.Trim(spreadText(p.Spread, p.Unit), "()"), strings.ToUpper(p.verdict()))
+		fmt.Fprintf(columns, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", work, p.Part, p.wantedText(), p.valueText(),
+			strings.Trim(spreadText(p.Spread, p.Unit), "()"), strings.ToUpper(p.verdict()), p.Beside)
 	}
 	_ = columns.Flush() // It writes to out, whose Flush reports errors.
 	for _, p := range r.Promises {

@@ -92,6 +92,18 @@ func ofFigure(experiment, figure string) promiseSource {
 	}
 }
 
+// ofRate measures the operations per second of a subject.
+func ofRate(run, subject string) promiseSource {
+	return func(r *Report) (measurement, bool) {
+		for i := range r.Runs {
+			if s := r.Runs[i].subject(subject); s != nil && r.Runs[i].Name == run {
+				return measurement{value: s.OpsPerSecond.Median, unit: "/s"}, true
+			}
+		}
+		return measurement{}, false
+	}
+}
+
 // joinNotes joins notes as sentences.
 func joinNotes(notes ...string) string {
 	var parts []string

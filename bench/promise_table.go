@@ -1,5 +1,10 @@
 package bench
 
+import (
+	"fmt"
+	"slices"
+)
+
 // promiseRow is a row of the table of promises: its text and the numbers in it.
 type promiseRow struct {
 	work, must string
@@ -14,6 +19,9 @@ type promisePart struct {
 	source          promiseSource
 	// bound explains what limits the number if it is missed, beyond what the measurement shows.
 	bound string
+	// beside is the format of Promise.Beside, for the measurements of others.
+	beside string
+	others []promiseSource
 }
 
 func atLeast(name string, number float64, unit string, source promiseSource) promisePart {
@@ -29,6 +37,35 @@ func (p promisePart) boundBy(what string) promisePart {
 	return p
 }
 
+// shownWith puts other measurements beside the promised one.
+func (p promisePart) shownWith(format string, others ...promiseSource) promisePart {
+	p.beside, p.others = format, others
+	return p
+}
+
+// withEtcd puts a figure of ours and the same figure of etcd beside the promised one.
+func (p promisePart) withEtcd(experiment, figure string) promisePart {
+	return p.shownWith("%s, etcd %s", ofFigure(experiment, figure), ofFigure(experiment, figure+ofEtcd))
+}
+
+// withEtcdRatio is withEtcd for a promised ratio that etcd has too. It shows etcd's first.
+func (p promisePart) withEtcdRatio(experiment, ratio, figure string) promisePart {
+	return p.shownWith("etcd %s; %s, etcd %s", ofFigure(experiment, ratio+ofEtcd), ofFigure(experiment, figure), ofFigure(experiment, figure+ofEtcd))
+}
+
+// besideText returns Promise.Beside, or "" if a measurement is missing.
+func (p promisePart) besideText(r *Report) string {
+	var values []any
+	for _, source := range p.others {
+		m, ok := source(r)
+		if !ok {
+			return ""
+		}
+		values = append(values, valueText(m.value, m.unit))
+	}
+	return fmt.Sprintf(p.beside, values...)
+}
+
 // Sections of docs/performance.md.
 const (
 	boundPut   = `bound mostly by the processors: docs/performance.md, "Where a put goes"`
@@ -39,7 +76,39 @@ const (
 )
 
 // promiseTable returns all performance promises of the project, in display order.
-func promiseTable() []promiseRow {
+func promiseTable() []promiseRow { return slices.Concat(storePromises(), fleetPromises()) }
+
+// fleetPromises returns the promises about orchestration.
+func fleetPromises() []promiseRow {
+	const converging, resting, ratio = "leader peak memory while converging", "leader peak memory while nothing changes", ", large over small"
+	converges := func(experiment string, most float64) promisePart {
+		return atMost("memory while converging", most, "MiB", ofFigure(experiment, converging)).shownWith("at %s", ofFigure(experiment, "initial convergence"))
+	}
+	command := func(name string) promisePart {
+		return atMost(name, packagePromise, "× of 100", ofFigure("package", "CPU for "+name+ratio)).shownWith("%s", ofFigure("package", "CPU for "+name+", large"))
+	}
+	return []promiseRow{
+		{"leader of 3 nodes, 1,000 clusters, 10,000 deployments", "640 MiB without page cache, no write at rest, p99 of a dry run 10 ms", []promisePart{
+			converges("fleet", fleetMemoryPromise),
+			atMost("memory at rest", fleetMemoryPromise, "MiB", ofFigure("fleet", resting)),
+			atMost("writes at rest", writesPromise, "/s", ofFigure("fleet", "writes through Raft while nothing changes")),
+			atMost("p99 of a dry run", planPromise/1000, "ms", ofFigure("fleet", "p99 of a plan, its answer included")),
+		}},
+		{"CPU for a deployment with named targets, 1,000 clusters", "1.3 × with 100 clusters, without probes and drift", []promisePart{
+			atMost("", fleetCostPromise, "× of 100", ofFigure("fleet", "CPU for a deployment with named targets"+ratio)).
+				shownWith("with probes and drift %s", ofFigure("fleet", "… with probes and drift")),
+		}},
+		{"200 clusters, each with its Kubernetes, 2,000 deployments", "the chart's memory limit; a deployment does not depend on other clusters", []promisePart{
+			converges("platform", platformMemoryPromise),
+			atMost("calls for a deployment with named targets", fleetCostPromise, "× of 20", ofFigure("platform", "calls for a deployment with named targets"+ratio)),
+			atMost("time to RUNNING beside one that hangs", platformHangPromise, "× without", ofFigure("platform", "time to RUNNING beside a Kubernetes that hangs, over without")),
+		}},
+		{"CPU for a package with 1,000 classes and deployments", "13 × with 100", []promisePart{command("apply"), command("plan"), command("diff")}},
+	}
+}
+
+// storePromises returns the promises about documents, nodes and the program.
+func storePromises() []promiseRow {
 	leader, follower := viaName(viaLeader), viaName(viaFollower)
 	put := func(nodes, clients int) string { return suiteRun("put", nodes, clients) }
 	get := func(nodes int) string { return suiteRun("get", nodes, manyClients) }
@@ -52,10 +121,12 @@ func promiseTable() []promiseRow {
 			atMost("", 1.1, "× etcd", ofMedianLatency(put(3, aloneClients), leader, EtcdName)),
 		}},
 		{"put, 3 nodes, through a follower", "0.8 × through the leader", []promisePart{
-			atLeast("64 clients", 0.8, "× leader", ofRatio(put(3, manyClients), follower, leader)),
+			atLeast("64 clients", 0.8, "× leader", ofRatio(put(3, manyClients), follower, leader)).shownWith("etcd %s; %s, etcd %s",
+				ofRatio(put(3, manyClients), follower+ofEtcd, EtcdName), ofRate(put(3, manyClients), follower), ofRate(put(3, manyClients), follower+ofEtcd)),
 		}},
 		{"put, 1 node", "1.5 × etcd of 1", []promisePart{
-			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(1, manyClients), leader, EtcdName)).boundBy(boundPut),
+			atLeast("64 clients", 1.5, "× etcd", ofRatio(put(1, manyClients), leader, EtcdName)).boundBy(boundPut).
+				shownWith("%s, etcd %s", ofRate(put(1, manyClients), leader), ofRate(put(1, manyClients), EtcdName)),
 			atLeast("256 clients", 1.5, "× etcd", ofRatio(put(1, maxSuiteClients), leader, EtcdName)).boundBy(boundPut),
 		}},
 		{"get, linearizable, 3 nodes, spread over all, 64 clients", "2.5 × etcd, linearizable", []promisePart{
@@ -65,7 +136,8 @@ func promiseTable() []promiseRow {
 			atLeast("", 0.8, "× plain", ofRatio(get(1), linearizable, PlainName)),
 		}},
 		{"p99 of get while puts run at half their maximum", "3 × p99 of get alone", []promisePart{
-			atMost("", readsPromise, "× alone", ofFigure("reads under writes", "p99 of a get, under puts over alone")).boundBy(boundRead),
+			atMost("", readsPromise, "× alone", ofFigure("reads under writes", "p99 of a get, under puts over alone")).boundBy(boundRead).
+				withEtcdRatio("reads under writes", "p99 of a get, under puts over alone", "p99 of a get under puts"),
 		}},
 		{"90 % gets, 10 % puts, 100 watchers, 3 nodes, 100,000 documents", "2 × etcd of 3, and no slower reads; deployments are ours alone", []promisePart{
 			atLeast("64 clients", mixedPromise, "× etcd", ofFigure("mixed load", "operations, over those of etcd")),
@@ -80,15 +152,18 @@ func promiseTable() []promiseRow {
 			atMost("with a tag filter", scaleListPromise, "× of 1,000", ofFigure("scale", "time of a page by tag, large over small")),
 		}},
 		{"put with 1,000,000 documents stored", "0.8 × with 1,000 stored", []promisePart{
-			atLeast("", scalePutPromise, "× of 1,000", ofFigure("scale", "puts, huge over small")).boundBy(boundHuge),
+			atLeast("", scalePutPromise, "× of 1,000", ofFigure("scale", "puts, huge over small")).boundBy(boundHuge).
+				withEtcdRatio("scale", "puts, huge over small", "puts, huge"),
 		}},
 		{"memory, 100,000 documents of 2 KiB", "256 MiB resident per node, without page cache", []promisePart{
 			atMost("", memoryPromise, "MiB", ofFigure("memory", "memory without mapped files, largest")),
 		}},
-		{"watch: 1,000 watchers, 1,000 changes/s", "every change to every watcher, p99 delay 100 ms, puts lose 20 %", []promisePart{
+		{"watch: 1,000 watchers, 1,000 changes/s", "every change to every watcher, no later than in etcd, and no fewer puts", []promisePart{
 			atMost("watchers that lost changes", 0, "watchers", ofFigure("watch", "watchers that lost changes")),
-			atMost("p99 delay", watchDelayPromise, "ms", ofFigure("watch", "p99 delay of a change")).boundBy(boundWatch),
-			atMost("puts lost", watchLossPromise, "%", ofFigure("watch", "puts lost to watchers")),
+			atMost("p99 delay against etcd", 1, "× etcd", ofFigure("watch", "p99 delay of a change, over that of etcd")).boundBy(boundWatch).
+				withEtcd("watch", "p99 delay of a change"),
+			atLeast("puts against etcd", 1, "× etcd", ofFigure("watch", "puts beside watchers, over those of etcd")).
+				shownWith("lost %s, etcd %s", ofFigure("watch", "puts lost to watchers"), ofFigure("watch", "puts lost to watchers"+ofEtcd)),
 		}},
 		{"leader gone: gap in acknowledged writes", "killed: median 1.0 s; SIGTERM: 100 ms and 0 failed", []promisePart{
 			atMost("killed", killPromise, "ms", ofFigure("failover", "gap in acknowledged writes after a kill of the leader")),
@@ -99,8 +174,9 @@ func promiseTable() []promiseRow {
 			atMost("clean stop", readyPromise, "s", ofFigure("restart", "ready after a stop")),
 			atMost("power lost", readyPromise, "s", ofFigure("restart", "ready after a loss of power")),
 		}},
-		{"idle cluster of 3", "1 % of one core and 64 MiB resident per node", []promisePart{
-			atMost("CPU", idleCPUPromise, "% of a core", ofFigure("idle", "CPU of the busiest node")).boundBy(boundIdle),
+		{"idle cluster of 3", "no more CPU than etcd, and 64 MiB resident per node", []promisePart{
+			atMost("CPU against etcd", 1, "× etcd", ofFigure("idle", "CPU of the busiest node, over that of etcd")).boundBy(boundIdle).
+				withEtcd("idle", "CPU of the busiest node"),
 			atMost("memory", idleMemoryPromise, "MiB", ofFigure("idle", "memory of the largest node")),
 		}},
 		{"binary", "one static file of 60 MB", []promisePart{
@@ -121,6 +197,7 @@ func promisesOf(r *Report) []Promise {
 			}
 			if m, ok := part.source(r); ok {
 				p.measured(m.in(p.Unit))
+				p.Beside = part.besideText(r)
 				if !p.Met {
 					p.Note = joinNotes(p.Note, part.bound)
 				}

@@ -56,10 +56,10 @@ func TestBoundsAreExplained(t *testing.T) {
 	if explained == 0 {
 		t.Error("no promise says what bounds it")
 	}
-	r := &Report{Runs: []Run{{Name: "idle", Figures: []Figure{{Name: "CPU of the busiest node", Value: 50, Unit: "% of a core"}}}}}
+	r := &Report{Runs: []Run{{Name: "idle", Figures: []Figure{{Name: "CPU of the busiest node, over that of etcd", Value: 50, Unit: "×"}}}}}
 	for _, p := range promisesOf(r) {
 		if p.Value != nil && (p.Met || !strings.Contains(p.Note, boundIdle[1:])) {
-			t.Errorf("half a core: got %+v, want it missed, and why", p)
+			t.Errorf("50 times etcd: got %+v, want it missed, and why", p)
 		}
 	}
 }
@@ -87,6 +87,27 @@ func TestPromisesOf(t *testing.T) {
 			}
 		} else if p.Value != nil {
 			t.Errorf("%s: got %g, measured nowhere", p.name(), *p.Value)
+		}
+	}
+}
+
+// TestPromiseBeside: etcd's figure is in the table beside ours, and nothing is if it was not measured.
+func TestPromiseBeside(t *testing.T) {
+	t.Parallel()
+	figures := []Figure{
+		{Name: "p99 delay of a change, over that of etcd", Value: 2, Unit: "×"},
+		{Name: "p99 delay of a change", Value: 300, Unit: "ms"},
+		{Name: "p99 delay of a change, of etcd", Value: 150, Unit: "ms"},
+	}
+	for count, want := range map[int]string{2: "MISSED", 3: "MISSED 300 ms, etcd 150 ms"} {
+		r := &Report{Runs: []Run{{Name: "watch", Figures: figures[:count]}}}
+		r.Promises = promisesOf(r)
+		var out strings.Builder
+		r.writePromises(&out)
+		_, row, _ := strings.Cut(out.String(), "2.00 × etcd")
+		row, _, _ = strings.Cut(row, "\n")
+		if got := strings.Join(strings.Fields(row), " "); got != want {
+			t.Errorf("%d figures: got %q, want %q", count, got, want)
 		}
 	}
 }

@@ -18,6 +18,8 @@ type ScaleOptions struct {
 	// Lists and Puts are the loads.
 	Lists, Puts Load
 	Turns       int
+	// etcd gives two etcds the same puts afterwards.
+	etcd bool
 }
 
 // DefaultScaleOptions returns the options that the promises refer to. The run takes a few minutes,
@@ -86,7 +88,32 @@ func (o ScaleOptions) measure(ctx context.Context, x *experiment) error {
 			return err
 		}
 	}
-	return inOrder(ctx, few.verify, many.verify)
+	if err := inOrder(ctx, few.verify, many.verify); err != nil || !o.etcd {
+		return err
+	}
+	// The nodes stop first, so that etcd has the memory and the disk to itself.
+	if err := errors.Join(few.Close(), many.Close()); err != nil {
+		return err
+	}
+	return o.etcdPuts(ctx, x)
+}
+
+// etcdPuts compares the puts of two etcds.
+func (o ScaleOptions) etcdPuts(ctx context.Context, x *experiment) error {
+	var sides []*recorder
+	for _, documents := range []int{o.Small, o.Huge} {
+		etcd, err := x.startEtcdFilled(ctx, 1, documents, o.Bytes, mostChanges(o.Puts, o.Turns))
+		if err != nil {
+			return err
+		}
+		sides = append(sides, x.record(etcd.puts("put, "+countText(documents, "package")+ofEtcd, o.Puts.Clients), o.Puts))
+	}
+	if err := takeTurns(ctx, o.Turns, sides...); err != nil {
+		return err
+	}
+	x.median(Figure{Name: "puts, huge over small" + ofEtcd, Unit: "×"}, ratios(sides[1].rates(), sides[0].rates()))
+	x.median(Figure{Name: "puts, huge" + ofEtcd, Unit: "/s"}, sides[1].rates())
+	return nil
 }
 
 // lists compares pages, of all packages and of those with a tag.
@@ -128,5 +155,6 @@ func (o ScaleOptions) puts(ctx context.Context, x *experiment, few, many *plane)
 		Name: "puts, huge over small", Unit: "×", Least: promised(scalePutPromise),
 		Note: fmt.Sprintf("any package, with %d and with %d stored", many.stored, few.stored),
 	}, ratios(huge.rates(), small.rates()))
+	x.median(Figure{Name: "puts, huge", Unit: "/s"}, huge.rates())
 	return nil
 }

@@ -25,7 +25,7 @@ type SuiteOptions struct {
 	Smoke bool
 }
 
-// DefaultSuiteOptions returns options for a run of less than twelve minutes on two processors.
+// DefaultSuiteOptions returns options for a run of about twenty minutes on two processors.
 func DefaultSuiteOptions() SuiteOptions {
 	return SuiteOptions{
 		Warmup: 400 * time.Millisecond, Turn: 1500 * time.Millisecond, Turns: 3,
@@ -33,7 +33,7 @@ func DefaultSuiteOptions() SuiteOptions {
 	}
 }
 
-// SmokeSuiteOptions returns options for a run of less than two minutes. That is enough to see that
+// SmokeSuiteOptions returns options for a run of about two minutes. That is enough to see that
 // everything works, but too short for meaningful figures.
 func SmokeSuiteOptions() SuiteOptions {
 	return SuiteOptions{

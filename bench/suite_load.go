@@ -154,6 +154,14 @@ func (p *pair) puts(ctx context.Context, clients int) (err error) {
 		return err
 	}
 	subjects = append(subjects, etcd)
+	if len(vias) > 1 && clients == manyClients {
+		follower, err := p.ofEtcd(ctx, etcdPut, viaFollower)
+		if err != nil {
+			return err
+		}
+		follower.Name = viaName(viaFollower) + ofEtcd
+		subjects = append(subjects, follower)
+	}
 	if p.nodes == 1 && clients <= manyClients {
 		// The disk's throughput for the same number of writers is the limit for any log.
 		disk, err := NewFsync(p.dir, p.suite.options.DocumentBytes, clients)

@@ -9,22 +9,27 @@ func suiteSteps() []suiteStep {
 	smokeLists, smokePuts := splitScale(SmokeScaleOptions())
 	smokeRestart := SmokeRestartOptions()
 	smokeRestart.NoJoin = true
+	reads, smokeReads, smokeWatch, smokeIdle := DefaultReadsOptions(), SmokeReadsOptions(), SmokeWatchOptions(), SmokeIdleOptions()
+	reads.etcd, smokeReads.etcd, smokeWatch.etcd, smokeIdle.etcd = true, true, true, true
 	return []suiteStep{
 		{name: "put", seconds: 110, smokeSeconds: 12, run: suitePuts},
 		{name: "get", seconds: 55, smokeSeconds: 8, run: suiteGets},
-		experimentStep("reads", 40, 3, DefaultReadsOptions(), SmokeReadsOptions()),
+		experimentStep("reads", 65, 5, reads, smokeReads),
 		experimentStep("mixed", 90, 10, DefaultMixedOptions(), SmokeMixedOptions()),
 		experimentStep("tokens", 30, 3, DefaultTokensOptions(), SmokeTokensOptions()),
 		experimentStep("list", 45, 4, lists, smokeLists),
 		experimentStep("memory", 30, 3, suiteMemory(), SmokeMemoryOptions()),
-		experimentStep("watch", 35, 5, suiteWatch(), SmokeWatchOptions()),
+		experimentStep("watch", 105, 8, suiteWatch(), smokeWatch),
 		experimentStep("failover", 45, 7, suiteFailover(), SmokeFailoverOptions()),
 		experimentStep("restart", 45, 5, suiteRestart(), smokeRestart),
-		experimentStep("idle", 20, 4, suiteIdle(), SmokeIdleOptions()),
+		experimentStep("idle", 22, 5, suiteIdle(), smokeIdle),
 		experimentStep("snapshot", 25, 4, suiteSnapshot(), SmokeSnapshotOptions()),
 		experimentStep("deploy", 15, 4, DefaultDeployOptions(), SmokeDeployOptions()),
+		experimentStep("fleet", 130, 5, suiteFleet(), smokeFleet()),
+		experimentStep("platform", 60, 4, suitePlatform(), smokePlatform()),
+		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
-		experimentStep("scale", 140, 3, puts, smokePuts),
+		experimentStep("scale", 210, 5, puts, smokePuts),
 	}
 }
 
@@ -40,7 +45,7 @@ func suiteScale() ScaleOptions {
 // splitScale splits the experiment into two steps.
 func splitScale(o ScaleOptions) (lists, puts ScaleOptions) {
 	lists, puts = o, o
-	lists.Huge, puts.Large = 0, 0
+	lists.Huge, puts.Large, puts.etcd = 0, 0, true
 	return lists, puts
 }
 
@@ -52,7 +57,8 @@ func suiteMemory() MemoryOptions {
 
 func suiteWatch() WatchOptions {
 	o := DefaultWatchOptions()
-	o.Puts.Duration = 3 * time.Second
+	// etcd's watchers fall behind by a quarter of a minute.
+	o.Puts.Duration, o.Limit, o.etcd = 3*time.Second, 2*time.Minute, true
 	return o
 }
 
@@ -70,7 +76,7 @@ func suiteRestart() RestartOptions {
 
 func suiteIdle() IdleOptions {
 	o := DefaultIdleOptions()
-	o.Settle, o.Quiet = 3*time.Second, 12*time.Second
+	o.Settle, o.Quiet, o.etcd = 3*time.Second, 12*time.Second, true
 	return o
 }
 

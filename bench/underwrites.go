@@ -18,6 +18,8 @@ type ReadsOptions struct {
 	// Share is the rate of the puts as a fraction of their maximum.
 	Share float64
 	Turns int
+	// etcd gives an etcd the same loads afterwards.
+	etcd bool
 }
 
 // DefaultReadsOptions returns options for a run of half a minute.
@@ -63,17 +65,35 @@ func (o ReadsOptions) measure(ctx context.Context, x *experiment) error {
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(o.compare(ctx, x, p, ""), p.verifyAll(ctx)); err != nil || !o.etcd {
+		return err
+	}
+	etcd, err := x.startEtcdFilled(ctx, o.Nodes, o.Documents, o.Bytes, mostChanges(o.Reads, 1+o.Turns))
+	if err != nil {
+		return err
+	}
+	return errors.Join(o.compare(ctx, x, etcd, ofEtcd), etcd.docs.verify(ctx))
+}
+
+// readWriter is a plane or an etcdPlane.
+type readWriter interface {
+	gets(name string) *Subject
+	puts(name string, clients int) *Subject
+}
+
+// compare measures the reads of p, alone and under puts. The names of subjects and figures end in of.
+func (o ReadsOptions) compare(ctx context.Context, x *experiment, p readWriter, of string) error {
 	writes := Load{Clients: o.Writers, Warmup: o.Reads.Warmup, Duration: o.Reads.Duration}
-	fastest := x.record(p.puts("put alone, as fast as can be", o.Writers), writes)
+	fastest := x.record(p.puts("put alone, as fast as can be"+of, o.Writers), writes)
 	fastest.progress = x.host.turnProgress(x.run.Name, 1)
 	if err := fastest.turn(ctx); err != nil {
 		return err
 	}
 	// Two puts per turn are the minimum at which one is sure to be due after the warm-up.
 	writes.Rate = max(2/writes.Duration.Seconds(), o.Share*fastest.rates()[0])
-	alone := x.record(p.gets("get alone"), o.Reads)
-	puts := x.record(p.puts("put under reads", o.Writers), writes)
-	under := x.record(p.gets("get under writes"), o.Reads)
+	alone := x.record(p.gets("get alone"+of), o.Reads)
+	puts := x.record(p.puts("put under reads"+of, o.Writers), writes)
+	under := x.record(p.gets("get under writes"+of), o.Reads)
 	// The puts take their turn at the same time, so the resource usage of the two cannot be separated.
 	under.during = func(ctx context.Context, turn func() error) error {
 		if err := alongside(ctx, func(context.Context) error { return puts.measure(ctx) }, turn); err != nil {
@@ -88,9 +108,14 @@ func (o ReadsOptions) measure(ctx context.Context, x *experiment) error {
 		return err
 	}
 	x.median(Figure{
-		Name: "puts that were acknowledged, of those intended", Unit: "%", Note: fmt.Sprintf("intended: %.0f/s, %g of their maximum", writes.Rate, o.Share),
+		Name: "puts that were acknowledged, of those intended" + of, Unit: "%", Note: fmt.Sprintf("intended: %.0f/s, %g of their maximum", writes.Rate, o.Share),
 	}, puts.each(func(t Turn) float64 { return 100 * t.OpsPerSecond / writes.Rate }))
 	p99 := func(t Turn) float64 { return t.Latency.P99 }
-	x.median(Figure{Name: "p99 of a get, under puts over alone", Unit: "×", Most: promised(readsPromise)}, ratios(under.each(p99), alone.each(p99)))
-	return p.verifyAll(ctx)
+	ratio := Figure{Name: "p99 of a get, under puts over alone" + of, Unit: "×"}
+	if of == "" {
+		ratio.Most = promised(readsPromise)
+	}
+	x.median(ratio, ratios(under.each(p99), alone.each(p99)))
+	x.median(Figure{Name: "p99 of a get under puts" + of, Unit: "µs"}, under.each(p99))
+	return nil
 }

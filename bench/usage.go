@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -79,6 +80,29 @@ func (s usageSample) since(before usageSample) []ProcessUsage {
 		})
 	}
 	return usages
+}
+
+// cpuOf returns the processor seconds of all processes together, and those of the busiest.
+func cpuOf(usages []ProcessUsage) (all, most float64) {
+	for _, u := range usages {
+		all, most = all+u.CPUSeconds, max(most, u.CPUSeconds)
+	}
+	return all, most
+}
+
+// peakMemory returns the most anonymous memory that one of the processes had while fn ran, in MiB.
+// It samples, because the kernel's own peak includes mapped files.
+func peakMemory(ctx context.Context, processes []Process, fn func() error) (peak float64, err error) {
+	err = alongside(ctx, func(running context.Context) error {
+		for more := true; more; {
+			more = pause(running, 50*time.Millisecond) == nil
+			for _, p := range sampleUsage(processes).processes {
+				peak = max(peak, float64(p.anon)/(1<<20))
+			}
+		}
+		return nil
+	}, fn)
+	return peak, err
 }
 
 // clockTick is the unit of the times in /proc/PID/stat, the same on every

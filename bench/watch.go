@@ -19,6 +19,8 @@ type WatchOptions struct {
 	Documents, Bytes int
 	// Limit is how long a watcher may take to receive the last change.
 	Limit time.Duration
+	// etcd gives an etcd the same turns.
+	etcd bool
 }
 
 // DefaultWatchOptions returns options for a run of 45 seconds.
@@ -49,13 +51,6 @@ func (o WatchOptions) Validate() error {
 		longEnough("limit", o.Limit), o.Puts.Validate(), err)
 }
 
-// The promises for a thousand watchers and a thousand changes per second: the delay in
-// milliseconds, and the loss of put throughput in percent.
-const (
-	watchDelayPromise = 100
-	watchLossPromise  = 20
-)
-
 func (o WatchOptions) describe() Run {
 	name := fmt.Sprintf("watch, %s, %s, %g changes/s", countText(o.Nodes, "node"), countText(o.Watchers, "watcher"), o.Puts.Rate)
 	return newRun(name, o.Puts, o.Turns,
@@ -84,14 +79,19 @@ func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
 	watched := x.record(changes.subject("puts with "+countText(o.Watchers, "watcher"), p, o.Puts.Clients), o.Puts)
 	w := p.watch(changes, o.Watchers, o.Limit)
 	watched.during = w.during
-	if err := takeTurns(ctx, o.Turns, alone, watched); err != nil {
+	if o.etcd {
+		err = o.besideEtcd(ctx, x, alone, watched, w)
+	} else {
+		err = takeTurns(ctx, o.Turns, alone, watched)
+	}
+	if err != nil {
 		return err
 	}
 	if err := p.verifyAll(ctx); err != nil {
 		return err
 	}
 	x.median(Figure{
-		Name: "p99 delay of a change", Unit: "ms", Most: promised(watchDelayPromise),
+		Name: "p99 delay of a change", Unit: "ms",
 		Note: "from when the put was sent, its commit included, until a watcher has it",
 	}, w.delays)
 	x.figure(Figure{Name: "median delay of a change", Value: milliseconds(w.sent.Quantile(0.5)), Unit: "ms"})
@@ -103,10 +103,31 @@ func (o WatchOptions) measure(ctx context.Context, x *experiment) error {
 		Note: fmt.Sprintf("%s ended by the server, and resumed; every other watcher got every change exactly once, in one order", countText(w.cut, "stream")),
 	})
 	x.median(Figure{
-		Name: "puts lost to watchers", Unit: "%", Most: promised(watchLossPromise),
+		Name: "puts lost to watchers", Unit: "%",
 		Note: "of those acknowledged per second at the same intended rate without watchers",
 	}, watched.losses(alone))
 	return nil
+}
+
+// besideEtcd takes the turns of the control plane and those of an etcd alternately.
+func (o WatchOptions) besideEtcd(ctx context.Context, x *experiment, alone, watched *recorder, ours *watching) error {
+	etcd, err := x.startEtcdFilled(ctx, o.Nodes, o.Documents, o.Bytes, o.changes())
+	if err != nil {
+		return err
+	}
+	etcdAlone := x.record(etcd.puts(alone.subject.Name+ofEtcd, o.Puts.Clients), o.Puts)
+	etcdWatched := x.record(etcd.puts(watched.subject.Name+ofEtcd, o.Puts.Clients), o.Puts)
+	theirs := etcd.watch(o.Watchers, o.Limit)
+	etcdWatched.during = theirs.during
+	if err := takeTurns(ctx, o.Turns, alone, watched, etcdAlone, etcdWatched); err != nil {
+		return err
+	}
+	x.median(Figure{Name: "p99 delay of a change" + ofEtcd, Unit: "ms"}, theirs.delays)
+	x.median(Figure{Name: "puts lost to watchers" + ofEtcd, Unit: "%"}, etcdWatched.losses(etcdAlone))
+	x.median(Figure{Name: "p99 delay of a change, over that of etcd", Unit: "×", Most: promised(1)}, ratios(ours.delays, theirs.delays))
+	// The puts that remain are compared, because a loss may be 0.
+	x.median(Figure{Name: "puts beside watchers, over those of etcd", Unit: "×", Least: promised(1)}, ratios(watched.rates(), etcdWatched.rates()))
+	return etcd.docs.verify(ctx)
 }
 
 // changes returns the maximum number of changes. Each turn is measured twice, and one extra change

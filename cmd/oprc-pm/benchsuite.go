@@ -14,11 +14,12 @@ func (p *program) benchSuiteCommand() *cobra.Command {
 	var only []string
 	cmd := &cobra.Command{
 		Use:   "suite",
-		Short: "Check all of the project's performance promises, in twelve minutes",
+		Short: "Check all of the project's performance promises, in twenty minutes",
 		Long: `suite runs a fixed set of measurements on its own nodes, so that reports are comparable.
 It measures writes and reads against an etcd of the same size and a plain HTTP server.
 It also measures a control plane that grows, is watched, loses its leader, restarts, or
-is idle. Then it prints each of the project's promises next to the measured value.
+is idle, and one that drives large fleets and large packages. Then it prints each of the
+project's promises next to the measured value.
 
 If a step fails, the other steps still run, and the suite fails at the end. A slow
 result never makes it fail.
@@ -44,7 +45,7 @@ Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 			return p.finishBench(&flags, report, err)
 		},
 	}
-	cmd.Flags().BoolVar(&smoke, "smoke", false, "check that everything works, in less than two minutes; the results are not meaningful")
+	cmd.Flags().BoolVar(&smoke, "smoke", false, "check that everything works, in about two minutes; the results are not meaningful")
 	cmd.Flags().StringSliceVar(&only, "only", nil, "the steps to measure: "+strings.Join(bench.SuiteSteps(), ", "))
 	p.benchOutputFlags(cmd, &flags, "")
 	return cmd

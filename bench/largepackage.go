@@ -1,0 +1,123 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// packageOptions describes a package with so many classes, each with a function and a deployment.
+type packageOptions struct {
+	classes, turns int
+	// repeats is how often plan and diff run in a turn. For the small package they run ten times as
+	// often, because processor time is counted in steps of 10 ms.
+	repeats int
+}
+
+func suitePackage() packageOptions { return packageOptions{classes: 1000, turns: 3, repeats: 1} }
+
+func smokePackage() packageOptions { return packageOptions{classes: 100, turns: 1, repeats: 1} }
+
+// packagePromise is the promised processor time for ten times the classes and deployments.
+const packagePromise = 13
+
+// Validate implements Experiment.
+func (o packageOptions) Validate() error { return within("number of classes", o.classes, 10, 1000) }
+
+func (o packageOptions) describe() Run {
+	return Run{Name: "package, 1 node", Clients: 1, Turns: o.turns, Settings: settings(map[string]any{"classes": o.classes})}
+}
+
+// packageCommands are the measured commands, in their order. The package is new to plan and apply,
+// and diff finds another image in every function. So plan and diff exit with 1.
+var packageCommands = []struct {
+	name     string
+	args     []string
+	exitCode int
+}{
+	{"plan", nil, 1},
+	{"apply", []string{"--wait"}, 0},
+	{"diff", []string{"--image", "registry.example/cart:2"}, 1},
+}
+
+// measure compares the processor time that the commands cost a node, for a tenth of the package and
+// for all of it. Every turn has a new node, so that earlier packages cost nothing.
+func (o packageOptions) measure(ctx context.Context, x *experiment) error {
+	costs := [2]map[string][]float64{{}, {}}
+	for range o.turns {
+		for i, parts := range []int{10, 1} {
+			_, err := x.host.conduct(Run{Name: x.run.Name}, func(turn *experiment) error {
+				return runPackageCommands(ctx, turn, o.classes/parts, o.repeats*parts, costs[i])
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	for _, command := range packageCommands {
+		name, small, large := "CPU for "+command.name, costs[0][command.name], costs[1][command.name]
+		x.median(Figure{Name: name + ", small", Unit: "s"}, small)
+		x.median(Figure{Name: name + ", large", Unit: "s"}, large)
+		x.median(Figure{Name: name + ", large over small", Unit: "×", Most: promised(packagePromise)}, ratios(large, small))
+	}
+	return nil
+}
+
+// runPackageCommands adds to costs the processor seconds that one run of each command costs a new node.
+func runPackageCommands(ctx context.Context, x *experiment, classes, repeats int, costs map[string][]float64) error {
+	o := DefaultOrchestrateOptions()
+	o.Clusters, o.Deployments = o.UnitsEach, classes
+	b, err := x.startOrchestration(ctx, o)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(x.dir, "package.yml")
+	if err := errors.Join(os.WriteFile(file, b.largePackage(), 0o600), b.registerClusters(ctx)); err != nil {
+		return err
+	}
+	for _, command := range packageCommands {
+		runs := repeats
+		if command.name == "apply" {
+			runs = 1
+		}
+		if err := x.host.settle(ctx, b.local.Addrs()[0], 200*time.Millisecond, restLimit); err != nil {
+			return err
+		}
+		before := sampleUsage(b.local.Processes())
+		for range runs {
+			cmd := exec.CommandContext(ctx, x.host.Executable, append([]string{command.name, "-f", file, "--server", "http://" + b.local.Addrs()[0]}, command.args...)...)
+			var messages strings.Builder
+			cmd.Env, cmd.Stderr = append(x.host.Env[:len(x.host.Env):len(x.host.Env)], "HOME="+x.dir), &messages
+			// A failure has the same exit code as a difference, but it comes with a message.
+			if err := cmd.Run(); cmd.ProcessState.ExitCode() != command.exitCode || err != nil && messages.Len() > 0 {
+				return fmt.Errorf("%s: %w: %s", command.name, exitError(err), excerpt([]byte(messages.String())))
+			}
+		}
+		cpu, _ := cpuOf(sampleUsage(b.local.Processes()).since(before))
+		costs[command.name] = append(costs[command.name], cpu/float64(runs))
+	}
+	return b.compare(ctx)
+}
+
+// largePackage returns a package with a class for each deployment, which runs in both clusters.
+func (b *orchestration) largePackage() []byte {
+	first, _ := b.farm.cluster(0)
+	second, _ := b.farm.cluster(1)
+	text := []byte("name: large\nversion: '1'\n")
+	for _, list := range [][2]string{
+		{"classes", "key: C%[1]d, function_bindings: [{name: add, function_key: C%[1]d.add, access_modifier: PUBLIC}]"},
+		{"functions", "key: C%d.add, provision_config: {container_image: 'registry.example/cart:1'}"},
+		{"deployments", "key: d%[1]d, package_name: large, class_key: C%[1]d, target_envs: [" + first + ", " + second + "]"},
+	} {
+		text = append(text, list[0]+":\n"...)
+		for i := range b.options.Deployments {
+			text = fmt.Appendf(text, "- {"+list[1]+"}\n", i)
+		}
+	}
+	return text
+}
