@@ -50,7 +50,7 @@ func (s *Set) CredentialKeys() []string {
 		for _, override := range d.EnvOverrides {
 			functions := d.Functions
 			if len(functions) == 0 {
-				functions = defined[d.PackageName]
+				functions = sampleFor(&override, defined[d.PackageName])
 			}
 			if len(functions) == 0 { // the package is not in the set: assume containers
 				functions = []model.FunctionDeploymentSpec{{}}
@@ -62,6 +62,23 @@ func (s *Set) CredentialKeys() []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(keys))
+}
+
+// sampleFor returns the functions of a package without the containers that an override does not
+// name, except the first. The override adds the same keys to each of those, and there may be thousands.
+func sampleFor(o *model.EnvOverride, functions []model.FunctionDeploymentSpec) (sample []model.FunctionDeploymentSpec) {
+	first := true
+	for i := range functions {
+		f := &functions[i]
+		named := slices.ContainsFunc(o.Functions, func(own model.FunctionOverride) bool { return own.FunctionKey == f.FunctionKey })
+		switch {
+		case named, f.ProvisionConfig != nil && f.ProvisionConfig.WasmModuleURL != nil:
+			sample = append(sample, *f)
+		case first:
+			sample, first = append(sample, *f), false
+		}
+	}
+	return sample
 }
 
 // isCredential reports whether a variable looks like a credential, such as DB_PASSWORD or apiKey.

@@ -1,8 +1,12 @@
 package manifest
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/model"
 )
 
 func TestWhatLooksLikeACredential(t *testing.T) {
@@ -19,5 +23,29 @@ func TestWhatLooksLikeACredential(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", variable, got, want)
 			}
 		}
+	}
+}
+
+// Fault: each deployment's override was applied to all functions of its package, and all were checked again.
+// Expected: ten times the functions and deployments cost ten times as much.
+func TestCredentialsOfALargePackage(t *testing.T) { // not parallel: it counts the allocations of the process
+	cost := func(n int) float64 {
+		s := Set{Packages: []model.Package{{Name: "shop"}}}
+		for i := range n {
+			key := fmt.Sprint("f", i)
+			s.Packages[0].Functions = append(s.Packages[0].Functions, model.Function{Key: key})
+			s.Deployments = append(s.Deployments, model.Deployment{PackageName: "shop", EnvOverrides: map[string]model.EnvOverride{"edge": {
+				Config:    map[string]string{"PASSWORD": "x"},
+				Functions: []model.FunctionOverride{{FunctionKey: "f7", Config: map[string]string{"TOKEN": "x"}}},
+			}}})
+		}
+		return testing.AllocsPerRun(1, func() {
+			if got, want := s.CredentialKeys(), []string{"PASSWORD", "TOKEN"}; !slices.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
+	}
+	if small, large := cost(20), cost(200); large > 20*small {
+		t.Errorf("got %.0f allocations for 200 deployments, want about ten times the %.0f for 20", large, small)
 	}
 }
