@@ -10,13 +10,21 @@ import (
 
 // bind records the functions that the classes of a package bind.
 func (i *images) bind(pkg *model.Package) {
+	position := make(map[string]int, len(pkg.Functions))
+	for n := range pkg.Functions {
+		position[pkg.Functions[n].Key] = n
+	}
 	for _, class := range pkg.Classes {
-		var bound []model.FunctionDeploymentSpec
-		for n := range pkg.Functions {
-			f := &pkg.Functions[n]
-			if slices.ContainsFunc(class.FunctionBindings, func(b model.FunctionBinding) bool { return b.FunctionKey == f.Key }) {
-				bound = append(bound, f.Spec())
+		var positions []int
+		for _, binding := range class.FunctionBindings {
+			if n, exists := position[binding.FunctionKey]; exists {
+				positions = append(positions, n)
 			}
+		}
+		slices.Sort(positions)
+		var bound []model.FunctionDeploymentSpec
+		for _, n := range slices.Compact(positions) {
+			bound = append(bound, pkg.Functions[n].Spec())
 		}
 		i.bound[pkg.Name+"/"+class.Key] = bound
 	}

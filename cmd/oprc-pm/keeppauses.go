@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -13,8 +12,9 @@ import (
 // switches tracks a set while it is applied, so that a pause, cordon or drain is kept even if a
 // user sets it after the document was read. Applying the rest of the set may take a long time.
 type switches struct {
-	// said holds the documents as they are in the files.
-	said manifest.Set
+	// clusters and deployments hold the documents as they are in the files, by KIND/NAME.
+	clusters    map[string]model.Cluster
+	deployments map[string]model.Deployment
 	// versions holds the resource versions that were read, by KIND/NAME.
 	versions map[string]uint64
 	// told are the lines that were printed.
@@ -22,8 +22,17 @@ type switches struct {
 }
 
 func newSwitches(set manifest.Set) *switches {
-	set.Clusters, set.Deployments = slices.Clone(set.Clusters), slices.Clone(set.Deployments)
-	return &switches{said: set, versions: map[string]uint64{}, told: map[string]bool{}}
+	s := &switches{
+		clusters: map[string]model.Cluster{}, deployments: map[string]model.Deployment{},
+		versions: map[string]uint64{}, told: map[string]bool{},
+	}
+	for _, cluster := range set.Clusters {
+		s.clusters["cluster/"+cluster.Name] = cluster
+	}
+	for _, d := range set.Deployments {
+		s.deployments["deployment/"+d.Key] = d
+	}
+	return s
 }
 
 // noting records the version of each document that it reads.
@@ -90,15 +99,11 @@ func (p *program) putSwitched(ctx context.Context, c *client.Client, one manifes
 		now := set
 		now.described = set.describes
 		now.Set = manifest.Set{}
-		for _, cluster := range set.switches.said.Clusters {
-			if "cluster/"+cluster.Name == id {
-				now.Clusters = []model.Cluster{cluster}
-			}
+		if cluster, said := set.switches.clusters[id]; said {
+			now.Clusters = []model.Cluster{cluster}
 		}
-		for _, d := range set.switches.said.Deployments {
-			if "deployment/"+d.Key == id {
-				now.Deployments = []model.Deployment{d}
-			}
+		if d, said := set.switches.deployments[id]; said {
+			now.Deployments = []model.Deployment{d}
 		}
 		if err := p.keepSwitches(ctx, c, &now); err != nil {
 			return client.WriteResult{}, err
