@@ -32,6 +32,8 @@ type Config struct {
 type Namespace struct {
 	name   string
 	client dynamic.Interface
+	// requests is what client sends its requests with. Reads use it directly.
+	requests rest.Interface
 	// raw is for responses that are not objects. Its requests have no timeout except their
 	// contexts.
 	raw   rest.Interface
@@ -78,11 +80,16 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	config.QPS, config.Burst = requestsPerSecond, requestBurst
 	// The library would print them on standard error.
 	config.WarningHandlerWithContext = rest.NoWarnings{}
+	if config.Proxy == nil && strings.HasPrefix(config.Host, "http://") {
+		// Naming the proxy gives the cluster connections of its own. Without TLS all clusters would
+		// share the default transport, which keeps too few open.
+		config.Proxy = http.ProxyFromEnvironment
+	}
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("use the credentials for Kubernetes: %w", err)
 	}
-	calls, err := dynamic.NewForConfigAndClient(config, client)
+	requests, err := rest.UnversionedRESTClientForConfigAndClient(dynamic.ConfigFor(config), client)
 	if err != nil {
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
@@ -90,7 +97,10 @@ func open(cfg Config, timeout time.Duration) (*Namespace, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the address of Kubernetes: %w", err)
 	}
-	return &Namespace{name: name, client: calls, raw: raw, config: config, close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) }}, nil
+	return &Namespace{
+		name: name, client: dynamic.New(requests), requests: requests, raw: raw, config: config,
+		close: func() { utilnet.CloseIdleConnectionsFor(client.Transport) },
+	}, nil
 }
 
 // Close drops idle connections. Calls in flight continue.

@@ -1,8 +1,10 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,7 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	kubejson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
 
 	"github.com/oprc/oprc-pm/model"
 )
@@ -216,11 +220,14 @@ func (n *Namespace) of(r resource) dynamic.ResourceInterface {
 
 // get reads one object.
 func get[T any](ctx context.Context, n *Namespace, r resource, name string) (object T, err error) {
-	answer, err := n.of(r).Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
-		return object, n.failed("get", r, err)
+	var head struct {
+		Kind string `json:"kind"`
 	}
-	return object, decode(answer.Object, &object)
+	body, err := n.read(ctx, "get", r, n.reading(r).Name(name), &head, &head.Kind)
+	if err == nil {
+		err = unreadable(kubejson.Unmarshal(body, &object))
+	}
+	return object, err
 }
 
 // list reads the objects that carry a label. It leaves out pods that have ended.
@@ -234,24 +241,55 @@ func list[T any](ctx context.Context, n *Namespace, r resource, label, value str
 
 // selected reads the objects with the labels that a selector names.
 func selected[T any](ctx context.Context, n *Namespace, r resource, selector string) ([]T, error) {
-	answer, err := n.of(r).List(ctx, metav1.ListOptions{LabelSelector: selector})
-	if err != nil {
-		return nil, n.failed("list", r, err)
+	var found struct {
+		Kind  string `json:"kind"`
+		Items []T    `json:"items"`
 	}
-	objects := make([]T, len(answer.Items))
-	for i := range answer.Items {
-		if err := decode(answer.Items[i].Object, &objects[i]); err != nil {
-			return nil, err
-		}
+	request := n.reading(r)
+	if selector != "" {
+		request.Param("labelSelector", selector)
 	}
-	return objects, nil
+	if _, err := n.read(ctx, "list", r, request, &found, &found.Kind); err != nil {
+		return nil, err
+	}
+	return found.Items, nil
+}
+
+// reading begins a request that reads objects. Every unit is read every few seconds, so the answers
+// are decoded straight into our types. The dynamic client would parse each several times.
+func (n *Namespace) reading(r resource) *rest.Request {
+	root := "/apis"
+	if r.Group == "" {
+		root = "/api"
+	}
+	return n.requests.Get().AbsPath(root, r.Group, r.Version).Namespace(n.name).Resource(r.Resource).SetHeader("Accept", runtime.ContentTypeJSON)
+}
+
+// read sends a request and decodes its answer. kind points to the field of into that gets the kind.
+// An answer without one is not from Kubernetes, and must not count as an empty list.
+func (n *Namespace) read(ctx context.Context, verb string, r resource, request *rest.Request, into any, kind *string) ([]byte, error) {
+	answer := request.Do(ctx)
+	if err := answer.Error(); err != nil {
+		return nil, n.failed(verb, r, err)
+	}
+	body, _ := answer.Raw()
+	err := kubejson.Unmarshal(body, into)
+	if *kind == "" || *kind == "Status" {
+		return nil, n.failed(verb, r, cmp.Or(answer.Into(&unstructured.Unstructured{}), errors.New("the answer is no object")))
+	}
+	return body, unreadable(err)
 }
 
 func decode(from map[string]any, into any) error {
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(from, into); err != nil {
-		return &Error{Kind: ErrInvalid, Reason: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
+	return unreadable(runtime.DefaultUnstructuredConverter.FromUnstructured(from, into))
+}
+
+// unreadable explains the failure to decode an object, if there is one.
+func unreadable(err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return &Error{Kind: ErrInvalid, Reason: "Kubernetes returned an unreadable object: " + err.Error(), Err: err}
 }
 
 // apply sets the given fields of a Deployment and owns them as manager. It changes only the version

@@ -1,0 +1,70 @@
+package kube
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+)
+
+// answering opens a namespace whose server gives one answer to all requests, and counts its connections.
+func answering(t *testing.T, body string) (*Namespace, *atomic.Int32) {
+	t.Helper()
+	connections := new(atomic.Int32)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, body) // the caller may have disconnected
+	}))
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	n, err := Open(Config{Kubeconfig: kubeconfig(t, server.URL)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(n.Close)
+	return n, connections
+}
+
+// Fault: A read gets status 200 with an answer that is not the object.
+// Expected: It fails. An empty result would say that a unit has lost its parts.
+func TestStrangeAnswerIsNoEmptyObject(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]error{
+		``: ErrTemporary, `{}`: ErrTemporary, `{"kind":<<<`: ErrTemporary, `<html>`: ErrTemporary,
+		`{"kind":"DeploymentList","spec":1,"items":[{"spec":1}]}`: ErrInvalid,
+	} {
+		n, _ := answering(t, body)
+		if _, err := get[deployment](t.Context(), n, deployments, "name"); !errors.Is(err, want) {
+			t.Errorf("get, answer %q: got %v, want %v", body, err, want)
+		}
+		if _, err := n.Notes(t.Context(), ""); !errors.Is(err, want) {
+			t.Errorf("list, answer %q: got %v, want %v", body, err, want)
+		}
+	}
+}
+
+// Fault: Two clusters are reached without TLS, and the client of one is closed.
+// Expected: The other one keeps its connection.
+func TestClustersShareNoConnections(t *testing.T) {
+	t.Parallel()
+	const empty = `{"kind":"DeploymentList","items":[]}`
+	kept, connections := answering(t, empty)
+	closed, _ := answering(t, empty)
+	for range 2 {
+		if _, err := kept.Notes(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		closed.Close()
+	}
+	if got := connections.Load(); got != 1 {
+		t.Errorf("got %d connections, want 1", got)
+	}
+}
