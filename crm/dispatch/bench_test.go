@@ -22,9 +22,19 @@ type unreachable struct{}
 func (unreachable) Client(string) (crm.Client, bool) { return nil, false }
 func (unreachable) Concurrency(string) int           { return 1 }
 
-// BenchmarkReconcileSettled looks at a deployment that runs as it should, among
-// 1,000 clusters: what a resync costs for each deployment.
+// BenchmarkReconcileSettled looks at a deployment that runs as it should: what a resync costs for
+// each deployment. The size of the fleet should not matter.
 func BenchmarkReconcileSettled(b *testing.B) {
+	chosen := cart()
+	chosen.Placement = &model.Placement{Clusters: new(uint32(3))}
+	for _, clusters := range []int{100, 1000} {
+		b.Run(fmt.Sprintf("chosen/%d", clusters), func(b *testing.B) { reconcileSettled(b, chosen, clusters) })
+		b.Run(fmt.Sprintf("named/%d", clusters), func(b *testing.B) { reconcileSettled(b, cart("c0010", "c0050", "c0090"), clusters) })
+	}
+}
+
+func reconcileSettled(b *testing.B, d model.Deployment, clusters int) {
+	b.ReportAllocs()
 	store := memory.New(fsm.NewMachine())
 	b.Cleanup(func() { _ = store.Close() })
 	apply := func(command storage.Command) {
@@ -34,7 +44,7 @@ func BenchmarkReconcileSettled(b *testing.B) {
 		}
 	}
 	var health storage.RecordClusterHealth
-	for i := range 1000 {
+	for i := range clusters {
 		name := fmt.Sprintf("c%04d", i)
 		c := model.Cluster{Name: name, BaseURL: "http://127.0.0.1:1", ManagedBy: model.ManagedByAPI}
 		document, err := model.EncodeCluster(c)
@@ -53,8 +63,6 @@ func BenchmarkReconcileSettled(b *testing.B) {
 		b.Fatal(err)
 	}
 	apply(storage.PutPackage{Name: p.Name, Document: document, Classes: []string{"Cart"}})
-	d, three := cart(), uint32(3)
-	d.Placement = &model.Placement{Clusters: &three}
 	if document, err = model.EncodeDeployment(d); err != nil {
 		b.Fatal(err)
 	}

@@ -19,6 +19,10 @@ type watchedFleet struct {
 	lists []weak.Pointer[plan.Cluster]
 }
 
+func (f *watchedFleet) PlanClusters(except string) []plan.Cluster {
+	return f.PlanClustersInto(nil, except)
+}
+
 func (f *watchedFleet) PlanClustersInto(_ []plan.Cluster, except string) []plan.Cluster {
 	clusters := f.Inventory.PlanClustersInto(nil, except)
 	f.mu.Lock()
@@ -39,6 +43,10 @@ func (w *world) leadWatched() *watchedFleet {
 	fleet := &watchedFleet{Inventory: d.deps.Inventory}
 	d.deps.Inventory = fleet
 	w.start(d, 1)
+	w.pass(time.Second)
+	fleet.mu.Lock()
+	defer fleet.mu.Unlock()
+	fleet.lists = nil // a run reads all clusters once, when it begins
 	return fleet
 }
 

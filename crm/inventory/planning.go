@@ -27,11 +27,16 @@ func (i *Inventory) PlanClustersInto(buffer []plan.Cluster, except string) []pla
 	clusters := append(buffer[:0], s.base.get(s.planBase)...)
 	at := 0
 	s.counts.Scan(func(name string, units int) bool {
-		for at < len(clusters) && clusters[at].Name < name {
-			at++
-		}
-		if at < len(clusters) && clusters[at].Name == name {
-			clusters[at].Units = units
+		for ; at < len(clusters); at++ {
+			order := strings.Compare(clusters[at].Name, name)
+			if order > 0 {
+				break
+			}
+			if order == 0 {
+				clusters[at].Units = units
+				at++
+				break
+			}
 		}
 		return at < len(clusters)
 	})

@@ -53,6 +53,8 @@ type state struct {
 	named bool
 	// suitability ranks eligible clusters from 0 to 1, ignoring the rest of the selection.
 	suitability float64
+	// lot orders clusters of equal rank. It is 0 until it is needed.
+	lot uint64
 	// score and last are for explanations: the cluster's score in the last pick, and why it was
 	// rejected then.
 	score float64

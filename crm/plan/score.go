@@ -106,10 +106,18 @@ func (w *work) before(i, j int) bool {
 }
 
 func (w *work) lot(i int) uint64 {
+	s := &w.states[i]
+	if s.lot == 0 {
+		s.lot = drawLot(w.d.Key, w.clusters[i].Name)
+	}
+	return s.lot
+}
+
+func drawLot(deployment, cluster string) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(w.d.Key))
+	_, _ = h.Write([]byte(deployment))
 	_, _ = h.Write([]byte{0})
-	_, _ = h.Write([]byte(w.clusters[i].Name))
+	_, _ = h.Write([]byte(cluster))
 	// The last bytes of FNV-1a change few bits; mix them.
 	sum := h.Sum64()
 	sum ^= sum >> 33
