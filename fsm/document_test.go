@@ -37,7 +37,7 @@ func TestTermsAreReadFromTheHead(t *testing.T) {
 	}
 	for class, want := range map[string]bool{"one": true, "two": true, "f": false, "": false} {
 		if got, err := classesOf(storedDocument(c.Document)); got[class] != want || err != nil {
-			t.Errorf("has class %q: got %t, %v, want %t", class, got, err, want)
+			t.Errorf("has class %q: got %t, %v, want %t", class, got[class], err, want)
 		}
 	}
 

@@ -32,7 +32,7 @@ up the CRM's current image, after you enlarged a full disk, or when a shard fail
 open. The objects are unavailable for a few seconds, and for up to minutes more while each
 shard compiles WebAssembly modules. A deployment with objects in memory is refused.`
 	cmd.Example = `  # Rotate a password: change the Secret in each cluster, restart, then revoke the old one.
-  kubectl -n oaas create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
+  kubectl -n oaas-1 create secret generic oaas.default.db --from-file=PASSWORD=new.txt --dry-run=client -o yaml | kubectl apply -f -
   oprc-pm rollout restart Record --functions --wait
 
   oprc-pm rollout restart Record`

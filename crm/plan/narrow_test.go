@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
@@ -87,7 +88,7 @@ func TestNarrowPlanIsThePlanOverAllClusters(t *testing.T) {
 			in.Explain = r.chance(5)
 			want, wantErr := Make(in)
 			got, all, err := makeNarrow(in)
-			if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) {
+			if !reflect.DeepEqual(got, want) || fmt.Sprintf("%#v", err) != fmt.Sprintf("%#v", wantErr) {
 				t.Errorf("plan %d: got error %v, want %v (-got +want):\n%s", step, err, wantErr, cmp.Diff(got, want))
 			}
 			if !all {

@@ -78,7 +78,7 @@ func TestSecretsThatNoFunctionCanGetAreRefused(t *testing.T) {
 		contains(t, err.Message, "not a valid name")
 		in := secretInput()
 		in.Deployment.EnvOverrides = map[string]model.EnvOverride{"b": {PullSecrets: []string{name}}}
-		fails(t, in, ReasonInvalidSecrets)
+		_, _ = fails(t, in, ReasonInvalidSecrets)
 	}
 	in := secretInput("db")
 	in.Deployment.EnvOverrides = map[string]model.EnvOverride{"b": {ProvisionConfig: &model.ProvisionConfig{WasmModuleURL: ptr("http://modules/cart.wasm")}}}
