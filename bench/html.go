@@ -65,6 +65,7 @@ type htmlPromise struct {
 	Work, Must, Part string
 	Wanted           string
 	Value, Spread    string
+	Beside           string
 	Gauge            htmltemplate.HTML
 	Verdict, Class   string
 	Note             string
@@ -137,7 +138,7 @@ func htmlPromises(promises []Promise) []htmlPromise {
 	for i, p := range promises {
 		row := htmlPromise{
 			Part: p.Part, Wanted: p.wantedText(), Value: p.valueText(), Spread: spreadText(p.Spread, p.Unit),
-			Verdict: p.verdict(), Class: p.class(), Note: joinNotes(p.Beside, p.Note),
+			Verdict: p.verdict(), Class: p.class(), Beside: p.Beside, Note: p.Note,
 		}
 		if d := p.gauge(); d != nil {
 			row.Gauge = d.html()

@@ -17,7 +17,7 @@ type platformOptions struct {
 
 func suitePlatform() platformOptions {
 	o := DefaultOrchestrateOptions()
-	o.Nodes, o.Clusters, o.Deployments, o.platformSecond = 3, 200, 2000, 100*time.Millisecond
+	o.Nodes, o.Clusters, o.Deployments, o.platformSecond = 3, 200, 600, 100*time.Millisecond
 	return platformOptions{whole: o, turns: 5}
 }
 

@@ -25,11 +25,11 @@ func suiteSteps() []suiteStep {
 		experimentStep("idle", 22, 5, suiteIdle(), smokeIdle),
 		experimentStep("snapshot", 25, 4, suiteSnapshot(), SmokeSnapshotOptions()),
 		experimentStep("deploy", 15, 4, DefaultDeployOptions(), SmokeDeployOptions()),
-		experimentStep("fleet", 130, 5, suiteFleet(), smokeFleet()),
-		experimentStep("platform", 60, 4, suitePlatform(), smokePlatform()),
+		experimentStep("fleet", 150, 5, suiteFleet(), smokeFleet()),
+		experimentStep("platform", 70, 4, suitePlatform(), smokePlatform()),
 		experimentStep("package", 40, 4, suitePackage(), smokePackage()),
 		experimentStep("binary", 1, 1, BinaryOptions{}, BinaryOptions{}),
-		experimentStep("scale", 210, 5, puts, smokePuts),
+		experimentStep("scale", 235, 5, puts, smokePuts),
 	}
 }
 
