@@ -17,7 +17,9 @@ type platformOptions struct {
 
 func suitePlatform() platformOptions {
 	o := DefaultOrchestrateOptions()
-	o.Nodes, o.Clusters, o.Deployments, o.platformSecond = 3, 200, 600, 100*time.Millisecond
+	// One node: where three share two processors with the simulator, this load makes them lose their
+	// leader again and again.
+	o.Clusters, o.Deployments, o.platformSecond, o.Limit = 200, 600, 100*time.Millisecond, 4*time.Minute
 	return platformOptions{whole: o, turns: 5}
 }
 

@@ -98,7 +98,7 @@ func fleetPromises() []promiseRow {
 			atMost("", fleetCostPromise, "× of 100", ofFigure("fleet", "CPU for a deployment with named targets"+ratio)).
 				shownWith("with probes and drift %s", ofFigure("fleet", "… with probes and drift")),
 		}},
-		{"200 clusters, each with its Kubernetes, 600 deployments", "the chart's memory limit; a deployment does not depend on other clusters", []promisePart{
+		{"1 node, 200 clusters, each with its Kubernetes, 600 deployments", "the chart's memory limit; a deployment does not depend on other clusters", []promisePart{
 			converges("platform", platformMemoryPromise),
 			atMost("calls for a deployment with named targets", fleetCostPromise, "× of 20", ofFigure("platform", "calls for a deployment with named targets"+ratio)),
 			atMost("time to RUNNING beside one that hangs", platformHangPromise, "× without", ofFigure("platform", "time to RUNNING beside a Kubernetes that hangs, over without")),
