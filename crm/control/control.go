@@ -214,6 +214,8 @@ func (f findings) Changed(cluster string, unit inventory.UnitRef, condition, mes
 
 func (f findings) Found(cluster string, note crm.Note) { f.dispatcher.TakeOver(cluster, note) }
 
+func (f findings) Unknown(cluster string) { f.dispatcher.ListNotes(cluster) }
+
 func (f findings) PollUnits(cluster string, on bool) { f.dispatcher.PollUnits(cluster, on) }
 
 func (f findings) Wake(deployment string) { f.dispatcher.Wake(deployment) }

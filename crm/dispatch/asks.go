@@ -34,6 +34,14 @@ func (d *Dispatcher) WakeCluster(cluster string) {
 	}
 }
 
+// ListNotes has the notes of a cluster listed again. Call it when the cluster runs units without a
+// record: another control plane may have made them since the last listing.
+func (d *Dispatcher) ListNotes(cluster string) {
+	if r := d.running(); r != nil {
+		r.listAgain(cluster)
+	}
+}
+
 // Evict asks a deployment to leave a cluster; reason is model.AvoidFailover or model.AvoidDrain. If
 // another cluster is eligible, the next reconcile records this cluster as avoided, and the
 // deployment moves. Otherwise the deployment stays, one event reports this, and the request is

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -16,8 +17,12 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// probePatience is how long the first listing of a cluster waits for the cluster's first probe.
-const probePatience = 10 * time.Second
+const (
+	// probePatience is how long the first listing of a cluster waits for the cluster's first probe.
+	probePatience = 10 * time.Second
+	// quickFailure separates a Kubernetes that refuses a listing from one that hangs.
+	quickFailure = 2 * time.Second
+)
 
 // noteIndex tells a new deployment in which clusters it may have units without a record, so that
 // it need not ask all clusters. Each cluster with access to Kubernetes has a goroutine that lists
@@ -35,10 +40,16 @@ type noteIndex struct {
 	// unrecorded holds, by deployment, the units that had a note but no record when they were
 	// listed. They may be gone by now.
 	unrecorded map[string][]storage.UnitRef
+	// refusing holds the clusters whose last listing failed quickly. The fault may be over, and asking
+	// costs little, so each new deployment asks them itself.
+	refusing map[string]bool
 }
 
 func newNoteIndex() *noteIndex {
-	x := &noteIndex{listers: map[string]chan struct{}{}, listed: make(chan struct{}), unrecorded: map[string][]storage.UnitRef{}}
+	x := &noteIndex{
+		listers: map[string]chan struct{}{}, listed: make(chan struct{}),
+		unrecorded: map[string][]storage.UnitRef{}, refusing: map[string]bool{},
+	}
 	close(x.listed)
 	return x
 }
@@ -73,11 +84,12 @@ func (r *run) listChanged(c inventory.Change) {
 	if again := x.listers[c.Cluster]; again != nil && !same {
 		close(again)
 		delete(x.listers, c.Cluster)
+		delete(x.refusing, c.Cluster)
 	}
 	r.startLister(c.Cluster)
 }
 
-// listAgain lists the notes of a cluster that answers again, or that has another client.
+// listAgain lists the notes of a cluster that answers again, has another client, or runs unknown units.
 func (r *run) listAgain(cluster string) {
 	r.notes.mu.Lock()
 	defer r.notes.mu.Unlock()
@@ -113,12 +125,15 @@ func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}
 	if !r.awaitCallable(ctx, cluster, again) {
 		return
 	}
-	for failures, wanted := 0, true; wanted; {
+	for failures, first, wanted := 0, true, true; wanted; first = false {
 		var retry <-chan time.Time
-		if err := r.listNotes(ctx, cluster); err == nil {
+		began := time.Now()
+		err := r.listNotes(ctx, cluster)
+		r.notes.setRefusing(cluster, again, err != nil && time.Since(began) < quickFailure)
+		if err == nil {
 			failures = 0
 		} else {
-			// Until the listing succeeds, new deployments miss the units there: so it is retried soon.
+			// Until the listing succeeds, new deployments may miss the units there: so it is retried soon.
 			pause := doubled(r.cfg.BackoffMin, r.cfg.PollMax, failures)
 			if isForbidden(err) {
 				pause = doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures)
@@ -127,13 +142,30 @@ func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}
 			}
 			failures, retry = failures+1, time.After(pause)
 		}
-		tried()
+		// The fleet replaces a client a moment after its cluster has changed, and then asks again. So if a
+		// request came during the first listing, that may have read the former Kubernetes.
+		if !first || err != nil || len(again) == 0 {
+			tried()
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-retry:
 		case _, wanted = <-again:
 		}
+	}
+}
+
+// setRefusing records how a listing has ended, unless its goroutine was taken off the index.
+func (x *noteIndex) setRefusing(cluster string, again chan struct{}, refusing bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	switch {
+	case x.listers[cluster] != again:
+	case refusing:
+		x.refusing[cluster] = true
+	default:
+		delete(x.refusing, cluster)
 	}
 }
 
@@ -210,6 +242,7 @@ func isForbidden(err error) bool {
 func (x *noteIndex) clustersOf(key string) (clusters []string, listed <-chan struct{}) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	clusters = slices.Collect(maps.Keys(x.refusing))
 	for _, ref := range x.unrecorded[key] {
 		clusters = append(clusters, ref.Cluster)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -23,12 +24,14 @@ import (
 type notedFleet struct {
 	within
 
-	// mu guards the maps.
+	// mu guards the fields below.
 	mu sync.Mutex
-	// notes, failing and calls are by cluster. hanging is by cluster, or by CLUSTER/CLASS.
+	// notes and calls are by cluster. hanging and failing are by cluster, or by CLUSTER/CLASS.
 	notes            map[string][]crm.Note
 	hanging, failing map[string]bool
 	calls            map[string]int
+	// latency is how long every call takes.
+	latency time.Duration
 }
 
 // withNotes runs a test in synthetic time, with clusters that have access to Kubernetes. They are
@@ -108,11 +111,14 @@ const notesTimeout = 10 * time.Second
 
 func (c notedClient) Notes(ctx context.Context, _ crm.Origin, class string) (notes []crm.Note, err error) {
 	var hangs, fails bool
+	var latency time.Duration
 	f := c.fleet
 	f.change(func() {
 		f.calls[c.name]++
 		notes, hangs, fails = slices.Clone(f.notes[c.name]), f.hanging[c.name] || f.hanging[c.name+"/"+class], f.failing[c.name]
+		fails, latency = fails || f.failing[c.name+"/"+class], f.latency
 	})
+	wait.For(ctx, latency)
 	if hangs {
 		select {
 		case <-ctx.Done():
@@ -266,6 +272,39 @@ func TestUnitIsFoundOutsideTheTargets(t *testing.T) {
 			f.lead(1)
 			f.leave("b")
 			w.leader().WakeCluster("b")
+			synctest.Wait()
+			w.put(cart("a"))
+		},
+		"gets another namespace, and its new client a moment later": func(w *world, f *notedFleet) {
+			f.change(func() { clear(f.notes) })
+			f.add("b")
+			f.lead(1)
+			f.change(func() { f.latency = 10 * time.Millisecond })
+			f.register("b", &model.ClusterKubernetes{Namespace: "other"})
+			w.pass(time.Millisecond)
+			f.leave("b")
+			w.leader().WakeCluster("b")
+			w.put(cart("a"))
+		},
+		"refuses the listing that the deployment waits for": func(w *world, f *notedFleet) {
+			f.add("b")
+			f.change(func() { f.failing["b/"] = true })
+			w.put(cart("a"))
+			f.lead(1)
+		},
+		"refuses until just before": func(w *world, f *notedFleet) {
+			f.add("b")
+			f.change(func() { f.failing["b"] = true })
+			f.lead(1)
+			f.change(func() { f.failing["b"] = false })
+			w.put(cart("a"))
+		},
+		"gets the unit from another control plane": func(w *world, f *notedFleet) {
+			f.change(func() { clear(f.notes) })
+			f.add("b")
+			f.lead(1)
+			f.leave("b")
+			w.leader().ListNotes("b")
 			synctest.Wait()
 			w.put(cart("a"))
 		},

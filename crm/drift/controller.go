@@ -48,6 +48,8 @@ type Sink interface {
 	// Found reports a unit that has no record, but whose note names a deployment of this control
 	// plane.
 	Found(cluster string, note crm.Note)
+	// Unknown reports that a cluster runs units that have no record.
+	Unknown(cluster string)
 	// PollUnits sets whether the units in a cluster must be polled one by one, because its CRM
 	// cannot list them.
 	PollUnits(cluster string, on bool)

@@ -118,6 +118,9 @@ func (l *lookout) look(ctx context.Context) (unproven bool) {
 	}
 	l.figures.foreign.Add(int64(len(found.foreign)) - l.shownForeign)
 	l.shownForeign = int64(len(found.foreign))
+	if len(found.unknown)+len(found.foreign) > 0 {
+		l.deps.Sink.Unknown(l.name)
+	}
 	unproven = l.judgeAbsent(ctx, client, found.missing, found.ended)
 	unproven = l.judgeOrphans(ctx, client, found.unknown, found.foreign, len(after)) || unproven
 	l.tellListed(ctx, client, records)

@@ -75,3 +75,22 @@ func (w *world) leave(client crm.Client, deployment, id string) {
 		return err == nil && slices.ContainsFunc(notes, func(n crm.Note) bool { return n.Unit == id && n.Deployment == deployment })
 	})
 }
+
+// Fault: Another control plane makes a unit after the dispatcher has listed the cluster's notes.
+// Expected: The next check tells the dispatcher, even if orphans are only reported.
+func TestUnknownUnitsAreAnnounced(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.hold("a", unit(0))
+	w.record("a", unit(0), model.UnitRunning)
+	l := w.lookout("a", 1)
+	l.look(t.Context())
+	if got := w.sink.unknown.Load(); got != 0 {
+		t.Errorf("got %d reports while every unit has a record, want none", got)
+	}
+	w.hold("a", unit(1))
+	l.look(t.Context())
+	if got := w.sink.unknown.Load(); got != 1 {
+		t.Errorf("got %d reports of the unknown unit, want 1", got)
+	}
+}

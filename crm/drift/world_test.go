@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -50,6 +51,8 @@ func until(t *testing.T, what string, condition func() bool) {
 type heard struct {
 	mu    sync.Mutex
 	words []string
+	// unknown counts the reports of units without a record.
+	unknown atomic.Int64
 }
 
 func (h *heard) say(format string, args ...any) {
@@ -84,6 +87,8 @@ func (h *heard) Changed(cluster string, unit inventory.UnitRef, condition, _ str
 func (h *heard) Found(cluster string, note crm.Note) {
 	h.say("found %s %s %s", cluster, note.Deployment, note.Unit)
 }
+
+func (h *heard) Unknown(string) { h.unknown.Add(1) }
 
 func (h *heard) PollUnits(cluster string, on bool) {
 	if on {
