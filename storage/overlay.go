@@ -2,37 +2,39 @@ package storage
 
 import (
 	"bytes"
-	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // Overlay is a transaction that keeps its writes in memory, on top of a view. Commands run on it as
 // usual, but leave no trace unless Write is called.
 type Overlay struct {
 	base Reader
-	// written holds the new values; nil stands for a deleted key.
-	written map[string][]byte
+	// written holds the new values; nil stands for a deleted key. It is ordered, because a dry run
+	// scans once for each deployment that it has written.
+	written btree.Map[string, []byte]
 }
 
 // NewOverlay returns an overlay of base without writes.
 func NewOverlay(base Reader) *Overlay {
-	return &Overlay{base: base, written: map[string][]byte{}}
+	return &Overlay{base: base}
 }
 
 // Put implements Tx.
 func (o *Overlay) Put(key, value []byte) error {
-	o.written[string(key)] = value
+	o.written.Set(string(key), value)
 	return nil
 }
 
 // Delete implements Tx.
 func (o *Overlay) Delete(key []byte) error {
-	o.written[string(key)] = nil
+	o.written.Set(string(key), nil)
 	return nil
 }
 
 // Get implements Reader.
 func (o *Overlay) Get(key []byte) ([]byte, error) {
-	if value, ok := o.written[string(key)]; ok {
+	if value, ok := o.written.Get(string(key)); ok {
 		return value, nil
 	}
 	return o.base.Get(key)
@@ -47,7 +49,7 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 		for len(ours) > 0 && !ended && (limit == nil || ours[0] < string(limit)) {
 			key := ours[0]
 			ours = ours[1:]
-			value := o.written[key]
+			value, _ := o.written.Get(key)
 			if value == nil {
 				continue
 			}
@@ -81,12 +83,13 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 // keys returns the keys that were written between start and end, in order.
 func (o *Overlay) keys(start, end []byte) []string {
 	var keys []string
-	for key := range o.written {
-		if key >= string(start) && (end == nil || key < string(end)) {
+	o.written.Ascend(string(start), func(key string, _ []byte) bool {
+		within := end == nil || key < string(end)
+		if within {
 			keys = append(keys, key)
 		}
-	}
-	slices.Sort(keys)
+		return within
+	})
 	return keys
 }
 
@@ -94,7 +97,7 @@ func (o *Overlay) keys(start, end []byte) []string {
 func (o *Overlay) Write(tx Tx) error {
 	for _, key := range o.keys(nil, nil) {
 		var err error
-		if value := o.written[key]; value == nil {
+		if value, _ := o.written.Get(key); value == nil {
 			err = tx.Delete([]byte(key))
 		} else {
 			err = tx.Put([]byte(key), value)
