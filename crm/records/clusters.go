@@ -1,9 +1,7 @@
 package records
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
@@ -56,12 +54,11 @@ func (c *Clusters) Clusters() []model.ClusterInfo {
 
 // Cluster returns one cluster, and false when it does not exist.
 func (c *Clusters) Cluster(name string) (model.ClusterInfo, bool) {
-	infos := c.inventory.Infos()
-	i, ok := slices.BinarySearchFunc(infos, name, func(info model.ClusterInfo, name string) int { return cmp.Compare(info.Name, name) })
+	view, ok := c.inventory.Cluster(name)
 	if !ok {
 		return model.ClusterInfo{}, false
 	}
-	info := infos[i]
+	info := view.Info()
 	info.Health = c.prober.View(name, info.Health, c.lastContact())
 	return info, true
 }

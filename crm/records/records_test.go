@@ -486,6 +486,22 @@ func (w *world) Infos() []model.ClusterInfo {
 
 func (w *world) WaitFor(context.Context, uint64) error { return nil }
 
+// unlisted is an inventory whose clusters can only be read one by one.
+type unlisted struct{ *world }
+
+func (unlisted) Infos() []model.ClusterInfo { return nil }
+
+// Fault: Each write of a deployment looks up its targets in a large fleet.
+// Expected: That needs no list of all clusters.
+func TestOneClusterNeedsNoList(t *testing.T) {
+	t.Parallel()
+	w := newWorld()
+	w.add("a", nil)
+	if info, ok := NewClusters(unlisted{w}, prober{}, func() time.Duration { return 0 }).Cluster("a"); !ok || info.Name != "a" {
+		t.Errorf("got %+v, %t, want the cluster a", info, ok)
+	}
+}
+
 func TestClusters(t *testing.T) {
 	t.Parallel()
 	w := newWorld()
