@@ -279,10 +279,11 @@ func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (boo
 		var last []struct {
 			Key string `json:"key"`
 		}
-		if err := c.getJSON(ctx, path, &last); err != nil {
-			return false, "", err
-		}
 		calls, err := b.farm.calls(ctx, b.host.opTimeout())
+		// The node filters all deployments for that list, which would slow down what is measured.
+		if err == nil && calls["deploy"] >= uint64(b.options.units()) {
+			err = c.getJSON(ctx, path, &last)
+		}
 		return len(last) == 1, fmt.Sprintf("%d deploy calls for %d units", calls["deploy"], b.options.units()), err
 	}
 }
