@@ -94,7 +94,7 @@ func TestOverlayReadsAsIfWritten(t *testing.T) {
 		}
 		limit := rng.IntN(6) - 1
 		if diff := cmp.Diff(scanned(t, model, start, end, limit), scanned(t, o, start, end, limit)); diff != "" {
-			t.Fatalf("scan of %q to %q, limit %d, of %v with %q (-want +got):\n%s", start, end, limit, base, o.written, diff)
+			t.Fatalf("scan of %q to %q, limit %d, of %v with %q (-want +got):\n%s", start, end, limit, base, o.keys(nil, nil), diff)
 		}
 		k := key()
 		want, _ := model.Get(k)
