@@ -2,39 +2,45 @@ package storage
 
 import (
 	"bytes"
-
-	"github.com/tidwall/btree"
+	"slices"
 )
 
 // Overlay is a transaction that keeps its writes in memory, on top of a view. Commands run on it as
 // usual, but leave no trace unless Write is called.
 type Overlay struct {
 	base Reader
-	// written holds the new values; nil stands for a deleted key. It is ordered, because a dry run
-	// scans once for each deployment that it has written.
-	written btree.Map[string, []byte]
+	// written holds the new values; nil stands for a deleted key.
+	written map[string][]byte
+	// order holds the keys of written, and its first sorted keys are in order. A dry run scans once
+	// for each deployment, so a scan must not walk all keys.
+	order  []string
+	sorted int
 }
+
+// maxUnsorted is how many new keys a scan walks before it sorts all keys again.
+const maxUnsorted = 128
 
 // NewOverlay returns an overlay of base without writes.
 func NewOverlay(base Reader) *Overlay {
-	return &Overlay{base: base}
+	return &Overlay{base: base, written: map[string][]byte{}}
 }
 
 // Put implements Tx.
 func (o *Overlay) Put(key, value []byte) error {
-	o.written.Set(string(key), value)
+	name := string(key)
+	if _, known := o.written[name]; !known {
+		o.order = append(o.order, name)
+	}
+	o.written[name] = value
 	return nil
 }
 
 // Delete implements Tx.
-func (o *Overlay) Delete(key []byte) error {
-	o.written.Set(string(key), nil)
-	return nil
-}
+func (o *Overlay) Delete(key []byte) error { return o.Put(key, nil) }
 
 // Get implements Reader.
 func (o *Overlay) Get(key []byte) ([]byte, error) {
-	if value, ok := o.written.Get(string(key)); ok {
+	if value, ok := o.written[string(key)]; ok {
 		return value, nil
 	}
 	return o.base.Get(key)
@@ -49,7 +55,7 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 		for len(ours) > 0 && !ended && (limit == nil || ours[0] < string(limit)) {
 			key := ours[0]
 			ours = ours[1:]
-			value, _ := o.written.Get(key)
+			value := o.written[key]
 			if value == nil {
 				continue
 			}
@@ -82,14 +88,22 @@ func (o *Overlay) Scan(start, end []byte, fn func(key, value []byte) (bool, erro
 
 // keys returns the keys that were written between start and end, in order.
 func (o *Overlay) keys(start, end []byte) []string {
-	var keys []string
-	o.written.Ascend(string(start), func(key string, _ []byte) bool {
-		within := end == nil || key < string(end)
-		if within {
+	if len(o.order)-o.sorted > maxUnsorted {
+		slices.Sort(o.order)
+		o.sorted = len(o.order)
+	}
+	from, _ := slices.BinarySearch(o.order[:o.sorted], string(start))
+	to := o.sorted
+	if end != nil {
+		to, _ = slices.BinarySearch(o.order[:o.sorted], string(end))
+	}
+	keys := slices.Clone(o.order[from:max(from, to)])
+	for _, key := range o.order[o.sorted:] {
+		if key >= string(start) && (end == nil || key < string(end)) {
 			keys = append(keys, key)
 		}
-		return within
-	})
+	}
+	slices.Sort(keys)
 	return keys
 }
 
@@ -97,7 +111,7 @@ func (o *Overlay) keys(start, end []byte) []string {
 func (o *Overlay) Write(tx Tx) error {
 	for _, key := range o.keys(nil, nil) {
 		var err error
-		if value, _ := o.written.Get(key); value == nil {
+		if value := o.written[key]; value == nil {
 			err = tx.Delete([]byte(key))
 		} else {
 			err = tx.Put([]byte(key), value)

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -94,7 +96,7 @@ func TestOverlayReadsAsIfWritten(t *testing.T) {
 		}
 		limit := rng.IntN(6) - 1
 		if diff := cmp.Diff(scanned(t, model, start, end, limit), scanned(t, o, start, end, limit)); diff != "" {
-			t.Fatalf("scan of %q to %q, limit %d, of %v with %q (-want +got):\n%s", start, end, limit, base, o.keys(nil, nil), diff)
+			t.Fatalf("scan of %q to %q, limit %d, of %v with %q (-want +got):\n%s", start, end, limit, base, o.written, diff)
 		}
 		k := key()
 		want, _ := model.Get(k)
@@ -123,6 +125,26 @@ func TestOverlayPassesErrorsOn(t *testing.T) {
 		})
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("error at %s: got %v", at, err)
+		}
+	}
+}
+
+// TestOverlayWithManyKeys writes more keys than stay unsorted, with scans between the writes.
+func TestOverlayWithManyKeys(t *testing.T) {
+	t.Parallel()
+	o, random := NewOverlay(nil), rand.New(rand.NewPCG(1, 2))
+	key := func() string { return strconv.Itoa(random.IntN(6 * maxUnsorted)) }
+	for range 10 * maxUnsorted {
+		if err := o.Put([]byte(key()), []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+		start, end, all := key(), key(), slices.Sorted(maps.Keys(o.written))
+		if got := o.keys(nil, nil); !slices.Equal(got, all) {
+			t.Fatalf("got the keys %q, want %q", got, all)
+		}
+		want := slices.DeleteFunc(all, func(k string) bool { return k < start || k >= end })
+		if got := o.keys([]byte(start), []byte(end)); !slices.Equal(got, want) {
+			t.Fatalf("from %q to %q: got %q, want %q", start, end, got, want)
 		}
 	}
 }

@@ -131,7 +131,7 @@ var libraries = []library{
 	{module: "go.etcd.io/etcd/api/v3", rooms: []string{"storage/etcd", "bench"}, inTests: true},
 	{module: "go.etcd.io/etcd/server/v3", rooms: []string{"internal/testetcd"}, inTests: true},
 	{module: "go.uber.org/zap", rooms: []string{"storage/etcd", "bench", "internal/testetcd"}},
-	{module: "github.com/tidwall/btree", rooms: []string{"storage", "storage/memory", "storage/bolt", "crm/inventory"}},
+	{module: "github.com/tidwall/btree", rooms: []string{"storage/memory", "storage/bolt", "crm/inventory"}},
 	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "bench"}, inTests: true},
 	{module: "github.com/fasthttp/router", rooms: []string{"httpapi"}},
 	{module: "github.com/VictoriaMetrics/metrics", rooms: []string{"*"}},
