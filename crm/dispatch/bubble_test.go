@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -76,8 +77,7 @@ func (c handlerClient) do(ctx context.Context, call, method, path string, from c
 	r := httptest.NewRequestWithContext(ctx, method, "/api/v1/deployments"+path, bytes.NewReader(body))
 	r.Header.Set("X-Oprc-Term", strconv.FormatUint(from.Term, 10))
 	r.Header.Set("Idempotency-Key", from.IdempotencyKey)
-	answer := httptest.NewRecorder()
-	c.handler.ServeHTTP(answer, r)
+	answer := c.serve(r)
 	failed := &crm.CallError{Cluster: c.name, Call: call, Status: answer.Code, Reason: "answered " + strconv.Itoa(answer.Code)}
 	switch {
 	case ctx.Err() != nil:
@@ -96,4 +96,37 @@ func (c handlerClient) do(ctx context.Context, call, method, path string, from c
 		return json.Unmarshal(answer.Body.Bytes(), into)
 	}
 	return failed
+}
+
+// serve does what net/http does around a handler. The simulator aborts when its caller has gone, as
+// at the end of a leader run, and that must not end the process.
+func (c handlerClient) serve(r *http.Request) (answer *httptest.ResponseRecorder) {
+	answer = httptest.NewRecorder()
+	defer func() {
+		switch cause := recover(); cause {
+		case nil:
+		case http.ErrAbortHandler:
+			answer.Code = http.StatusBadGateway
+		default:
+			panic(cause)
+		}
+	}()
+	c.handler.ServeHTTP(answer, r)
+	return answer
+}
+
+// Fault: A leader run ends while a simulated cluster holds its call.
+// Expected: The call is canceled, and the other tests go on.
+func TestBubbleSurvivesACanceledCall(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, w *world) {
+		w.sims["a"].SetFaults(sim.Faults{Hang: true})
+		client, _ := within{w}.Client("a")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var failed *crm.CallError
+		if _, err := client.Status(ctx, crm.Origin{Term: 1}, "cart"); !errors.As(err, &failed) || failed.Class != crm.ClassCanceled {
+			t.Errorf("got %v, want a canceled call", err)
+		}
+	})
 }

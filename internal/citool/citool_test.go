@@ -62,7 +62,7 @@ func TestReportTests(t *testing.T) {
 {"Action":"fail","Package":"p"}
 `,
 			totals:  "0 passed, 1 failed\n",
-			shown:   []string{"--- FAIL p TestA\npanic: boom"},
+			shown:   []string{"--- FAIL p TestA\npanic: boom", "failed: p TestA\ncrashed: p\npanic: boom\n"},
 			wantErr: "1 tests failed",
 		},
 		{

@@ -21,6 +21,11 @@ const repeated = 3
 
 var ownLine = regexp.MustCompile(`(?m)^ +\w+_test\.go:\d+: .*\n`)
 
+// A crash fails hundreds of tests at once, so the summary ends with its first lines.
+const crashLines = 20
+
+var crashStart = regexp.MustCompile(`^(panic|fatal error): `)
+
 // A testEvent is one line of go test -json (go doc test2json).
 type testEvent struct {
 	Action  string
@@ -49,6 +54,8 @@ type testReport struct {
 	skipped []testID
 	// said holds what each failed test reported last, without the logs of its nodes.
 	said map[testID][]string
+	// crashes holds, by package, the first lines of a panic or of a fatal error of the runtime.
+	crashes map[string][]string
 }
 
 type testID struct{ pkg, name string }
@@ -78,6 +85,7 @@ func reportTests(r io.Reader, out, totals io.Writer) error {
 		unrun:   map[string]int{},
 		builds:  map[string]*strings.Builder{},
 		said:    map[testID][]string{},
+		crashes: map[string][]string{},
 	}
 	lines := bufio.NewReader(r)
 	for {
@@ -130,6 +138,9 @@ func (rep *testReport) line(text string) {
 		delete(rep.running, id)
 	case "output":
 		appendOutput(rep.output, id, ev.Output)
+		if seen := rep.crashes[id.pkg]; len(seen) < crashLines && (seen != nil || crashStart.MatchString(ev.Output)) {
+			rep.crashes[id.pkg] = append(seen, ev.Output)
+		}
 	case "pass", "fail", "skip":
 		if ev.Test == "" {
 			rep.endPackage(id, ev)
@@ -260,6 +271,11 @@ func (rep *testReport) finish() {
 	}
 	for _, id := range rep.failed {
 		fmt.Fprintf(rep.out, "failed: %s\n%s", id, strings.Join(rep.said[id], ""))
+	}
+	for _, pkg := range sortedKeys(rep.crashes) {
+		if rep.failedIn(pkg) {
+			fmt.Fprintf(rep.out, "crashed: %s\n%s", pkg, strings.Join(rep.crashes[pkg], ""))
+		}
 	}
 }
 
