@@ -144,10 +144,12 @@ func (w *world) deployedAtOnce(key string) {
 	}
 }
 
-// hasFound reports whether the unit that notedFleet.leave left is recorded.
+// hasFound reports whether the unit that notedFleet.leave left is recorded, or was. The CRM does
+// not know that unit, so its record may be gone at once; but only a recorded unit gets calls.
 func (w *world) hasFound() bool {
 	s, _ := w.situation("cart")
-	return slices.ContainsFunc(s.units, func(u model.UnitStatus) bool { return u.ID == "left" })
+	return slices.ContainsFunc(s.units, func(u model.UnitStatus) bool { return u.ID == "left" }) ||
+		slices.ContainsFunc(w.sims["b"].Calls(0), func(c sim.Call) bool { return c.Unit == "left" })
 }
 
 // Fault: The Kubernetes of a cluster hangs, before or after its notes were listed.
@@ -364,7 +366,7 @@ func TestFoundUnitIsForgottenWithItsDeployment(t *testing.T) {
 		until(t, "the unit is found", w.hasFound)
 		w.apply(storage.DeleteDeployment{Key: "cart"})
 		w.gone()
-		f.change(func() { f.hanging["b"] = true })
+		f.change(func() { f.hanging["b"], w.sims["b"] = true, &sim.Server{Sim: sim.New(sim.Config{Name: "b"})} }) // with an empty journal
 		w.deployedAtOnce("cart")
 		if w.hasFound() {
 			t.Error("the deleted unit has a record again")
