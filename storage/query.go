@@ -45,7 +45,7 @@ func ListPackages(r Reader, q PackageQuery, from string, visit Visit) error {
 		var fields struct {
 			Disabled bool `json:"disabled"`
 		}
-		if err := decodeFields(doc, &fields); err != nil {
+		if err := DecodeFields(doc, &fields); err != nil {
 			return false, fmt.Errorf("decode package %q: %w", name, err)
 		}
 		return fields.Disabled == *q.Disabled, nil
@@ -93,7 +93,7 @@ func ListDeployments(r Reader, q DeploymentQuery, from string, visit Visit) erro
 			Class     string                    `json:"class_key"`
 			Condition model.DeploymentCondition `json:"condition"`
 		}
-		if err := decodeFields(doc, &fields); err != nil {
+		if err := DecodeFields(doc, &fields); err != nil {
 			return false, fmt.Errorf("decode deployment %q: %w", key, err)
 		}
 		if fields.Condition == "" {
@@ -195,7 +195,7 @@ func listNamed(r Reader, prefix string, names nameSource, from string, match fun
 	}
 }
 
-// decodeFields reads the wanted fields of a stored document and skips the rest.
-func decodeFields(doc []byte, fields any) error {
+// DecodeFields reads the wanted fields of a stored document and skips the rest.
+func DecodeFields(doc []byte, fields any) error {
 	return json.Unmarshal(doc, fields)
 }

@@ -2,7 +2,6 @@ package failover
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,6 +20,8 @@ type deployments struct {
 	// mu guards what follows.
 	mu    sync.Mutex
 	table *table
+	// troubled means that the last call of concerned named a cluster or returned a deployment.
+	troubled bool
 }
 
 // table is the known state of the deployments at one time.
@@ -41,8 +42,8 @@ func newDeployments(store Store, timeout time.Duration) *deployments {
 }
 
 // follow loads all deployments, then calls loaded, and keeps them up to date
-// until ctx ends or the watch does. changed is called after each change and must
-// not block.
+// until ctx ends or the watch does. changed is called after each change that can affect a
+// decision, and must not block.
 func (d *deployments) follow(ctx context.Context, loaded, changed func()) error {
 	// Start the watch first, so that it includes changes made during loading. At worst they are
 	// applied twice.
@@ -61,10 +62,13 @@ func (d *deployments) follow(ctx context.Context, loaded, changed func()) error 
 		if err != nil {
 			return fmt.Errorf("read changes of deployments: %w", err)
 		}
-		if err := d.noteAll(events); err != nil {
+		matters, err := d.noteAll(events)
+		if err != nil {
 			return err
 		}
-		changed()
+		if matters {
+			changed()
+		}
 	}
 }
 
@@ -99,15 +103,17 @@ func (d *deployments) load(ctx context.Context) error {
 	return nil
 }
 
-func (d *deployments) noteAll(events []storage.Event) error {
+// noteAll applies changes. They don't matter while all clusters are well and none is avoided, and a
+// round would only walk through the fleet.
+func (d *deployments) noteAll(events []storage.Event) (matters bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, event := range events {
 		if err := d.table.note(event.Key, event.Document); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return d.troubled || len(d.table.avoiding) > 0, nil
 }
 
 func (d *deployments) view(ctx context.Context, fn func(storage.Reader) error) error {
@@ -137,7 +143,7 @@ type document struct {
 func (t *table) note(key string, data []byte) error {
 	var doc document
 	if data != nil {
-		if err := json.Unmarshal(data, &doc); err != nil {
+		if err := storage.DecodeFields(data, &doc); err != nil {
 			return fmt.Errorf("decode deployment %s: %w", key, err)
 		}
 	}
@@ -214,6 +220,7 @@ func (d *deployments) concerned(clusters []string) (list []Deployment, placed in
 	for _, cluster := range clusters {
 		add(d.table.placedOn[cluster])
 	}
+	d.troubled = len(clusters)+len(list) > 0
 	return list, d.table.placed
 }
 
