@@ -3,7 +3,6 @@ package inventory
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -224,17 +223,11 @@ func splitUnit(key string) (deployment, cluster, unit string, ok bool) {
 // classOf reads PACKAGE.CLASS from a stored deployment. It decodes nothing else, since observed
 // states change often.
 func classOf(document []byte) (string, error) {
-	_, user, err := storage.SplitDocument(document)
-	if err != nil {
-		return "", err
-	}
 	var names struct {
 		Package string `json:"package_name"`
 		Class   string `json:"class_key"`
 	}
-	object := make([]byte, 0, len(user)+2)
-	object = append(append(append(object, '{'), user...), '}')
-	if err := json.Unmarshal(object, &names); err != nil {
+	if err := storage.DecodeFields(document, &names); err != nil {
 		return "", fmt.Errorf("parse stored deployment: %w", err)
 	}
 	return names.Package + "." + names.Class, nil

@@ -82,15 +82,18 @@ func (o *once[T]) get(create func() T) T {
 	return o.value
 }
 
+// treeDegree keeps the nodes of the trees small, because each change copies those on its path.
+const treeDegree = 8
+
 func newSnapshot() *snapshot {
 	return &snapshot{
-		clusters:     &btree.Map[string, *clusterEntry]{},
-		counts:       &btree.Map[string, int]{},
-		units:        &btree.Map[string, *UnitRef]{},
-		byDeployment: &btree.Map[string, *UnitRef]{},
-		ids:          &btree.Map[string, *UnitRef]{},
-		classes:      &btree.Map[string, string]{},
-		classUnits:   &btree.Map[string, int]{},
+		clusters:     btree.NewMap[string, *clusterEntry](treeDegree),
+		counts:       btree.NewMap[string, int](treeDegree),
+		units:        btree.NewMap[string, *UnitRef](treeDegree),
+		byDeployment: btree.NewMap[string, *UnitRef](treeDegree),
+		ids:          btree.NewMap[string, *UnitRef](treeDegree),
+		classes:      btree.NewMap[string, string](treeDegree),
+		classUnits:   btree.NewMap[string, int](treeDegree),
 		base:         &once[[]plan.Cluster]{},
 		list:         &once[[]ClusterView]{},
 		unprobed:     &once[[]string]{},
@@ -154,13 +157,22 @@ func (s *snapshot) entry(name string) clusterEntry {
 }
 
 func (s *snapshot) setUnit(ref UnitRef) {
-	s.dropUnit(ref.Deployment, ref.Cluster, ref.Unit)
-	s.units.Set(join(ref.Cluster, ref.Deployment, ref.Unit), &ref)
+	before, known := s.units.Set(join(ref.Cluster, ref.Deployment, ref.Unit), &ref)
 	s.byDeployment.Set(join(ref.Deployment, ref.Cluster, ref.Unit), &ref)
+	if known && before.CRMID != ref.CRMID && before.CRMID != "" {
+		s.ids.Delete(join(before.CRMID, ref.Cluster, ref.Deployment, ref.Unit))
+	}
 	for _, id := range ref.ids() {
 		s.ids.Set(join(id, ref.Cluster, ref.Deployment, ref.Unit), &ref)
 	}
-	s.count(&ref, 1)
+	// Most changes are a step from one phase to the next, which changes no count.
+	switch {
+	case !known:
+		s.count(&ref, 1)
+	case (before.Phase == model.UnitDeleting) != (ref.Phase == model.UnitDeleting):
+		s.countClass(before, -1)
+		s.countClass(&ref, 1)
+	}
 }
 
 func (s *snapshot) dropUnit(deployment, cluster, unit string) {

@@ -79,6 +79,12 @@ func (i *Inventory) Cluster(name string) (ClusterView, bool) {
 	return s.view(name, entry), true
 }
 
+// ClassOf returns the PACKAGE.CLASS of a deployment, or "" if the deployment does not exist.
+func (i *Inventory) ClassOf(deployment string) string {
+	class, _ := i.current.Load().classes.Get(deployment)
+	return class
+}
+
 // Infos returns all clusters as lists show them, sorted by name. The caller owns
 // the slice; what its elements point to is shared.
 func (i *Inventory) Infos() []model.ClusterInfo {

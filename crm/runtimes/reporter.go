@@ -25,6 +25,7 @@ type Store interface {
 type Inventory interface {
 	Clusters() []inventory.ClusterView
 	UnitsOn(cluster string) []inventory.UnitRef
+	ClassOf(deployment string) string
 }
 
 // Config tunes a Reporter.

@@ -2,7 +2,6 @@ package runtimes
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -114,13 +113,9 @@ func (r *rounds) compare(at time.Time) (changes []change, present map[string]boo
 func (r *rounds) write(ctx context.Context, changes []change, gone []string, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StoreTimeout)
 	defer cancel()
-	classes, err := r.classes(ctx, changes)
-	if err != nil {
-		return err
-	}
 	command := storage.RecordRuntimeStates{Remove: gone}
 	for _, c := range changes {
-		class := classes[c.unit.Deployment]
+		class := r.deps.Inventory.ClassOf(c.unit.Deployment)
 		if class == "" {
 			continue // the deployment was just deleted
 		}
@@ -150,37 +145,4 @@ func (r *rounds) write(ctx context.Context, changes []change, gone []string, at 
 		delete(r.states, key)
 	}
 	return nil
-}
-
-// classes finds the class of each deployment, as PACKAGE.CLASS.
-func (r *rounds) classes(ctx context.Context, changes []change) (map[string]string, error) {
-	classes := map[string]string{}
-	if len(changes) == 0 {
-		return classes, nil
-	}
-	_, err := r.deps.Store.View(ctx, storage.ReadOptions{Consistency: storage.Stale}, func(reader storage.Reader) error {
-		for _, c := range changes {
-			key := c.unit.Deployment
-			if classes[key] != "" {
-				continue
-			}
-			document, err := reader.Get(storage.DeploymentKey(key))
-			if err != nil {
-				return err
-			}
-			if document == nil {
-				continue
-			}
-			var is struct {
-				Package string `json:"package_name"`
-				Class   string `json:"class_key"`
-			}
-			if err := json.Unmarshal(document, &is); err != nil {
-				return fmt.Errorf("decode deployment %q: %w", key, err)
-			}
-			classes[key] = is.Package + "." + is.Class
-		}
-		return nil
-	})
-	return classes, err
 }
