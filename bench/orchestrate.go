@@ -244,7 +244,7 @@ func (b *orchestration) converge(ctx context.Context) error {
 			return fmt.Errorf("create deployments: %w", err)
 		}
 		b.figure(Figure{Name: "deployments accepted", Value: float64(b.options.Deployments) / time.Since(began).Seconds(), Unit: "/s"})
-		return b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, b.allRunning(ctx))
+		return b.until(ctx, "all deployments RUNNING", 250*time.Millisecond, running(ctx, deploymentName, 0, b.options.Deployments))
 	})
 	if err != nil {
 		return err
@@ -271,20 +271,19 @@ func (b *orchestration) leaderFigures(when string, usages []ProcessUsage, second
 
 func deploymentName(i int) string { return fmt.Sprintf("bench-%06d", i) }
 
-// allRunning checks cheaply whether all deployments are running: it fetches only the last expected
-// entry of the list, which exists only if all others do.
-func (b *orchestration) allRunning(ctx context.Context) func(c *connection) (bool, string, error) {
-	path := fmt.Sprintf("%s?condition=RUNNING&limit=1&offset=%d", deploymentsPath, b.options.Deployments+b.named-1)
+// running returns a check whether the deployments from next up to end run. It asks for each by its
+// key, and once: a filtered list would cost the node more than the work that is measured.
+func running(ctx context.Context, key func(int) string, next, end int) func(c *connection) (bool, string, error) {
 	return func(c *connection) (bool, string, error) {
-		var last []struct {
-			Key string `json:"key"`
+		for ; next < end; next++ {
+			var d struct {
+				Condition string `json:"condition"`
+			}
+			if err := c.getJSON(ctx, deploymentsPath+"/"+key(next)+"?consistency=stale", &d); err != nil || d.Condition != "RUNNING" {
+				return false, key(next) + " is " + d.Condition, err
+			}
 		}
-		calls, err := b.farm.calls(ctx, b.host.opTimeout())
-		// The node filters all deployments for that list, which would slow down what is measured.
-		if err == nil && calls["deploy"] >= uint64(b.options.units()) {
-			err = c.getJSON(ctx, path, &last)
-		}
-		return len(last) == 1, fmt.Sprintf("%d deploy calls for %d units", calls["deploy"], b.options.units()), err
+		return true, "", nil
 	}
 }
 

@@ -8,8 +8,7 @@ import (
 )
 
 // deployNamed creates deployments that name their targets among the first clusters, and returns the
-// time until all of them run. It asks for each by its key, because a list costs more in a larger
-// fleet.
+// time until all of them run.
 func (b *orchestration) deployNamed(ctx context.Context, count, among int) (time.Duration, error) {
 	first, began := b.named, time.Now()
 	b.named += count
@@ -25,17 +24,6 @@ func (b *orchestration) deployNamed(ctx context.Context, count, among int) (time
 	if err != nil {
 		return 0, fmt.Errorf("create deployments: %w", err)
 	}
-	next := first
-	err = b.until(ctx, "deployments with named targets RUNNING", 20*time.Millisecond, func(c *connection) (bool, string, error) {
-		for ; next < b.named; next++ {
-			var d struct {
-				Condition string `json:"condition"`
-			}
-			if err := c.getJSON(ctx, deploymentsPath+"/"+key(next), &d); err != nil || d.Condition != "RUNNING" {
-				return false, key(next) + " is " + d.Condition, err
-			}
-		}
-		return true, "", nil
-	})
+	err = b.until(ctx, "deployments with named targets RUNNING", 20*time.Millisecond, running(ctx, key, first, b.named))
 	return time.Since(began), err
 }
