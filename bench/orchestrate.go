@@ -36,7 +36,8 @@ func DefaultOrchestrateOptions() OrchestrateOptions {
 	return OrchestrateOptions{
 		Nodes: 1, Clusters: 1000, Deployments: 10_000, UnitsEach: 2,
 		TimeToRunning: 50 * time.Millisecond, Limit: 10 * time.Minute,
-		Settle: 5 * time.Second, Quiet: 30 * time.Second,
+		// The leader writes runtime states every 8 to 12 s, and the last round still belongs to the convergence.
+		Settle: 15 * time.Second, Quiet: 30 * time.Second,
 		Plan: Load{Clients: 1, Warmup: 500 * time.Millisecond, Duration: 5 * time.Second}, PlanTurns: 3,
 	}
 }
