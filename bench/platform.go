@@ -17,8 +17,8 @@ type platformOptions struct {
 
 func suitePlatform() platformOptions {
 	o := DefaultOrchestrateOptions()
-	// One node: where three share two processors with the simulator, this load makes them lose their
-	// leader again and again.
+	// One node: three share two processors with the simulator, and lose their leader again and again if
+	// anything else runs.
 	o.Clusters, o.Deployments, o.platformSecond, o.Limit = 200, 600, 100*time.Millisecond, 4*time.Minute
 	return platformOptions{whole: o, turns: 5}
 }

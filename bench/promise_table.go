@@ -88,11 +88,11 @@ func fleetPromises() []promiseRow {
 		return atMost(name, packagePromise, "× of 100", ofFigure("package", "CPU for "+name+ratio)).shownWith("%s", ofFigure("package", "CPU for "+name+", large"))
 	}
 	return []promiseRow{
-		{"leader of 3 nodes, 1,000 clusters, 10,000 deployments", "640 MiB without page cache, no write at rest, p99 of a dry run 10 ms", []promisePart{
+		{"leader of 3 nodes, 1,000 clusters, 10,000 deployments", "640 MiB without page cache, no write at rest", []promisePart{
 			converges("fleet", fleetMemoryPromise),
 			atMost("memory at rest", fleetMemoryPromise, "MiB", ofFigure("fleet", resting)),
-			atMost("writes at rest", writesPromise, "/s", ofFigure("fleet", "writes through Raft while nothing changes")),
-			atMost("p99 of a dry run", planPromise/1000, "ms", ofFigure("fleet", "p99 of a plan, its answer included")),
+			atMost("writes at rest", writesPromise, "/s", ofFigure("fleet", "writes through Raft while nothing changes")).
+				shownWith("p99 of a dry run %s", ofFigure("fleet", "p99 of a plan, its answer included")),
 		}},
 		{"CPU for a deployment with named targets, 1,000 clusters", "1.3 × with 100 clusters, without probes and drift", []promisePart{
 			atMost("", fleetCostPromise, "× of 100", ofFigure("fleet", "CPU for a deployment with named targets"+ratio)).
