@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // gossipKeys holds the gossip encryption keys from the key file. Keys are never spread by gossip,

@@ -17,8 +17,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
 )
 
 // The first byte of a gossip message: a marker for an encrypted stream, a version for an encrypted

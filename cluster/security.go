@@ -13,9 +13,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // security encrypts connections to the cluster port and authenticates nodes. Nodes are identified

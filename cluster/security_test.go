@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
 )
 
 var steps = []config.Security{config.SecurityOff, config.SecurityAccept, config.SecuritySend, config.SecurityRequire}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 // grpcPool holds the connection to one CRM. The connection is replaced when the TLS material

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

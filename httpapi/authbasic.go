@@ -7,7 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 )
 
 // The platform's command line has no option for a token, but sends the user and the password of its

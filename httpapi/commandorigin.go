@@ -3,8 +3,8 @@ package httpapi
 import (
 	"context"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/tracing"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

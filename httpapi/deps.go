@@ -10,8 +10,8 @@ import (
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/audit"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/diagnosis"
-	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/internal/tracing"

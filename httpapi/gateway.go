@@ -16,8 +16,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/model"
 )
 

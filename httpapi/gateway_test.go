@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 )
 
 // behind starts a server that passes requests on to a gateway.

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"strings"
 
-	"github.com/oprc/oprc-pm/internal/access"
-	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"

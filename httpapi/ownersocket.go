@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 )
 
 // ServeOwner is like Serve, for a socket in the node's data directory. Anyone who can open the

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

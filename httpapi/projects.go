@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

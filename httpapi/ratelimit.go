@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
 )

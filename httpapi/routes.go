@@ -6,7 +6,7 @@ import (
 	"github.com/fasthttp/router"
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 )
 
 // handler handles one request. A returned error becomes the response (see writeError).
@@ -20,7 +20,7 @@ type route struct {
 	// metric label route.
 	name   string
 	handle handler
-	// resource, verb and scope decide who may call the route (internal/access). The literals below
+	// resource, verb and scope decide who may call the route (internal/auth/access). The literals below
 	// are unkeyed, so an operation that omits these fields does not compile.
 	resource access.Resource
 	verb     access.Verb

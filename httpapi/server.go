@@ -16,8 +16,8 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/oprc/oprc-pm/httpapi/conns"
-	"github.com/oprc/oprc-pm/internal/identity"
-	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/trend"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/testetcd"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/internal/auth/access"
 	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"

@@ -14,7 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
-	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/model"
 )
 

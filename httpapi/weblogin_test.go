@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/testissuer"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// Role names the set of rights that a grant gives. Package internal/access defines the rights of
+// Role names the set of rights that a grant gives. Package internal/auth/access defines the rights of
 // each role.
 type Role string
 

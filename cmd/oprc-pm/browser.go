@@ -10,7 +10,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 )
 
 const (

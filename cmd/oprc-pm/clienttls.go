@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 // clientFiles are the TLS files of client commands: the CAs to trust, and the client certificate

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/auth/ownersocket"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/ownersocket"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
 

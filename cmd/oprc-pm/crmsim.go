@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/crm/sim"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // simOptions are the flags of crm-sim.

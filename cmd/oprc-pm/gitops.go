@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/crm/kube"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/gitops"
 	"github.com/oprc/oprc-pm/internal/node"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
 

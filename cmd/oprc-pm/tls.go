@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/model"
 )
 

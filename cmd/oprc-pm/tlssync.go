@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/crm/kube"
-	"github.com/oprc/oprc-pm/internal/pki"
+	"github.com/oprc/oprc-pm/internal/auth/pki"
 )
 
 // syncOptions are the flags of tls sync.

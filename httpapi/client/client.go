@@ -11,8 +11,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	core "github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // Config holds the servers to call and the credentials to use. The zero value calls a node on this

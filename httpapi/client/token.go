@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 // TokenSource returns the token for a request. It is called for every request, possibly

@@ -20,8 +20,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // s3Timeout is how long a server may be silent.

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/oprc/oprc-pm/internal/ownersocket"
+	"github.com/oprc/oprc-pm/internal/auth/ownersocket"
 )
 
 // socketScheme begins the URL of a node's socket; a path follows.

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/modules"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )

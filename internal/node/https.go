@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/oprc/oprc-pm/internal/auth/pki"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/pki"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 // secureAPI is the TLS listener of the API, in addition to the plain one. It is nil without TLS.

@@ -7,8 +7,8 @@ import (
 	"net"
 	"os"
 
+	"github.com/oprc/oprc-pm/internal/auth/ownersocket"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/ownersocket"
 )
 
 // listenOwner creates the socket that gives the owner of the data directory admin rights. If that

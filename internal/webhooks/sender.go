@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/secretfile"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/issuers"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

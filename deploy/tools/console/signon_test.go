@@ -15,8 +15,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/issuers"
 	"github.com/oprc/oprc-pm/internal/testissuer"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -2,7 +2,7 @@
 // a caller's grants. Rights only add up. There are no deny rules, patterns or prefixes. Anything
 // that is not in the table is refused.
 //
-// The package is pure: no I/O, no clock, no state. internal/identity determines who the caller is.
+// The package is pure: no I/O, no clock, no state. internal/auth/identity determines who the caller is.
 package access
 
 import (

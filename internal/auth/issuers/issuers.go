@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 )
 
 const (

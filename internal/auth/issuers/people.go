@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/oprc/oprc-pm/internal/identity"
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/model"
 )
 

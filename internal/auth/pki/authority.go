@@ -15,7 +15,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 // Use is the purpose of the certificates that an authority signs.

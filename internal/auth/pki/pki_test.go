@@ -15,7 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 // at is a clock that stands still.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/ownersocket"
+	"github.com/oprc/oprc-pm/internal/auth/ownersocket"
 )
 
 // Only the owner can access the socket, wherever the directory is. A stale socket is replaced; a

@@ -23,8 +23,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/identity"
 	"github.com/oprc/oprc-pm/internal/testissuer"
 	"github.com/oprc/oprc-pm/model"
 )

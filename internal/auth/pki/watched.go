@@ -10,7 +10,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/secretfile"
+	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 )
 
 const (
