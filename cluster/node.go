@@ -17,7 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/cluster/raftfix"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/liblog"
-	"github.com/oprc/oprc-pm/internal/tracing"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/bolt"
 )

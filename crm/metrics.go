@@ -8,7 +8,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/telemetry"
+	"github.com/oprc/oprc-pm/internal/observe/telemetry"
 )
 
 // clientMetrics are the metrics of one cluster's client. Series are created on first use, because

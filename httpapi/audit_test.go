@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/audit"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
 )
 
 func openAudit(t *testing.T, change func(*audit.Config)) (l *audit.Log, records func() []audit.Record) {

@@ -9,13 +9,13 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/audit"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/objects"
-	"github.com/oprc/oprc-pm/internal/tracing"
-	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

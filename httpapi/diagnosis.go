@@ -3,7 +3,7 @@ package httpapi
 import (
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 )
 

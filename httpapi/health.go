@@ -8,7 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/internal/telemetry"
+	"github.com/oprc/oprc-pm/internal/observe/telemetry"
 )
 
 const serviceName = "oprc-pm"

@@ -19,7 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/modules"
-	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
 )
 
 // Server is the HTTP side of one node. Its methods may be called from many

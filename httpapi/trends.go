@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/auth/access"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
-	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 )
 

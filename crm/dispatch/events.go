@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/tracing"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
 )
 

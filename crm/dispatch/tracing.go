@@ -3,7 +3,7 @@ package dispatch
 import (
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/tracing"
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/model"
 )
 

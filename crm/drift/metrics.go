@@ -5,7 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/telemetry"
+	"github.com/oprc/oprc-pm/internal/observe/telemetry"
 )
 
 // figures holds the metrics. The gauges are 0 on a node that is not the leader.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/telemetry"
+	"github.com/oprc/oprc-pm/internal/observe/telemetry"
 	"github.com/oprc/oprc-pm/model"
 )
 

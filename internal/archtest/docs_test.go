@@ -152,7 +152,7 @@ var (
 func metricNames(tr *tree) map[string]string {
 	found := map[string]string{}
 	for _, f := range tr.files {
-		if f.test || f.dir() == "internal/archtest" || f.dir() == "internal/telemetry" {
+		if f.test || f.dir() == "internal/archtest" || f.dir() == "internal/observe/telemetry" {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

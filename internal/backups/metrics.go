@@ -6,7 +6,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/telemetry"
+	"github.com/oprc/oprc-pm/internal/observe/telemetry"
 )
 
 // Names of the metrics of this package; docs/metrics.md describes them.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/audit"
+	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/storage"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

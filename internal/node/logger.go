@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 )
 
 // Log is a log whose level can change, and whose last lines are kept.

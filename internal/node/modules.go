@@ -16,8 +16,8 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/diagnosis"
 	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/inventory"
-	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/storage"
 )
 

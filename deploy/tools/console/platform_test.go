@@ -15,7 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
-	"github.com/oprc/oprc-pm/internal/trend"
+	"github.com/oprc/oprc-pm/internal/observe/trend"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"

@@ -13,9 +13,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/observe/tracing"
 	"github.com/oprc/oprc-pm/internal/testleak"
 	"github.com/oprc/oprc-pm/internal/testotlp"
-	"github.com/oprc/oprc-pm/internal/tracing"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

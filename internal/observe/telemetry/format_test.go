@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "write docs/metrics.md")
 
-const documentPath = "../../docs/metrics.md"
+const documentPath = "../../../docs/metrics.md"
 
 // TestDocument: docs/metrics.md is the table.
 func TestDocument(t *testing.T) {
