@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/httpapi"
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/model"
 )
 

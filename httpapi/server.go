@@ -18,7 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/httpapi/conns"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/observe/trend"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/testetcd"
 )
 

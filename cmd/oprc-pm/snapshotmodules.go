@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"github.com/oprc/oprc-pm/internal/backups"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/model"
 )
 

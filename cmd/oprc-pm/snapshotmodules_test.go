@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 )
 
 // TestBackupsHoldModules restores into new nodes with empty disks, in every way.

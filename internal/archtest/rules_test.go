@@ -20,7 +20,7 @@ type room struct {
 // package needs a row here, and so a reason.
 var rooms = []room{
 	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
-	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/observe/audit", "internal/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
+	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/observe/audit", "internal/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
 	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
@@ -44,23 +44,23 @@ var rooms = []room{
 	{path: "crm/drift", about: "what CRMs hold against what is recorded: lost, changed and unknown units", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/runtimes", about: "how units are and what they do, written as runtime states", mayImport: []string{"model", "storage", "crm/inventory", "internal/wait"}},
 	{path: "crm/control", about: "what a leader run consists of", mayImport: []string{"model", "storage", "crm", "crm/plan", "crm/inventory", "crm/health", "crm/dispatch", "crm/failover", "crm/drift", "crm/runtimes", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim"}},
-	{path: "crm/records", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory", "internal/objects"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/records", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory", "internal/classes/objects"}, testsMayImport: []string{"crm/sim"}},
 	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
 	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
-	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/tree", "internal/observe/trend", "internal/observe/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/auth/access", "internal/observe/audit", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/manifest", "internal/modules", "internal/objects", "internal/scripts", "internal/observe/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
+	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "internal/tree", "internal/observe/trend", "internal/observe/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/auth/access", "internal/observe/audit", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/manifest", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/observe/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
 	{path: "httpapi/conns", about: "the connections below the HTTP server: limits, deadlines, closing"},
 	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/auth/secretfile", "model", "storage"}},
 	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
 	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "crm/plan", "internal/auth/ownersocket", "internal/wait"}},
 	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/manifest", "internal/wait", "model", "storage"}},
 	{path: "internal/export", about: "the file that an export is, and documents in any number", mayImport: []string{"model", "storage", "storage/backup"}},
-	{path: "internal/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
+	{path: "internal/classes/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
 	{path: "internal/manifest", about: "what somebody applies: the documents of a text as one set, and how they differ from what is stored", mayImport: []string{"internal/export", "model"}},
 	{path: "internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
 	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
 	{path: "internal/auth/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/auth/secretfile", "internal/shell"}},
-	{path: "internal/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/modules"}},
-	{path: "internal/modules", about: "WebAssembly modules by their hash: the folder, the documents that name them, and their copies on other nodes", mayImport: []string{"internal/wait", "model", "storage"}},
+	{path: "internal/classes/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/classes/modules"}},
+	{path: "internal/classes/modules", about: "WebAssembly modules by their hash: the folder, the documents that name them, and their copies on other nodes", mayImport: []string{"internal/wait", "model", "storage"}},
 	{path: "internal/config", about: "every setting of a node: its name, default, variables and rules, and how it is read", mayImport: []string{"model"}},
 	{path: "deploy/config", about: "the reference of all settings, and those for development and production"},
 	{path: "internal/auth/access", about: "who may do what: the rights of each role, and what follows from grants; pure", mayImport: []string{"model"}},
@@ -69,7 +69,7 @@ var rooms = []room{
 	{path: "internal/auth/ownersocket", about: "the Unix socket in a data directory, for whom that belongs to"},
 	{path: "internal/observe/audit", about: "the record of who did what: files of lines that hold each other's hashes, and their check", mayImport: []string{"internal/config"}},
 	{path: "internal/observe/diagnosis", about: "what a node tells of its inside: its last log lines, profiles, facts of the machine, and a report of all", mayImport: []string{"model", "internal/wait"}},
-	{path: "internal/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/modules", "internal/observe/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/auth/secretfile", "internal/wait"}},
+	{path: "internal/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/classes/modules", "internal/observe/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/auth/secretfile", "internal/wait"}},
 	{path: "internal/webhooks", about: "posting events to the addresses of the settings: order, signatures, and where nothing may be sent", mayImport: []string{"internal/config", "internal/auth/secretfile", "internal/wait", "model", "storage"}},
 	{path: "internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
 	{path: "internal/observe/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},
@@ -100,7 +100,7 @@ var rooms = []room{
 
 // testSupport may be imported by every _test.go file.
 var testSupport = []string{
-	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/modules",
+	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/classes/modules",
 	"internal/testcluster", "internal/testetcd", "internal/testissuer", "internal/testleak", "internal/testotlp", "internal/testproc", "internal/testtls",
 }
 

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
 )

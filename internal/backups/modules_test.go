@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"

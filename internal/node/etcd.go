@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/modules"
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 )
 
 // module is a module of any size that takes little memory. Its bytes follow from its seed.

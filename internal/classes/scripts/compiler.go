@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/modules"
+	"github.com/oprc/oprc-pm/internal/classes/modules"
 )
 
 const (
