@@ -16,8 +16,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/liblog"
 )
 
 // memberMeta is what a node publishes about itself through gossip. It must stay within memberlist's

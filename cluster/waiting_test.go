@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/oprc/oprc-pm/internal/liblog"
+	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 )
 
 // heardPipe returns a connection from a peer on which the first byte of a message has arrived.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/oprc/oprc-pm/crm/plan"
-	"github.com/oprc/oprc-pm/internal/tree"
+	"github.com/oprc/oprc-pm/httpapi/internal/tree"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

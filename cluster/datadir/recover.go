@@ -14,8 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/liblog"
 )
 
 // Position is where the log of a stopped node ends.

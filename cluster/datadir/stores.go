@@ -12,7 +12,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/oprc/oprc-pm/internal/liblog"
+	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 )
 
 // Stores are the files that Raft itself writes.

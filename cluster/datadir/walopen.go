@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/oprc/oprc-pm/internal/liblog"
+	"github.com/oprc/oprc-pm/cluster/internal/liblog"
 	"github.com/oprc/oprc-pm/storage/bolt"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/oprc/oprc-pm/internal/backups"
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/node/backups"
 	"github.com/oprc/oprc-pm/model"
 )
 

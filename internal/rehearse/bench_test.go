@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/bubble"
+	"github.com/oprc/oprc-pm/internal/rehearse/bubble"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/memory"

@@ -15,7 +15,7 @@ import (
 	crmhealth "github.com/oprc/oprc-pm/crm/health"
 	"github.com/oprc/oprc-pm/crm/inventory"
 	"github.com/oprc/oprc-pm/fsm"
-	"github.com/oprc/oprc-pm/internal/bubble"
+	"github.com/oprc/oprc-pm/internal/rehearse/bubble"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/bubble"
+	"github.com/oprc/oprc-pm/internal/rehearse/bubble"
 	"github.com/oprc/oprc-pm/internal/wait"
 )
 
