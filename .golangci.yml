@@ -1,6 +1,6 @@
 # Linters of .ci/lint. The bar: every finding is worth fixing, and none is
 # tolerated. Who may import whom and which calls are banned where is not here:
-# those tables, with their reasons, are in internal/archtest/rules_test.go.
+# those tables, with their reasons, are in internal/dev/archtest/rules_test.go.
 #
 # Tried and left out, because on this code all they found was meant so:
 # bodyclose (bodies that a type owns and closes), contextcheck (contexts of a
@@ -135,7 +135,7 @@ linters:
       - linters: [errcheck]
         text: '`(\w+\.)*(c|conn)\.(Close|Set\w*Deadline)`'
       # Reports for people, on a terminal that is gone when writing fails.
-      - path: ^(bench|cmd|internal/citool)/
+      - path: ^(bench|cmd|internal/dev/citool)/
         linters: [errcheck]
         text: fmt\.Fprint
       # A test may drop the error of a clean-up, be as long as its table, and

@@ -27,7 +27,7 @@ FUZZTIME    ?= 30s
 EXAMPLE     ?= deploy/examples/echo.yml
 
 # Tests that wait more than they compute go first: the others run meanwhile. But not those of
-# ./internal/testproc: beside its many processes, nodes in one process lose their elections.
+# ./internal/dev/testproc: beside its many processes, nodes in one process lose their elections.
 FIRST := ./cluster ./crm/control
 
 .DEFAULT_GOAL := help
@@ -59,20 +59,20 @@ test-all: ## every test, with the race detector and in random order: half an hou
 
 .PHONY: conformance
 conformance: ## the suite of all storage drivers, as one table: driver by case
-	go run ./internal/citool conformance
+	go run ./internal/dev/citool conformance
 
 .PHONY: specification
 specification: ## ask the running program for all that its specification wants, as one table: command and answer
-	@table=$$(mktemp); OPRC_SPECIFICATION_TABLE="$$table" go test -count=1 -run '^TestSpecification$$' ./internal/testproc >&2; \
+	@table=$$(mktemp); OPRC_SPECIFICATION_TABLE="$$table" go test -count=1 -run '^TestSpecification$$' ./internal/dev/testproc >&2; \
 	  result=$$?; cat "$$table"; rm "$$table"; exit $$result
 
 .PHONY: test-cluster
 test-cluster: ## only the tests with several nodes in one process
-	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./cluster/... ./internal/testcluster/...
+	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./cluster/... ./internal/dev/testcluster/...
 
 .PHONY: test-proc
 test-proc: ## only the tests that run the built program
-	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./internal/testproc/...
+	go test -race -shuffle=on -count=1 $(GOTESTFLAGS) ./internal/dev/testproc/...
 
 # Which steps, and how: make bench BENCHFLAGS='--only put,get'
 BENCHFLAGS ?=
@@ -87,7 +87,7 @@ bench-smoke: build bench-etcd ## the same in two minutes, to see that it works; 
 
 .PHONY: bench-objects
 bench-objects: ## time and memory of objects import and export, with 10,000 and 100,000 objects in the simulator (Linux)
-	@OPRC_TEST_FULL_SCALE=1 go test -count=1 -v -run '^TestObjectsAtScale$$' ./internal/testproc
+	@OPRC_TEST_FULL_SCALE=1 go test -count=1 -v -run '^TestObjectsAtScale$$' ./internal/dev/testproc
 
 .PHONY: bench-etcd
 bench-etcd: ## build bin/bench-etcd, the etcd that is measured beside it
@@ -196,11 +196,11 @@ FAULTSFLAGS ?=
 
 .PHONY: faults
 faults: ## run control planes under random faults, and judge them (Linux)
-	@go run ./internal/faults $(FAULTSFLAGS)
+	@go run ./internal/dev/faults $(FAULTSFLAGS)
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME (30s)
-	go run ./internal/citool fuzz -each $(FUZZTIME)
+	go run ./internal/dev/citool fuzz -each $(FUZZTIME)
 
 .PHONY: datadir
 datadir: ## keep data as this program stores it: directories, a backup, keys in etcd; NAME=RELEASE

@@ -15,7 +15,7 @@ import (
 	"github.com/valyala/fasthttp"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 // TestMain makes this program its own child: the plain server, etcd, and processes

@@ -9,7 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 func TestOrchestrateRefuses(t *testing.T) {

@@ -3,7 +3,7 @@ package bench
 import (
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 func TestRestartRefuses(t *testing.T) {

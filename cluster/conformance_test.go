@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/storagetest"
 )

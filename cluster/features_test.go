@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // Nodes whose gossip was cut until they had forgotten each other find each other

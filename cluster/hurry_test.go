@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // patient configures a leader that keeps its leadership on a busy machine.

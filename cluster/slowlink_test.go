@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // slowLink is a link to some nodes, with a limit in bytes per second that they share. It has no

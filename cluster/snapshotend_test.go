@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // A node that closes while it writes a snapshot does not write it to its end, which

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // A disk that takes nothing of a snapshot holds up no write: what is applied meanwhile

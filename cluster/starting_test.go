@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cluster"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 )
 
 // The only voter does not wait for a leader to be heard of: neither when it founds

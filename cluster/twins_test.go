@@ -15,7 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster"
 	"github.com/oprc/oprc-pm/cluster/datadir"
-	"github.com/oprc/oprc-pm/internal/testcluster"
+	"github.com/oprc/oprc-pm/internal/dev/testcluster"
 	"github.com/oprc/oprc-pm/storage"
 )
 

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/oprc/oprc-pm/crm/crmpb"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 	"github.com/oprc/oprc-pm/model"
 )
 

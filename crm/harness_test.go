@@ -16,7 +16,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -10,7 +10,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
 
 // TestHTTPClientRecognisesGRPC: any call detects a gRPC-only CRM, and none counts as successful,

@@ -29,7 +29,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/oprc/oprc-pm/crm/crmpb"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 	"github.com/oprc/oprc-pm/model"
 
 	grpccredentials "google.golang.org/grpc/credentials"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/testissuer"
+	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
-	"github.com/oprc/oprc-pm/internal/testotlp"
 	"github.com/oprc/oprc-pm/storage/memory"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
-	"github.com/oprc/oprc-pm/internal/testotlp"
 	"github.com/oprc/oprc-pm/storage"
 )
 

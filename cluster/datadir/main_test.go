@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/oprc/oprc-pm/internal/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 

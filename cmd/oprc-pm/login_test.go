@@ -17,7 +17,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/oprc/oprc-pm/internal/testissuer"
+	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 )
 
 // signedOn is a node that trusts an identity provider, and a user with a home directory.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testissuer"
+	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 )
 
 // TestLoginAtProviders replays where real providers put groups. The person gets the group's

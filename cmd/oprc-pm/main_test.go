@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
 	"github.com/oprc/oprc-pm/internal/node"
-	"github.com/oprc/oprc-pm/internal/testleak"
 )
 
 // patience is how long a test waits for what has to happen.

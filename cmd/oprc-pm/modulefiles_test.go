@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/internal/classes/modules"
-	"github.com/oprc/oprc-pm/internal/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 )
 
 // counterPackage has one %q, for the module.

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/node"
-	"github.com/oprc/oprc-pm/internal/testotlp"
 )
 
 // configured is a node whose settings are in a file.

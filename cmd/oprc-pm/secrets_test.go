@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/testotlp"
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 )
 
 // secretWords are the secrets of a node, each by what it is.

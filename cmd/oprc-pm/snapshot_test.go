@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/oprc/oprc-pm/internal/config"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/internal/export"
-	"github.com/oprc/oprc-pm/internal/testetcd"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/backup"
 )

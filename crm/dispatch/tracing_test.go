@@ -8,8 +8,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/oprc/oprc-pm/crm"
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
-	"github.com/oprc/oprc-pm/internal/testotlp"
 	"github.com/oprc/oprc-pm/model"
 )
 

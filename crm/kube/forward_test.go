@@ -12,7 +12,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 	"k8s.io/streaming/pkg/httpstream/spdy"
 
-	"github.com/oprc/oprc-pm/internal/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
 )
 
 // TestForwardEndsWithItsCaller: nothing is left of one to a server that takes connections and

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/oprc/oprc-pm/crm/crmpb"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
 
 func TestCallersProveWhoTheyAre(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 // node has two simulated clusters, oaas-1 and oaas-2. It runs from when an example first wants it.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/client"
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 	"github.com/oprc/oprc-pm/model"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/httpapi/client"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
 
 // Files say whom to trust and what to show; those that are replaced are read again.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/testetcd"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 	"github.com/oprc/oprc-pm/storage/storagetest"

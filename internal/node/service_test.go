@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -15,8 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/oprc/oprc-pm/internal/testetcd"
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/oprc/oprc-pm/internal/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 )
 
 // TestPutAgain: a put of an unchanged document wins over a change that the legacy package manager

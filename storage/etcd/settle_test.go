@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testetcd"
+	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )

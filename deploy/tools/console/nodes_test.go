@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 // releaseBefore is the commit of the last release.

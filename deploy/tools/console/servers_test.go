@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 // newServers starts the shipped program as a control plane of so many servers, whose backups go

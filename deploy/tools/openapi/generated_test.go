@@ -12,7 +12,7 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/util"
 	_ "github.com/oapi-codegen/runtime" // of which the generated code is made
 
-	"github.com/oprc/oprc-pm/internal/testproc"
+	"github.com/oprc/oprc-pm/internal/dev/testproc"
 )
 
 // TestGeneratedClient makes a client from openapi.yaml, and has testdata/trial do with it what

@@ -25,7 +25,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/internal/testissuer"
+	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 	"github.com/oprc/oprc-pm/model"
 )
 

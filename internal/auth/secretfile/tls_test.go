@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/oprc/oprc-pm/internal/testtls"
+	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
 
 // TestTLSFollowsFiles renews certificates one file at a time, as issuers do. Settings that

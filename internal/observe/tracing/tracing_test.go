@@ -13,9 +13,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/observe/tracing"
-	"github.com/oprc/oprc-pm/internal/testleak"
-	"github.com/oprc/oprc-pm/internal/testotlp"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

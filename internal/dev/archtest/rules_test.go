@@ -1,0 +1,252 @@
+package archtest
+
+// This file is the table: everything a reader has to know, or to change, about
+// what may stand where. The checkers in the other files only read it.
+
+// A room is one package, or with a trailing "/..." a package and all below it.
+// Where several rooms match a package, the longest path wins.
+type room struct {
+	path string
+	// about says in a few words what lives here.
+	about string
+	// mayImport lists the packages of this module that production code of the
+	// room may import, in the notation of path; "*" means every package.
+	mayImport []string
+	// testsMayImport is added to mayImport and testSupport for _test.go files.
+	testsMayImport []string
+}
+
+// rooms says who may import whom. A package without a room is an error: a new
+// package needs a row here, and so a reason.
+var rooms = []room{
+	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
+	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/observe/audit", "internal/node/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
+	{path: "deploy/examples", about: "the example that the program has with it"},
+	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},
+	{path: "storage", about: "the contracts `Tx` and `Store`, commands as data, events, the key space, documents", mayImport: []string{"model"}},
+	{path: "storage/bolt", about: "the driver under the FSM: one bbolt file that knows its applied index", mayImport: []string{"storage", "model"}},
+	{path: "storage/memory", about: "the driver for tests and throw-away nodes", mayImport: []string{"storage", "model"}},
+	{path: "storage/backup", about: "the file that a backup is, and how a store is saved to and restored from one", mayImport: []string{"storage", "model"}},
+	{path: "storage/etcd", about: "the driver over a shared etcd: a copy in memory, writes in order by one head key", mayImport: []string{"internal/observe/telemetry", "internal/observe/tracing", "model", "storage", "storage/memory", "internal/wait"}, testsMayImport: []string{"storage/backup"}},
+	{path: "storage/storagetest", about: "the conformance suite that every driver passes", mayImport: []string{"storage", "storage/backup", "model"}},
+	{path: "fsm", about: "the rules of the commands, their encoding, and the `raft.FSM` around them", mayImport: []string{"model", "storage", "storage/bolt", "storage/backup"}},
+	{path: "cluster", about: "the Raft node: membership, forwarding, read index, leadership, bootstrap", mayImport: []string{"internal/observe/telemetry", "cluster/datadir", "fsm", "storage", "storage/bolt", "model", "internal/config", "cluster/internal/liblog", "internal/auth/pki", "internal/auth/secretfile", "internal/observe/tracing", "internal/wait", "cluster/raftfix"}},
+	{path: "cluster/raftfix", about: "workarounds for faults of hashicorp/raft"},
+	{path: "cluster/datadir", about: "what a node keeps on disk, and what is done with it while the node is stopped", mayImport: []string{"fsm", "storage", "storage/bolt", "cluster/internal/liblog", "internal/shell"}, testsMayImport: []string{"cluster"}},
+	{path: "crm", about: "the way to the CRMs: the contract of a client, HTTP and gRPC, TLS, credentials, the fleet", mayImport: []string{"internal/observe/telemetry", "model", "crm/crmpb", "crm/kube", "internal/auth/secretfile"}, testsMayImport: []string{"crm/sim", "crm/plan"}},
+	{path: "crm/crmpb", about: "the messages and services of the gRPC CRM, generated from `crm/proto`"},
+	{path: "crm/kube", about: "the namespace in which a platform's CRM makes its units: changing them in place, seeing their pods and objects", mayImport: []string{"model", "internal/wait", "internal/shell"}, testsMayImport: []string{"crm/sim", "crm/crmpb"}},
+	{path: "crm/plan", about: "the pure planner: requirements, placement, units, why here and why not there", mayImport: []string{"model"}},
+	{path: "crm/inventory", about: "each node's view of clusters, their health and their units, kept up by a watch", mayImport: []string{"model", "storage", "crm/plan", "internal/wait"}, testsMayImport: []string{"cluster"}},
+	{path: "crm/health", about: "the leader's probes, circuit breakers and what they make of a cluster", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/dispatch", about: "the reconcile loop: make the clusters run what is planned; rollout, revisions, rollback", mayImport: []string{"model", "storage", "crm", "crm/kube", "crm/plan", "crm/inventory", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim", "crm/health"}},
+	{path: "crm/failover", about: "moving deployments off lost and drained clusters, with a brake", mayImport: []string{"model", "storage", "crm/inventory", "crm/plan", "internal/wait"}},
+	{path: "crm/drift", about: "what CRMs hold against what is recorded: lost, changed and unknown units", mayImport: []string{"internal/observe/telemetry", "model", "storage", "crm", "crm/inventory", "internal/wait"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/runtimes", about: "how units are and what they do, written as runtime states", mayImport: []string{"model", "storage", "crm/inventory", "internal/wait"}},
+	{path: "crm/control", about: "what a leader run consists of", mayImport: []string{"model", "storage", "crm", "crm/plan", "crm/inventory", "crm/health", "crm/dispatch", "crm/failover", "crm/drift", "crm/runtimes", "internal/wait", "internal/observe/tracing"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/records", about: "questions to all CRMs at once, for the API", mayImport: []string{"model", "crm", "crm/inventory", "internal/classes/objects"}, testsMayImport: []string{"crm/sim"}},
+	{path: "crm/sim", about: "the simulated CRM behind `crm-sim` and `dev`, in both protocols", mayImport: []string{"model", "crm/crmpb", "crm/sim/platform", "internal/namedfile"}},
+	{path: "crm/sim/platform", about: "the simulated platform: Kubernetes, data grids with objects, gateways, and what they do wrong", mayImport: []string{"model"}},
+	{path: "httpapi", about: "routes, middleware, handlers, watch streams", mayImport: []string{"httpapi/conns", "httpapi/internal/tree", "internal/observe/trend", "internal/observe/telemetry", "model", "storage", "storage/backup", "crm/plan", "internal/auth/access", "internal/observe/audit", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/manifest", "internal/classes/modules", "internal/classes/objects", "internal/classes/scripts", "internal/observe/tracing", "internal/shell"}, testsMayImport: []string{"crm", "crm/inventory", "crm/records", "crm/health", "crm/sim", "storage/etcd"}},
+	{path: "httpapi/conns", about: "the connections below the HTTP server: limits, deadlines, closing"},
+	{path: "httpapi/client", about: "the client of the API for programs in any module", mayImport: []string{"internal/client", "internal/auth/secretfile", "model", "storage"}},
+	{path: "bench", about: "the load harness and its reports; sees only what a client sees", mayImport: []string{"internal/client", "model", "internal/wait", "internal/namedfile"}},
+	{path: "internal/client", about: "the HTTP client of the API, shared by the command line and the load harness", mayImport: []string{"model", "storage", "crm/plan", "internal/auth/ownersocket", "internal/wait"}},
+	{path: "internal/gitops", about: "the documents as resources of Kubernetes: what is applied there is kept here", mayImport: []string{"crm/kube", "internal/client", "internal/manifest", "internal/wait", "model", "storage"}},
+	{path: "internal/export", about: "the file that an export is, and documents in any number", mayImport: []string{"model", "storage", "storage/backup"}},
+	{path: "internal/classes/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
+	{path: "internal/manifest", about: "what somebody applies: the documents of a text as one set, and how they differ from what is stored", mayImport: []string{"internal/export", "model"}},
+	{path: "cmd/oprc-pm/internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
+	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
+	{path: "internal/auth/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/auth/secretfile", "internal/shell"}},
+	{path: "internal/classes/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/classes/modules"}},
+	{path: "internal/classes/modules", about: "WebAssembly modules by their hash: the folder, the documents that name them, and their copies on other nodes", mayImport: []string{"internal/wait", "model", "storage"}},
+	{path: "internal/config", about: "every setting of a node: its name, default, variables and rules, and how it is read", mayImport: []string{"model"}},
+	{path: "deploy/config", about: "the reference of all settings, and those for development and production"},
+	{path: "internal/auth/access", about: "who may do what: the rights of each role, and what follows from grants; pure", mayImport: []string{"model"}},
+	{path: "internal/auth/identity", about: "who somebody is by the token that he shows, and the cache of those who are known", mayImport: []string{"model", "storage", "internal/auth/access"}},
+	{path: "internal/auth/issuers", about: "others who are believed about who somebody is: their tokens, and their keys", mayImport: []string{"model", "internal/config", "internal/auth/identity", "internal/auth/secretfile", "internal/wait"}},
+	{path: "internal/auth/ownersocket", about: "the Unix socket in a data directory, for whom that belongs to"},
+	{path: "internal/observe/audit", about: "the record of who did what: files of lines that hold each other's hashes, and their check", mayImport: []string{"internal/config"}},
+	{path: "internal/observe/diagnosis", about: "what a node tells of its inside: its last log lines, profiles, facts of the machine, and a report of all", mayImport: []string{"model", "internal/wait"}},
+	{path: "internal/node/backups", about: "scheduled backups: destinations, retention, the first restore", mayImport: []string{"internal/classes/modules", "internal/observe/telemetry", "model", "storage", "storage/backup", "internal/config", "internal/auth/secretfile", "internal/wait"}},
+	{path: "internal/node/webhooks", about: "posting events to the addresses of the settings: order, signatures, and where nothing may be sent", mayImport: []string{"internal/config", "internal/auth/secretfile", "internal/wait", "model", "storage"}},
+	{path: "cluster/internal/liblog", about: "the loggers of the Raft node's libraries, over `log/slog`"},
+	{path: "internal/observe/telemetry", about: "the table of all metrics, buckets of histograms, both text formats"},
+	{path: "internal/observe/trend", about: "a node's figures of the last hour, and their sum over all nodes", mayImport: []string{"model"}},
+	{path: "httpapi/internal/tree", about: "what runs for a package or deployment, as a tree; pure", mayImport: []string{"model", "crm/plan"}},
+	{path: "internal/observe/tracing", about: "the spans of traces, what is traced, and the way to the collector", mayImport: []string{"internal/config"}},
+	{path: "internal/auth/secretfile", about: "certificates and other secrets in files, read when they change, and TLS settings made of them", mayImport: []string{"internal/shell"}},
+	{path: "internal/dev/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},
+	{path: "internal/dev/testetcd", about: "real etcd servers, and a proxy that is in the way, for tests"},
+	{path: "internal/dev/testleak", about: "goroutines that tests leave behind"},
+	{path: "internal/dev/testtls", about: "certificate authorities for tests"},
+	{path: "internal/dev/testissuer", about: "an OpenID provider for tests, which can be cut off and change its keys"},
+	{path: "internal/dev/testotlp", about: "a collector of traces, for tests"},
+	{path: "internal/dev/testproc", about: "the shipped binary as child processes, for tests", mayImport: []string{"internal/client", "model", "storage"}},
+	{path: "internal/dev/faults", about: "`make faults`: the command that runs control planes under random faults", mayImport: []string{"internal/dev/faults/campaign", "internal/dev/faults/fabric", "internal/dev/faults/instrument"}},
+	{path: "internal/dev/faults/campaign", about: "the rounds: which faults strike, what clients do meanwhile, and what must hold", mayImport: []string{"internal/dev/faults/clock", "internal/dev/faults/disk", "internal/dev/faults/fabric", "internal/client", "internal/wait", "model", "storage", "storage/storagetest"}},
+	{path: "internal/dev/faults/fabric", about: "hosts on one machine, and the network between them that fails on demand"},
+	{path: "internal/dev/faults/disk", about: "a disk that fails on demand, and forgets what was not synced when the power goes", testsMayImport: []string{"internal/dev/faults/fabric"}},
+	{path: "internal/dev/faults/instrument", about: "building the program with failpoints, a clock that is wrong, and planted faults"},
+	{path: "internal/dev/faults/clock", about: "the wrong clock that such a program reads"},
+	{path: "internal/rehearse", about: "what a change or a lost cluster would do, played on simulated clusters in synthetic time", mayImport: []string{"internal/rehearse/bubble", "internal/wait", "model", "storage", "storage/backup", "storage/memory", "fsm", "crm", "crm/kube", "crm/inventory", "crm/health", "crm/dispatch", "crm/control"}, testsMayImport: []string{"crm/sim"}},
+	{path: "internal/rehearse/bubble", about: "synthetic time, for what waits a lot and must not take long", mayImport: []string{"internal/wait"}},
+	{path: "internal/shell", about: "quotes for the commands that messages suggest"},
+	{path: "internal/wait", about: "the pause that a context ends, and the spread of pauses"},
+	{path: "internal/dev/archtest", about: "the tests of this table and of the documents"},
+	{path: "internal/dev/citool", about: "the helper program of `.ci/run`"},
+}
+
+// testSupport may be imported by every _test.go file.
+var testSupport = []string{
+	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/classes/modules",
+	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/testtls",
+}
+
+// A library is a module outside the standard library, and the rooms it may
+// enter. Every direct requirement of go.mod has a row, and a paragraph in
+// docs/decisions.md.
+type library struct {
+	module string
+	// rooms that may import it in production code, in the notation of
+	// room.path; "*" means all.
+	rooms []string
+	// inTests: every _test.go file may import it too.
+	inTests bool
+}
+
+var libraries = []library{
+	{module: "github.com/hashicorp/raft", rooms: []string{"fsm", "cluster", "cluster/datadir", "cluster/raftfix"}},
+	{module: "github.com/hashicorp/raft-boltdb/v2", rooms: []string{"cluster/datadir"}},
+	{module: "github.com/hashicorp/raft-wal", rooms: []string{"cluster/datadir"}},
+	{module: "github.com/hashicorp/raft-autopilot", rooms: []string{"cluster"}},
+	{module: "github.com/hashicorp/memberlist", rooms: []string{"cluster"}},
+	{module: "github.com/hashicorp/go-hclog", rooms: []string{"cluster/internal/liblog"}},
+	{module: "go.etcd.io/bbolt", rooms: []string{"storage/bolt", "cluster/datadir"}},
+	{module: "github.com/klauspost/compress", rooms: []string{"storage/backup"}},
+	{module: "github.com/minio/minio-go/v7", rooms: []string{"internal/node/backups"}},
+	{module: "github.com/johannesboyne/gofakes3", inTests: true},
+	{module: "go.etcd.io/etcd/client/v3", rooms: []string{"storage/etcd", "bench", "internal/dev/testetcd"}, inTests: true},
+	{module: "go.etcd.io/etcd/api/v3", rooms: []string{"storage/etcd", "bench"}, inTests: true},
+	{module: "go.etcd.io/etcd/server/v3", rooms: []string{"internal/dev/testetcd"}, inTests: true},
+	{module: "go.uber.org/zap", rooms: []string{"storage/etcd", "bench", "internal/dev/testetcd"}},
+	{module: "github.com/tidwall/btree", rooms: []string{"storage/memory", "storage/bolt", "crm/inventory"}},
+	{module: "github.com/valyala/fasthttp", rooms: []string{"httpapi", "bench"}, inTests: true},
+	{module: "github.com/fasthttp/router", rooms: []string{"httpapi"}},
+	{module: "github.com/VictoriaMetrics/metrics", rooms: []string{"*"}},
+	{module: "go.opentelemetry.io/otel", rooms: []string{"internal/observe/tracing"}},
+	{module: "go.opentelemetry.io/otel/sdk", rooms: []string{"internal/observe/tracing"}},
+	{module: "go.opentelemetry.io/otel/trace", rooms: []string{"internal/observe/tracing"}},
+	{module: "go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp", rooms: []string{"internal/observe/tracing"}},
+	{module: "go.opentelemetry.io/proto/otlp", rooms: []string{"internal/dev/testotlp"}},
+	{module: "github.com/coreos/go-oidc/v3", rooms: []string{"internal/auth/issuers"}},
+	{module: "github.com/go-jose/go-jose/v4", rooms: []string{"internal/auth/issuers", "internal/dev/testissuer"}, inTests: true},
+	{module: "github.com/zitadel/oidc/v3", rooms: []string{"internal/dev/testissuer"}},
+	{module: "golang.org/x/oauth2", rooms: []string{"internal/auth/issuers"}},
+	{module: "github.com/spf13/cobra", rooms: []string{"cmd/oprc-pm"}},
+	{module: "github.com/coreos/go-systemd/v22", rooms: []string{"cmd/oprc-pm"}},
+	{module: "github.com/KimMachineGun/automemlimit", rooms: []string{"cmd/oprc-pm"}},
+	{module: "github.com/clipperhouse/displaywidth", rooms: []string{"cmd/oprc-pm"}},
+	{module: "github.com/spf13/pflag", rooms: []string{"cmd/oprc-pm"}},
+	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm"}},
+	{module: "github.com/pelletier/go-toml/v2", rooms: []string{"internal/config"}},
+	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "internal/config"}, inTests: true},
+	{module: "github.com/go-json-experiment/json", rooms: []string{"model", "storage", "fsm", "httpapi"}, inTests: true},
+	{module: "google.golang.org/grpc", rooms: []string{"crm", "crm/crmpb", "crm/kube", "crm/sim", "storage/etcd"}, inTests: true},
+	{module: "google.golang.org/protobuf", rooms: []string{"crm", "crm/crmpb", "crm/kube", "crm/sim", "internal/dev/testotlp"}, inTests: true},
+	{module: "k8s.io/client-go", rooms: []string{"crm/kube", "internal/gitops"}},
+	{module: "k8s.io/apimachinery", rooms: []string{"crm/kube", "internal/gitops"}},
+	{module: "k8s.io/api", inTests: true},
+	{module: "github.com/gorilla/websocket", rooms: []string{"crm/kube"}},
+	{module: "k8s.io/streaming", rooms: []string{"crm/kube", "crm/sim"}},
+	{module: "github.com/hanwen/go-fuse/v2", rooms: []string{"internal/dev/faults/disk"}},
+	{module: "go.etcd.io/gofail", rooms: []string{"internal/dev/faults/instrument"}},
+	{module: "golang.org/x/sys", rooms: []string{"internal/dev/faults/fabric", "internal/dev/faults/disk"}},
+	{module: "golang.org/x/time", rooms: []string{"httpapi"}},
+	{module: "golang.org/x/sync", rooms: []string{"*"}, inTests: true},
+	{module: "github.com/google/go-cmp", rooms: []string{"storage/storagetest"}, inTests: true},
+	{module: "go.uber.org/goleak", rooms: []string{"internal/dev/testleak"}, inTests: true},
+	{module: "github.com/itchyny/gojq", inTests: true},
+	{module: "mvdan.cc/sh/v3", inTests: true},
+	{module: "github.com/anishathalye/porcupine", rooms: []string{"storage/storagetest", "internal/dev/faults/campaign"}, inTests: true},
+}
+
+// A ban forbids a standard-library or third-party symbol.
+type ban struct {
+	// symbol is "import/path.Name", "import/path.Prefix*" or "import/path.*".
+	// The last also forbids the import itself.
+	symbol string
+	// in and notIn select rooms, in the notation of room.path. An empty in
+	// means everywhere.
+	in, notIn []string
+	// tests: the ban holds for _test.go files as well.
+	tests bool
+	why   string
+}
+
+const (
+	whyReplica = "replicas must compute the same from the same entry; the proposer puts times, ids and random numbers into the command"
+	whyModel   = "the model must give the same document on every node and do no I/O"
+)
+
+var pureRooms = []string{"fsm", "storage", "model"}
+
+var bans = []ban{
+	{symbol: "time.Now", in: pureRooms, why: whyReplica},
+	{symbol: "time.Since", in: pureRooms, why: whyReplica},
+	{symbol: "time.Until", in: pureRooms, why: whyReplica},
+	{symbol: "math/rand.*", in: pureRooms, why: whyReplica},
+	{symbol: "math/rand/v2.*", in: pureRooms, why: whyReplica},
+	{symbol: "crypto/rand.*", in: pureRooms, why: whyReplica},
+	{symbol: "os.*", in: []string{"model", "storage"}, why: whyModel},
+	{symbol: "net.*", in: pureRooms, why: whyModel},
+	{symbol: "net/http.*", in: pureRooms, why: whyModel},
+	{symbol: "net.*", in: []string{"internal/rehearse"}, why: whyRehearsal},
+	{symbol: "net/http.*", in: []string{"internal/rehearse"}, why: whyRehearsal},
+	{symbol: "github.com/oprc/oprc-pm/crm.New*", in: []string{"internal/rehearse"}, why: whyRehearsal},
+	{symbol: "github.com/oprc/oprc-pm/crm/kube.Open*", in: []string{"internal/rehearse"}, why: whyRehearsal},
+	{symbol: "os.Getenv", notIn: []string{"cmd/oprc-pm", "internal/config", "internal/dev/testcluster", "internal/dev/testproc", "internal/dev/faults/clock"}, why: "the environment is read in one place; pass the value in"},
+	{symbol: "os.LookupEnv", notIn: []string{"cmd/oprc-pm", "internal/config"}, why: "the environment is read in one place; pass the value in"},
+	{symbol: "os.Environ", notIn: []string{"cmd/oprc-pm", "internal/config", "internal/dev/testproc"}, why: "the environment is read in one place; pass the value in"},
+	{symbol: "os.Exit", notIn: []string{"cmd/oprc-pm", "internal/dev/citool", "internal/dev/faults"}, why: "only the composition root may end the process; return an error"},
+	// A *log.Logger for a library that wants one is fine, the global one is not.
+	{symbol: "log.Print*", tests: true, why: whyLog},
+	{symbol: "log.Fatal*", tests: true, why: whyLog},
+	{symbol: "log.Panic*", tests: true, why: whyLog},
+	{symbol: "log.Default", tests: true, why: whyLog},
+	{symbol: "log/slog.SetDefault", notIn: []string{"cmd/oprc-pm"}, tests: true, why: whyLog},
+	{symbol: "time.Sleep", tests: true, why: "wait for the condition, or for a timer and the context; a sleep is either too long or too short"},
+	{symbol: "time.Tick", why: "its ticker cannot be stopped; use time.NewTicker"},
+	{symbol: "net/http.DefaultClient", tests: true, why: "it has no timeout and its connections outlive the caller"},
+	{symbol: "net/http.Get", tests: true, why: "the default client has no timeout and its connections outlive the caller"},
+	{symbol: "net/http.Post*", tests: true, why: "the default client has no timeout and its connections outlive the caller"},
+	{symbol: "net/http/pprof.*", notIn: []string{"cmd/oprc-pm", "httpapi"}, why: "importing it registers handlers on the default mux"},
+	{symbol: "github.com/VictoriaMetrics/metrics.NewCounter", tests: true, why: whyMetrics},
+	{symbol: "github.com/VictoriaMetrics/metrics.NewFloatCounter", tests: true, why: whyMetrics},
+	{symbol: "github.com/VictoriaMetrics/metrics.NewGauge", tests: true, why: whyMetrics},
+	{symbol: "github.com/VictoriaMetrics/metrics.NewHistogram", tests: true, why: whyMetrics},
+	{symbol: "github.com/VictoriaMetrics/metrics.NewSummary*", tests: true, why: whyMetrics},
+	{symbol: "github.com/VictoriaMetrics/metrics.GetOrCreate*", tests: true, why: whyMetrics},
+}
+
+const whyRehearsal = "a rehearsal must not reach anything outside, so it has no means to"
+
+const whyLog = "log with log/slog, through the logger that was passed in: a process may hold several nodes"
+
+const whyMetrics = "the global metric set is shared by all nodes of a process; use the *metrics.Set that was passed in"
+
+// An exemption allows one banned symbol in one file.
+type exemption struct{ file, symbol, reason string }
+
+var exemptions = []exemption{}
+
+// bannedNames are package names that say nothing about what is inside.
+var bannedNames = []string{"base", "common", "errors", "helper", "helpers", "misc", "shared", "types", "util", "utils"}
+
+// topLevel is every folder that may stand at the top of the tree.
+var topLevel = []string{"bench", "cluster", "cmd", "crm", "deploy", "docs", "fsm", "httpapi", "internal", "model", "storage"}
+
+// maxFileLines is where a file has certainly become more than one concept.
+// Generated files are exempt.
+const maxFileLines = 800

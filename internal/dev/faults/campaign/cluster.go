@@ -1,0 +1,267 @@
+//go:build linux
+
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/dev/faults/disk"
+	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
+	"github.com/oprc/oprc-pm/internal/wait"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+// The ports of a server, the same on each host.
+const (
+	apiPort     = 8080
+	clusterPort = 7000
+	gossipPort  = 7946
+	// failpointAddress is on the host's loopback, so network faults do not affect it.
+	failpointAddress = "127.0.0.1:2380"
+)
+
+// diskBytes is the size of a server's in-memory disk.
+const diskBytes = 1 << 30
+
+// settings shorten to seconds what takes minutes in production.
+const settings = `
+raft: {log_store: %s, snapshot_interval: 2s, snapshot_threshold: 400, trailing_logs: 300}
+disk: {interval: 500ms}
+cluster: {autopilot: {server_stabilization_time: 1s}}
+crm:
+  health_check_interval: 500ms
+  circuit_breaker: {failure_threshold: 3, timeout: 500ms, retry_timeout: 500ms}
+  failover: {recovery: 1s, max_evictions_per_minute: 1000}
+  drift: {interval: 2s}
+  clusters:
+`
+
+// cluster is a control plane with its platform.
+type cluster struct {
+	dir     string
+	program string
+	fabric  *fabric.Fabric
+	here    *fabric.Host
+	servers []*server
+	// twin is a spare machine, without a server of its own.
+	twin *server
+	sims []*sim
+	// etcd holds the members of the etcd that stores the documents, if etcd is used.
+	etcd []*server
+	http *http.Client
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	mu      sync.Mutex // guards broken
+	broken  error
+}
+
+// shape holds the properties that differ between control planes.
+type shape struct {
+	Servers  int
+	LogStore string
+	// Program is the program that the servers run at first.
+	Program string
+	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
+	Etcd string
+}
+
+func randomShape(random *rand.Rand) shape {
+	return shape{
+		Servers:  []int{3, 3, 5}[random.IntN(3)],
+		LogStore: []string{"wal", "boltdb"}[random.IntN(2)],
+	}
+}
+
+// raise starts a control plane of the given shape in an empty directory.
+func raise(ctx context.Context, dir, program string, s shape) (c *cluster, err error) {
+	network, err := fabric.New()
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	c = &cluster{dir: dir, program: program, fabric: network, here: network.Here(), stop: stop}
+	c.http = &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
+		MaxIdleConnsPerHost: 64, IdleConnTimeout: 10 * time.Second,
+	}}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.close())
+		}
+	}()
+	for i := range simulatedClusters {
+		if err := c.addSim(i); err != nil {
+			return c, err
+		}
+	}
+	config := filepath.Join(dir, "config.yaml")
+	text := fmt.Sprintf(settings, s.LogStore)
+	for _, sim := range c.sims {
+		text += fmt.Sprintf("    %s: {base_url: %q, protocol: %s}\n", sim.name, sim.url(), sim.protocol)
+	}
+	if s.Etcd != "" {
+		endpoints, err := c.addEtcd(s.Etcd)
+		if err != nil {
+			return c, err
+		}
+		text += fmt.Sprintf("storage: {type: etcd, etcd: {session_ttl: 2s, endpoints: [%s]}}\n", strings.Join(endpoints, ", "))
+	}
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		return c, err
+	}
+	for i := range s.Servers {
+		node, err := c.addServer("node-" + strconv.Itoa(i))
+		if err != nil {
+			return c, err
+		}
+		node.program = s.Program
+		c.servers = append(c.servers, node)
+	}
+	if c.twin, err = c.addServer("twin"); err != nil {
+		return c, err
+	}
+	var join []string
+	for _, s := range c.servers {
+		join = append(join, s.address(gossipPort))
+	}
+	for _, node := range c.servers {
+		node.args = []string{
+			"server", "--config", config, "--node-name", node.name, "--data-dir", node.dataDir(),
+			"--http-addr", node.address(apiPort), "--cluster-addr", node.address(clusterPort), "--gossip-addr", node.address(gossipPort),
+			"--advertise-host", node.host.Addr.String(), "--bootstrap-expect", strconv.Itoa(s.Servers), "--join", strings.Join(join, ","),
+		}
+	}
+	for _, sim := range c.sims {
+		c.tend(ctx, sim.tend)
+	}
+	for _, node := range append(c.etcd, c.servers...) {
+		c.tend(ctx, node.tend)
+	}
+	return c, c.ready(ctx)
+}
+
+// tend runs a function that keeps a process running. If that function fails, the round ends.
+func (c *cluster) tend(ctx context.Context, run func(context.Context) error) {
+	c.running.Go(func() {
+		if err := run(ctx); err != nil {
+			c.mu.Lock()
+			c.broken = errors.Join(c.broken, err)
+			c.mu.Unlock()
+			c.stop()
+		}
+	})
+}
+
+func (c *cluster) addServer(name string) (*server, error) {
+	host, err := c.fabric.Add(name)
+	if err != nil {
+		return nil, err
+	}
+	d, err := disk.New(filepath.Join(c.dir, name), diskBytes)
+	if err != nil {
+		return nil, err
+	}
+	return &server{
+		name: name, host: host, disk: d, dir: c.dir, clock: filepath.Join(c.dir, name+".clock"), program: c.program,
+		wake: make(chan struct{}, 1),
+	}, nil
+}
+
+// close stops all processes and releases all resources.
+func (c *cluster) close() error {
+	c.stop()
+	c.running.Wait()
+	c.http.CloseIdleConnections()
+	err := c.broken
+	for _, s := range slices.Concat(c.servers, c.etcd, []*server{c.twin}) {
+		if s != nil {
+			err = errors.Join(err, s.disk.Close())
+		}
+	}
+	return errors.Join(err, c.fabric.Close())
+}
+
+// heal ends all faults. Processes that have exited in the meantime are restarted.
+func (c *cluster) heal() error {
+	c.fabric.Heal()
+	var err error
+	for _, s := range slices.Concat(c.servers, c.etcd) {
+		s.disk.Heal()
+		s.clearPoints()
+		err = errors.Join(err, s.disk.Empty(), s.setClock(0))
+	}
+	return err
+}
+
+// ready waits until every server reports that it is ready.
+func (c *cluster) ready(ctx context.Context) error {
+	for _, s := range c.servers {
+		if err := until(ctx, readyLimit, s.name+" is ready", func() error {
+			answer, err := c.get(ctx, s, "/readyz")
+			if err == nil && answer.status != http.StatusOK {
+				err = fmt.Errorf("status %d: %s", answer.status, answer.body)
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// until waits for a condition. On timeout, it reports what was still missing.
+func until(ctx context.Context, limit time.Duration, what string, condition func() error) error {
+	deadline := time.Now().Add(limit)
+	for {
+		err := condition()
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%s: not within %v: %w", what, limit, err)
+		}
+		if !wait.For(ctx, 50*time.Millisecond) {
+			return fmt.Errorf("%s: %w", what, context.Cause(ctx))
+		}
+	}
+}
+
+// members returns the members as a server sees them.
+func (c *cluster) members(ctx context.Context, s *server) (members []storage.Member, err error) {
+	return members, c.getJSON(ctx, s, "/api/v1/members", &members)
+}
+
+// leader returns the leader according to the first server that knows one, or nil if none does.
+func (c *cluster) leader(ctx context.Context) *server {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for _, s := range c.servers {
+		if s.running() == nil {
+			continue
+		}
+		members, err := c.members(ctx, s)
+		if err != nil {
+			continue
+		}
+		for _, m := range members {
+			if m.Role != storage.RoleLeader || !m.Alive {
+				continue
+			}
+			if i := slices.IndexFunc(c.servers, func(s *server) bool { return s.name == m.Name }); i >= 0 {
+				return c.servers[i]
+			}
+		}
+	}
+	return nil
+}

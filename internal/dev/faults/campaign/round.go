@@ -1,0 +1,218 @@
+//go:build linux
+
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/dev/faults/disk"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// Options configure a round.
+type Options struct {
+	// Dir is an empty directory for the round's files.
+	Dir string
+	// Program was built by the package instrument, with these failpoints.
+	Program    string
+	Failpoints []string
+	// Earlier is the program of an earlier release to upgrade from, or "" for none.
+	Earlier string
+	// Etcd is the etcd program that stores the documents, or "" if etcd is not used.
+	Etcd string
+	// Seed determines the faults. The same seed gives the same faults, though never with exactly
+	// the same timing.
+	Seed uint64
+	// Duration is how long faults are injected, including the calm periods between them.
+	Duration time.Duration
+	// Only lists the allowed kinds of faults; empty means all. Without lists the excluded kinds.
+	Only, Without []string
+	Log           *slog.Logger
+}
+
+// Result is what a round did.
+type Result struct {
+	// Struck counts faults by kind.
+	Struck map[string]int
+	// Operations counts the client operations that were checked, and Calms the full checks.
+	Operations int64
+	Calms      int
+}
+
+// Add adds the result of another round.
+func (r *Result) Add(other Result) {
+	for kind, count := range other.Struck {
+		r.Struck[kind] += count
+	}
+	r.Operations += other.Operations
+	r.Calms += other.Calms
+}
+
+func (r Result) String() string {
+	faults := 0
+	for _, count := range r.Struck {
+		faults += count
+	}
+	return fmt.Sprintf("%d faults of %d kinds, %d operations checked, all as it should be %d times", faults, len(r.Struck), r.Operations, r.Calms)
+}
+
+// leastOperations is the minimum average number of operations per second for a round to be
+// conclusive.
+const leastOperations = 20
+
+// round is one control plane under fire.
+type round struct {
+	Options
+	*cluster
+	load   *load
+	random *rand.Rand
+	result Result
+	// sacrificed is set when a server has lost its data. That may happen to only one server between
+	// two calm periods.
+	sacrificed bool
+	// victim is the server that may lose its data or its vote until the next calm period.
+	victim *server
+	// copied is set once the victim's disk was copied. It then stays the victim.
+	copied bool
+	// twinned is set while the spare machine runs under the identity of a server.
+	twinned bool
+}
+
+func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 77)) }
+
+// Run runs one round. An error describes the guarantee that was violated.
+func Run(ctx context.Context, o Options) (result Result, err error) {
+	r := &round{Options: o, random: newRandom(o.Seed), result: Result{Struck: map[string]int{}}}
+	form := randomShape(r.random)
+	form.Program, form.Etcd = cmp.Or(o.Earlier, o.Program), o.Etcd
+	o.Log.Info("round", "seed", o.Seed, "servers", form.Servers, "log_store", form.LogStore, "upgraded", o.Earlier != "", "etcd", o.Etcd != "")
+	if r.cluster, err = raise(ctx, o.Dir, o.Program, form); err != nil {
+		return r.result, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, r.keep())
+		}
+		err = errors.Join(err, r.cluster.close())
+	}()
+	if r.load, err = startLoad(ctx, r.cluster, o.Seed); err != nil {
+		return r.result, err
+	}
+	defer r.load.close()
+	begun := time.Now()
+	for time.Since(begun) < o.Duration {
+		if err := r.trouble(ctx); err != nil {
+			return r.result, err
+		}
+		if err := r.calm(ctx); err != nil {
+			return r.result, err
+		}
+	}
+	if r.Earlier != "" {
+		r.upgradeAll()
+		if err := r.calm(ctx); err != nil {
+			return r.result, err
+		}
+	}
+	r.result.Operations = r.load.operations.Load()
+	if least := int64(time.Since(begun).Seconds() * leastOperations); r.result.Operations < least {
+		return r.result, fmt.Errorf("%w: %d operations, want at least %d", ErrInvalid, r.result.Operations, least)
+	}
+	return r.result, nil
+}
+
+// trouble injects faults in consecutive groups of up to three.
+func (r *round) trouble(ctx context.Context) error {
+	for range 3 + r.random.IntN(4) {
+		var names []string
+		var undo []func() error
+		var err error
+		for range 1 + r.random.IntN(3) {
+			kind := r.pick()
+			end, e := kind.strike(ctx, r)
+			if e != nil {
+				err = fmt.Errorf("%s: %w", kind.name, e)
+				break
+			}
+			if end == nil {
+				continue // The fault found no target.
+			}
+			r.result.Struck[kind.name]++
+			names = append(names, kind.name)
+			undo = append(undo, end)
+		}
+		r.Log.Debug("struck", "faults", strings.Join(names, ", "))
+		if err == nil {
+			wait.For(ctx, time.Duration(200+r.random.IntN(4000))*time.Millisecond)
+		}
+		for _, end := range slices.Backward(undo) {
+			err = errors.Join(err, end())
+		}
+		if err != nil {
+			return err
+		}
+		if !wait.For(ctx, time.Duration(r.random.IntN(1500))*time.Millisecond) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// pick chooses a kind of fault.
+func (r *round) pick() kind {
+	var possible []kind
+	all := kindsForRaft
+	switch {
+	case r.Etcd != "":
+		all = kindsForEtcd
+	case r.Earlier != "":
+		all = kindsForReleases
+	}
+	for _, k := range all {
+		if (len(r.Only) == 0 || slices.Contains(r.Only, k.name)) && !slices.Contains(r.Without, k.name) {
+			possible = append(possible, k)
+		}
+	}
+	return possible[r.random.IntN(len(possible))]
+}
+
+// calm ends all faults and checks the guarantees.
+func (r *round) calm(ctx context.Context) error {
+	begun := time.Now()
+	if err := r.heal(); err != nil {
+		return err
+	}
+	if err := r.load.judge(ctx, r.result.Calms); err != nil {
+		return err
+	}
+	r.result.Calms++
+	r.sacrificed = false
+	if !r.copied {
+		r.victim = nil
+	}
+	for _, s := range r.servers {
+		s.mendable(false)
+	}
+	r.Log.Debug("all is as it should be", "operations", r.load.operations.Load(), "took", time.Since(begun).Round(time.Millisecond))
+	return nil
+}
+
+// keep copies the servers' files next to their logs, because their disks disappear with the round.
+func (r *round) keep() error {
+	var err error
+	for _, s := range r.servers {
+		s.hold()
+		s.kill()
+		err = errors.Join(err, disk.Copy(filepath.Join(r.Dir, s.name+".data"), s.disk.Data()))
+	}
+	return err
+}

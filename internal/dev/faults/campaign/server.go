@@ -1,0 +1,143 @@
+//go:build linux
+
+package campaign
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/oprc/oprc-pm/internal/dev/faults/clock"
+	"github.com/oprc/oprc-pm/internal/dev/faults/disk"
+	"github.com/oprc/oprc-pm/internal/dev/faults/fabric"
+	"github.com/oprc/oprc-pm/internal/wait"
+)
+
+// restartPause is the delay before a server that exited is restarted, as a supervisor would.
+const restartPause = 300 * time.Millisecond
+
+// server is one node of the control plane, with its own host and disk. It is restarted whenever it
+// exits, unless it is being held.
+type server struct {
+	name  string
+	host  *fabric.Host
+	disk  *disk.Disk
+	dir   string
+	args  []string
+	clock string
+	// points are the failpoints that were set since the last calm period.
+	points []string
+
+	mu sync.Mutex // guards what follows
+	// program may change from one start to the next.
+	program string
+	process *process
+	// held counts the holds that keep it from starting.
+	held int
+	// mended is true if a simulated operator follows the server's instructions.
+	mended bool
+	wake   chan struct{}
+}
+
+// tend keeps restarting the server until ctx ends, and then stops it.
+func (s *server) tend(ctx context.Context) error {
+	for {
+		p, err := s.start(ctx)
+		if p == nil {
+			return err
+		}
+		select {
+		case <-p.done:
+		case <-ctx.Done():
+			s.kill()
+			return nil
+		}
+		if !wait.For(ctx, restartPause) {
+			return nil
+		}
+	}
+}
+
+// start starts the process as soon as the server is no longer held.
+func (s *server) start(ctx context.Context) (*process, error) {
+	for {
+		s.mu.Lock()
+		if s.held == 0 {
+			defer s.mu.Unlock()
+			// A caller that holds the server also waits for the operator.
+			if err := s.mend(); err != nil {
+				return nil, err
+			}
+			p, err := launch(s.host, s.program, filepath.Join(s.dir, s.name+".log"),
+				[]string{clock.Variable + "=" + s.clock, "GOFAIL_HTTP=" + failpointAddress, "GOMAXPROCS=2"}, s.args...)
+			if err != nil {
+				return nil, fmt.Errorf("start %s: %w", s.name, err)
+			}
+			s.process = p
+			return p, nil
+		}
+		s.mu.Unlock()
+		select {
+		case <-s.wake:
+		case <-ctx.Done():
+			return nil, nil
+		}
+	}
+}
+
+// running returns the process, if there is one.
+func (s *server) running() *process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.process == nil || !s.process.runs() {
+		return nil
+	}
+	return s.process
+}
+
+// kill kills the process and waits until it has exited.
+func (s *server) kill() {
+	p := s.running()
+	if p == nil {
+		return
+	}
+	p.signal(syscall.SIGKILL)
+	// A process that is blocked on a hanging disk cannot die.
+	s.disk.Heal()
+	<-p.done
+}
+
+// hold keeps the server from being started until release is called.
+func (s *server) hold() (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.held--
+		select {
+		case s.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// setClock makes the server's wall clock wrong.
+func (s *server) setClock(by time.Duration) error {
+	next := s.clock + ".next"
+	if err := os.WriteFile(next, []byte(by.String()), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(next, s.clock)
+}
+
+// dataDir returns the server's data directory, as the server sees it.
+func (s *server) dataDir() string { return filepath.Join(s.disk.Dir, "data") }
+
+// address returns the server's address with the given port.
+func (s *server) address(port int) string { return fmt.Sprintf("%s:%d", s.host.Addr, port) }

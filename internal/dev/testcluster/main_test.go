@@ -1,0 +1,10 @@
+package testcluster
+
+import (
+	"os"
+	"testing"
+
+	"github.com/oprc/oprc-pm/internal/dev/testleak"
+)
+
+func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

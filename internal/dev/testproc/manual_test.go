@@ -1,0 +1,189 @@
+package testproc
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// newcomer has typed make run in a checkout, and has another terminal there.
+type newcomer struct {
+	t     *testing.T
+	dir   string
+	args  []string
+	node  *Node
+	shell *shell
+}
+
+func readTop(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../../..", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// makeRun starts the command of the Makefile's target run, with its own port and directory.
+func makeRun(t *testing.T) *newcomer {
+	t.Helper()
+	makefile := readTop(t, "Makefile")
+	command := regexp.MustCompile(`(?m)^run:.*\n\t@\$\(BIN\) (.*)`).FindStringSubmatch(makefile)
+	example := regexp.MustCompile(`(?m)^EXAMPLE +\?= (.*)`).FindStringSubmatch(makefile)
+	if command == nil || example == nil {
+		t.Fatal("the Makefile has no command for run, or no EXAMPLE")
+	}
+	n := &newcomer{t: t, dir: dataDir(t), node: &Node{Name: "dev", Addrs: NewAddrs(t)}}
+	if err := errors.Join(
+		os.CopyFS(filepath.Join(n.dir, "deploy/examples"), os.DirFS("../../../deploy/examples")),
+		os.Mkdir(filepath.Join(n.dir, "bin"), 0o700), os.Symlink(Binary(t), filepath.Join(n.dir, "bin/oprc-pm")),
+	); err != nil {
+		t.Fatal(err)
+	}
+	n.args = append(strings.Fields(command[1]), "--http-addr", n.node.Addrs.HTTP, "--data-dir", filepath.Join(n.dir, "data/platform"))
+	n.args[slices.Index(n.args, "$(EXAMPLE)")] = filepath.Join(n.dir, example[1])
+	n.shell = newShell(t, n.dir)
+	n.typeLine("set -o pipefail; export OPRC_SERVER=" + n.node.URL(""))
+	n.start()
+	return n
+}
+
+func (n *newcomer) start() {
+	n.t.Helper()
+	const up = "The node is up"
+	before := 0
+	if n.node.Process != nil {
+		before = strings.Count(n.node.Log(), up)
+	}
+	n.node.Process = Start(n.t, "dev", n.dir, n.args...)
+	waitFor(n.t, time.Minute, "make run", func() error {
+		if log := n.node.Log(); strings.Count(log, up) == before {
+			return fmt.Errorf("it printed: %s", log)
+		}
+		return nil
+	})
+}
+
+// typeLine runs a line, which must succeed, and returns its output.
+func (n *newcomer) typeLine(line string) string {
+	n.t.Helper()
+	want := "exit 0"
+	if strings.HasPrefix(line, "bin/oprc-pm diff ") || strings.HasPrefix(line, "bin/oprc-pm rehearse ") { // the pages say so
+		want = "exit 1"
+	}
+	said, err := n.shell.run(n.t.Context(), line+"\necho \"exit $?\"")
+	said, ended := strings.CutSuffix(said, want)
+	if err != nil || !ended {
+		n.t.Fatalf("%s: %v\ngot %s\nwant %s", line, err, said, want)
+	}
+	if strings.Contains(line, "--strict") && strings.Contains(said, "warning") {
+		n.t.Errorf("%s warns:\n%s", line, said)
+	}
+	return said
+}
+
+// sees fails unless the output of each command in want contains its text.
+func (n *newcomer) sees(printed, want map[string]string) {
+	n.t.Helper()
+	for line, text := range want {
+		if !strings.Contains(printed[line], text) {
+			n.t.Errorf("%s: got\n%s\nwant %q", line, printed[line], text)
+		}
+	}
+}
+
+// TestReadme types the README's table of commands after make run.
+func TestReadme(t *testing.T) {
+	t.Parallel()
+	n, printed := makeRun(t), map[string]string{}
+	_, table, _ := strings.Cut(readTop(t, "README.md"), "| `bin/oprc-pm …` |")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)`").FindAllStringSubmatch(table, -1) {
+		verb, _, _ := strings.Cut(row[1], " ")
+		printed[verb] = n.typeLine("bin/oprc-pm " + row[1])
+	}
+	n.sees(printed, map[string]string{"invoke": "runs no code", "logs": `invoked "echo"`, "delete": "deleted"})
+}
+
+// TestTutorial saves the files and types the commands of the tutorial, up to its three nodes. Then
+// it stops make run, with ^C and with kill -9.
+//
+// Expected: each next run has the same pods and objects, and records no event.
+func TestTutorial(t *testing.T) {
+	t.Parallel()
+	n, printed := makeRun(t), map[string]string{}
+	tutorial, _, _ := strings.Cut(readTop(t, "docs/tutorial.md"), "## Three nodes")
+	for _, block := range regexp.MustCompile("(?s)(?:Save this as `([^`]+)`:\n\n)?```\\w*\n(.*?)\n```").FindAllStringSubmatch(tutorial, -1) {
+		if block[1] != "" {
+			if err := os.WriteFile(filepath.Join(n.dir, block[1]), []byte(block[2]+"\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			continue
+		}
+		for line := range strings.SplitSeq(block[2], "\n") {
+			printed[strings.TrimPrefix(line, "bin/oprc-pm ")] = n.typeLine(line)
+		}
+	}
+	const call = "invoke disk plus --object c1 --data 5"
+	n.sees(printed, map[string]string{
+		"logs hello": `invoked "greet"`, "get deployments": "volume", "describe deployment memory": "ObjectsAtStake",
+		call: `"calls":2`, "invoke memory plus --object c1 --data 5": `"calls":2`,
+		"objects list memory": "logo", "objects get memory ann": `"name":"Ann"`,
+	})
+
+	// The restore has lost the unit of hello, which comes back with events.
+	waitFor(t, time.Minute, "hello runs again", func() error {
+		said, err := n.shell.run(t.Context(), `bin/oprc-pm invoke hello greet && bin/oprc-pm rollout status hello && echo done`)
+		if err == nil && !strings.HasSuffix(said, "done") {
+			err = errors.New(said)
+		}
+		return err
+	})
+	for i, stop := range []func(){func() { interrupt(t, n.node) }, n.killOnceSaved} {
+		before := n.state()
+		stop()
+		n.start()
+		for _, key := range []string{"disk", "memory"} {
+			want := fmt.Sprintf(`"calls":%d`, i+map[string]int{"disk": 3, "memory": 3}[key])
+			if got := n.typeLine("bin/oprc-pm invoke " + key + " plus --object c1"); !strings.Contains(got, want) {
+				t.Errorf("restart %d, %s: got %s, want %s", i+1, key, got, want)
+			}
+		}
+		if got := n.state(); got != before {
+			t.Errorf("restart %d: got\n%s\nwant\n%s", i+1, got, before)
+		}
+	}
+}
+
+// state returns the events, and the first log line of some pods, which names the pod.
+func (n *newcomer) state() string {
+	n.t.Helper()
+	c := &Cluster{HTTP: &http.Client{Timeout: patience}}
+	defer c.HTTP.CloseIdleConnections()
+	status, events, err := c.Get(n.node, "/api/v1/events")
+	if err != nil || status != http.StatusOK {
+		n.t.Fatalf("events: status %d, %v", status, err)
+	}
+	return string(events) + n.typeLine("for key in Record disk memory; do bin/oprc-pm logs $key | grep starts | sort; done")
+}
+
+// killOnceSaved kills the node as soon as the simulator has saved one more call.
+func (n *newcomer) killOnceSaved() {
+	n.t.Helper()
+	n.typeLine("bin/oprc-pm invoke memory plus --object the-last-one")
+	waitFor(n.t, patience, "the simulator saves", func() error {
+		saved, err := os.ReadFile(filepath.Join(n.dir, "data/platform/platform-clusters/platform.json"))
+		if err == nil && !strings.Contains(string(saved), "the-last-one") {
+			err = errors.New("the last object is not in its file")
+		}
+		return err
+	})
+	n.node.Kill()
+}
