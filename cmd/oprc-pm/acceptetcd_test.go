@@ -57,7 +57,7 @@ func TestAcceptEtcd(t *testing.T) {
 		t.Errorf("accepted: %s", got)
 	}
 	_, url = server()
-	cli(t, url, "", "get", "packages").want(t, exitOK)
-	cli(t, url, "", "get", "cluster", "far").want(t, exitNotFound)
+	oprc(t, url, "", "get", "packages").want(t, exitOK)
+	oprc(t, url, "", "get", "cluster", "far").want(t, exitNotFound)
 	runIn(t.Context(), nil, "", "cluster", "accept-etcd").want(t, exitUsage)
 }

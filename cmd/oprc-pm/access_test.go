@@ -21,7 +21,7 @@ func TestSecuringANode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
-	nowhere := cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitUnavailable).err
+	nowhere := oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitUnavailable).err
 	if strings.Contains(nowhere, "may or may not") {
 		t.Errorf("without a node nothing was changed: %s", nowhere)
 	}
@@ -37,8 +37,8 @@ func TestSecuringANode(t *testing.T) {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, "name: shop\n", args...)
 	}
 	contains(t, with("", "get", "packages").want(t, exitFailure).err, "this needs a token", "access init --data-dir")
-	admin := strings.TrimSpace(cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out)
-	contains(t, cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitConflict).err, "token create --role admin")
+	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out)
+	contains(t, oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitConflict).err, "token create --role admin")
 	file := filepath.Join(dir, "ci.token")
 	ci := with(admin, "token", "create", "ci", "--role", "viewer").want(t, exitOK).out
 	if err := os.WriteFile(file, []byte("\ufeff"+ci+"\r\n"), 0o600); err != nil { // as editors save it
@@ -66,7 +66,7 @@ func TestSecuringANode(t *testing.T) {
 		}
 	}
 	// A locked-out user can run every verb through the socket.
-	cli(t, "unix://"+filepath.Join(data, "admin.sock"), "", "get", "packages").want(t, exitOK)
+	oprc(t, "unix://"+filepath.Join(data, "admin.sock"), "", "get", "packages").want(t, exitOK)
 }
 
 // TestConfiguredAdmin: an installation has an admin from its first start.
@@ -74,8 +74,8 @@ func TestConfiguredAdmin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "grants.yaml")
-	token := strings.TrimSpace(cli(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", file).want(t, exitOK).out)
-	cli(t, "", "", "token", "create", "admin", "--grants-file", file).want(t, exitUsage)
+	token := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", file).want(t, exitOK).out)
+	oprc(t, "", "", "token", "create", "admin", "--grants-file", file).want(t, exitUsage)
 	inBackground(t, []string{"OPRC_AUTH_GRANTS_FILE=" + file, "OPRC_AUTH_MODE=enforce"}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	waitFor(t, "the configured admin is known", func() error {
@@ -91,7 +91,7 @@ func TestConfiguredAdmin(t *testing.T) {
 // while the port between nodes is open.
 func TestEnforceBesideAnOpenPort(t *testing.T) {
 	t.Parallel()
-	r := cli(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, exitUsage)
+	r := oprc(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, exitUsage)
 	contains(t, r.err, "auth.mode", "0.0.0.0:0")
 	for address, guarded := range map[string]bool{"127.0.0.1:7000": true, "[::1]:7000": true, "localhost:7000": true, ":7000": false, "10.0.0.1:7000": false} {
 		if config.Guarded("off", address) != guarded || !config.Guarded("require", address) {
@@ -153,12 +153,12 @@ func TestCVE202015113FilesAreForTheirOwner(t *testing.T) {
 	inBackground(t, []string{"OPRC_AUDIT_DIR=" + filepath.Join(dir, "audit"), "OPRC_BACKUP_DIRECTORY=" + filepath.Join(dir, "backups")}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	socket := "unix://" + filepath.Join(dir, "data", "admin.sock")
-	cli(t, server, "name: shop\n", "apply", "-f", "-").want(t, exitOK)
-	cli(t, socket, "", "cluster", "compact").want(t, exitOK)
-	cli(t, socket, "", "cluster", "snapshot", "run").want(t, exitOK)
-	cli(t, socket, "", "cluster", "snapshot", "save", filepath.Join(dir, "saved.backup")).want(t, exitOK)
-	cli(t, "", "", "tls", "init", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
-	cli(t, "", "", "tls", "issue", "node", "n1", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
+	oprc(t, server, "name: shop\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, socket, "", "cluster", "compact").want(t, exitOK)
+	oprc(t, socket, "", "cluster", "snapshot", "run").want(t, exitOK)
+	oprc(t, socket, "", "cluster", "snapshot", "save", filepath.Join(dir, "saved.backup")).want(t, exitOK)
+	oprc(t, "", "", "tls", "init", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
+	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
 	seen := 0
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || strings.HasSuffix(path, ".crt") || entry.Name() == "ready.json" {

@@ -8,11 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/internal/manifest"
 )
-
-// defaultWait is how long --wait without a duration waits.
-const defaultWait = 5 * time.Minute
 
 // applyOptions are the flags of apply.
 type applyOptions struct {
@@ -82,17 +78,6 @@ missing, it prints the command that creates it, and keeps waiting.`,
 	waitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
 	fixedCompletion(cmd, "dry-run", "none", "client", "server")
 	return cmd
-}
-
-// fileFlag declares -f.
-func fileFlag(cmd *cobra.Command, files *[]string) {
-	cmd.Flags().StringArrayVarP(files, "filename", "f", nil, "`FILE`, directory, URL, or - for standard input; may be repeated")
-}
-
-// waitFlag declares --wait[=DURATION].
-func waitFlag(cmd *cobra.Command, wait *time.Duration, usage string) {
-	cmd.Flags().DurationVar(wait, "wait", 0, usage)
-	cmd.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 }
 
 func (p *program) apply(ctx context.Context, o applyOptions) error {
@@ -171,19 +156,6 @@ type sent struct {
 	deployments []appliedDeployment
 }
 
-// appliedDeployment is a deployment that was sent, and the index of the write.
-type appliedDeployment struct {
-	key   string
-	index uint64
-	// generation after the write.
-	generation uint64
-	// repackaged is true if its package was changed just before. The deployment may not have been
-	// reconciled with that change yet.
-	repackaged bool
-	// changed is true if the write changed the deployment.
-	changed bool
-}
-
 // applyManifests sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
 func (p *program) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
@@ -224,14 +196,4 @@ func (p *program) applyManifests(ctx context.Context, c *client.Client, set mani
 		p.printWritten("runtime-state", state.Key, result)
 	}
 	return done, nil
-}
-
-func (p *program) printWritten(kind, name string, result client.WriteResult) {
-	for _, warning := range result.Warnings {
-		if manifest.TellsOfFunctions(warning) {
-			continue // already reported by the check of all files together, which has more context
-		}
-		p.warn(kind+"/"+name, warning)
-	}
-	p.printf("%s/%s %s\n", kind, name, result.Status)
 }

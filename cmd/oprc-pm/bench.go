@@ -250,10 +250,7 @@ func (p *program) benchProfileCommand() *cobra.Command {
 					return fmt.Errorf("start profile: %w", err)
 				}
 				defer pprof.StopCPUProfile()
-				inner := &program{in: p.in, out: p.out, err: p.err, environ: p.environ, now: p.now}
-				root := inner.rootCommand()
-				root.SetArgs(args)
-				err = root.ExecuteContext(cmd.Context())
+				err = p.runAnother(cmd.Context(), args)
 				return nil // the profile is still useful
 			})
 			return errors.Join(err, written)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,15 +65,5 @@ func TestBenchCompare(t *testing.T) {
 	}
 	if code, _, errOut := runBench(t, "compare", path, path+".absent"); code != exitFailure || errOut == "" {
 		t.Errorf("absent: got exit code %d and %q", code, errOut)
-	}
-}
-
-// TestBenchEnv: what configures a node must not reach the nodes that are
-// measured.
-func TestBenchEnv(t *testing.T) {
-	t.Parallel()
-	p := &program{environ: []string{"PATH=/bin", "OPRC_JOIN=n1", "GOGC=200", "SERVER_PORT=1", "STORAGE_TYPE=memory", "GODEBUG=x=1"}}
-	if got, want := p.benchEnv(), []string{"PATH=/bin", "GOGC=200", "GODEBUG=x=1"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -67,11 +67,3 @@ func TestBenchSuite(t *testing.T) {
 		t.Errorf("unknown step: got exit code %d, want %d", code, exitUsage)
 	}
 }
-
-func TestBenchCommandLine(t *testing.T) {
-	t.Parallel()
-	got := benchCommandLine([]string{"bench", "--out", "/x/a.json", "--local", "3", "-o", "json", "--dir=/x", "--workload=put", "--out=b"})
-	if want := "oprc-pm bench --local 3 --workload=put"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}

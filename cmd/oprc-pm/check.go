@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
-	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 func (p *program) checkCommand() *cobra.Command {
@@ -166,13 +165,4 @@ func (p *program) setAside(verb, dir, output string, do func() (datadir.SetAside
 	}
 	p.printf("moved to %s: %v\n%s\n", result.To, result.Moved, next)
 	return nil
-}
-
-// damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
-func damaged(err error) error {
-	var damage *datadir.DamageError
-	if errors.As(err, &damage) || errors.Is(err, etcd.ErrChanged) {
-		return &exitError{exitDamaged, err}
-	}
-	return err
 }

@@ -30,23 +30,7 @@ state. Nodes at the same index have the same digest.`,
   oprc-pm cluster members -o json`,
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			c, err := p.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			members, err := kindByName("members")
-			if err != nil {
-				return err
-			}
-			found, err := fetch(cmd.Context(), c, targetGroup{kind: members}, url.Values{}, 0)
-			if err != nil {
-				return err
-			}
-			return p.printDocuments(members, found.Items, false, output)
+			return p.printList(cmd.Context(), "members", url.Values{}, output)
 		},
 	})
 	p.outputFlag(cmd, &output)

@@ -10,8 +10,6 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func uintText(n uint64) string { return strconv.FormatUint(n, 10) }
-
 var packageColumns = []column[model.Package]{
 	{"NAME", false, func(p model.Package, _ time.Time) string { return p.Name }},
 	{"VERSION", false, func(p model.Package, _ time.Time) string { return optional(p.Version) }},
@@ -159,13 +157,6 @@ var memberColumns = []column[storage.Member]{
 	{"TERM", true, func(m storage.Member, _ time.Time) string { return uintText(m.Term) }},
 	{"COMMIT", true, func(m storage.Member, _ time.Time) string { return uintText(m.CommitIndex) }},
 	{"VERSION", true, func(m storage.Member, _ time.Time) string { return m.Version }},
-}
-
-func yesNo(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no"
 }
 
 var runtimeStateColumns = []column[model.RuntimeState]{

@@ -19,7 +19,7 @@ func everyCommand(cmd *cobra.Command, fn func(*cobra.Command)) {
 	}
 }
 
-func newRoot() *cobra.Command { return (&program{}).rootCommand() }
+func newRoot() *cobra.Command { return rootCommand(&program{}) }
 
 // Every command says in one line what it does, and shows how, with examples
 // whose verbs and flags exist.
@@ -81,15 +81,15 @@ func TestHelp(t *testing.T) {
 	t.Parallel()
 	everyCommand(newRoot(), func(cmd *cobra.Command) {
 		args := append(strings.Fields(cmd.CommandPath())[1:], "--help")
-		r := cli(t, "", "", args...).want(t, exitOK)
+		r := oprc(t, "", "", args...).want(t, exitOK)
 		contains(t, r.out, "Usage:", "Examples:")
 	})
 }
 
 func TestCompletionScripts(t *testing.T) {
 	t.Parallel()
-	for _, shell := range shells {
-		r := cli(t, "", "", "completion", shell).want(t, exitOK)
+	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
+		r := oprc(t, "", "", "completion", shell).want(t, exitOK)
 		contains(t, r.out, "oprc-pm", "__complete")
 		if shell != "bash" {
 			continue
@@ -106,7 +106,7 @@ func TestCompletionScripts(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example).want(t, exitOK)
 	for line, want := range map[string]string{
 		"get |":             "packages\ndeployments\nclasses\n",
 		"get packages |":    "example\n",
@@ -122,7 +122,7 @@ func TestCompletion(t *testing.T) {
 		if strings.HasSuffix(line, " |") {
 			args = append(args, "")
 		}
-		r := cli(t, server, "", args...).want(t, exitOK)
+		r := oprc(t, server, "", args...).want(t, exitOK)
 		if !strings.HasPrefix(r.out, want) {
 			t.Errorf("%s: got %q, want %q first", line, r.out, want)
 		}

@@ -41,17 +41,6 @@ from the server (OPRC_SERVER), with a timeout of one second.`,
 	}
 }
 
-// fixedCompletion completes a flag from a list.
-func fixedCompletion(cmd *cobra.Command, flag string, values ...string) {
-	flagCompletion(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
-}
-
-func flagCompletion(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
-		panic(err) // the flag is not declared: a bug in the caller
-	}
-}
-
 // completeTargets completes KIND, then the names of that kind.
 func (p *program) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {

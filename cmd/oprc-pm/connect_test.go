@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"io"
 	"regexp"
@@ -9,9 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync"
+
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // TestConnectCluster connects a cluster of the platform with nothing but its address. The command
@@ -21,18 +25,18 @@ func TestConnectCluster(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	create := []string{"create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m"}
-	r := cli(t, server, "", create...).want(t, exitOK)
+	r := oprc(t, server, "", create...).want(t, exitOK)
 	contains(t, r.err, "cluster/edge Healthy", "edge/kubeconfig", "oprc-pm clusters access edge")
-	contains(t, cli(t, server, "", "get", "cluster", "edge", "-o", "yaml").want(t, exitOK).out, "protocol: grpc\n")
-	contains(t, cli(t, server, "", create...).want(t, exitConflict).err, "already exists", "oprc-pm apply -f")
+	contains(t, oprc(t, server, "", "get", "cluster", "edge", "-o", "yaml").want(t, exitOK).out, "protocol: grpc\n")
+	contains(t, oprc(t, server, "", create...).want(t, exitConflict).err, "already exists", "oprc-pm apply -f")
 
 	// A file that names no protocol changes nothing.
 	file := "clusters: [{name: edge, base_url: '" + crm.GRPCURL() + "'}]"
-	cli(t, server, file, "diff", "-f", "-").want(t, exitOK)
-	contains(t, cli(t, server, file, "apply", "-f", "-").want(t, exitOK).out, "cluster/edge unchanged")
+	oprc(t, server, file, "diff", "-f", "-").want(t, exitOK)
+	contains(t, oprc(t, server, file, "apply", "-f", "-").want(t, exitOK).out, "cluster/edge unchanged")
 
-	cli(t, server, "", "create", "cluster", "beside", "--url", "http://crm.oaas.svc:8088").want(t, exitOK)
-	r = cli(t, server, "", "clusters", "access", "beside", "--service-account", "control/pm").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "beside", "--url", "http://crm.oaas.svc:8088").want(t, exitOK)
+	r = oprc(t, server, "", "clusters", "access", "beside", "--service-account", "control/pm").want(t, exitOK)
 	contains(t, r.out, `namespace: "oaas"`, `subjects: [{kind: ServiceAccount, name: "pm", namespace: "control"}]`)
 	contains(t, r.err, "kubectl -n control create serviceaccount pm\n", "--user pm --namespace oaas\n")
 	if strings.Contains(r.out, "kubectl") {
@@ -46,9 +50,9 @@ func startShopOnEdge(t *testing.T) (server, file string) {
 	t.Helper()
 	server = startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
-	cli(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
 	file = shopWith("target_envs: [edge]")
-	cli(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	return server, file
 }
 
@@ -58,7 +62,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	t.Parallel()
 	server, former := startShopOnEdge(t)
 	unit := func() string {
-		return regexp.MustCompile(`"id": ".*"`).FindString(cli(t, server, "", "get", "units", "-o", "json").want(t, exitOK).out)
+		return regexp.MustCompile(`"id": ".*"`).FindString(oprc(t, server, "", "get", "units", "-o", "json").want(t, exitOK).out)
 	}
 	before := unit()
 
@@ -67,44 +71,31 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 		"wait for the rollout, then run oprc-pm objects import D -f D.jsonl\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
-	contains(t, cli(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, carry, byApply)
-	contains(t, cli(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, carry, byApply)
-	contains(t, cli(t, server, strings.Split(changed, "deployments:")[0], "plan", "-f", "-").want(t, exitFailure).out,
+	contains(t, oprc(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, carry, byApply)
+	contains(t, oprc(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, carry, byApply)
+	contains(t, oprc(t, server, strings.Split(changed, "deployments:")[0], "plan", "-f", "-").want(t, exitFailure).out,
 		"lose the objects: make the change, then oprc-pm rollout resume D --lose-objects\n")
-	contains(t, cli(t, server, changed, "apply", "-f", "-").want(t, exitOK).err, drop, byResume)
+	contains(t, oprc(t, server, changed, "apply", "-f", "-").want(t, exitOK).err, drop, byResume)
 	waitFor(t, "describe names the ways on", func() error {
-		if r := cli(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
 			return errors.New(r.out)
 		}
 		return nil
 	})
-	r := cli(t, server, "", "rollout", "resume", "D").want(t, exitOK)
+	r := oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK)
 	equal(t, r.out, "deployment/D unchanged\n")
 	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+"  "+carry+"  "+byResume)
 
-	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
-	moved := cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-").want(t, exitOK)
+	moved := oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-").want(t, exitOK)
 	contains(t, moved.err, "drop the change: apply the previous file again, with edge in target_envs\n")
-	cli(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, unit(), before)
-	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).err, "")
 
-	cli(t, server, changed, "apply", "-f", "-").want(t, exitOK)
-	equal(t, cli(t, server, "", "rollout", "resume", "D", "--lose-objects").want(t, exitOK).out, "deployment/D may lose objects by this change\n")
-}
-
-func TestWhyUnhealthy(t *testing.T) {
-	t.Parallel()
-	for message, want := range map[string]string{
-		"":                                   "no node has probed it yet",
-		"cannot connect: connection refused": "cannot connect to http://crm:1: connection refused",
-		"it speaks gRPC, not HTTP":           "it speaks gRPC, not HTTP",
-	} {
-		if got := whyUnhealthy(model.Cluster{BaseURL: "http://crm:1", Health: &model.ClusterHealth{Message: message}}); got != want {
-			t.Errorf("%q: got %q, want %q", message, got, want)
-		}
-	}
+	oprc(t, server, changed, "apply", "-f", "-").want(t, exitOK)
+	equal(t, oprc(t, server, "", "rollout", "resume", "D", "--lose-objects").want(t, exitOK).out, "deployment/D may lose objects by this change\n")
 }
 
 // Applying the previous file changes only the package, so the deployment says that it is on hold
@@ -112,23 +103,31 @@ func TestWhyUnhealthy(t *testing.T) {
 func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	t.Parallel()
 	server, former := startShopOnEdge(t)
-	held := cli(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	held := oprc(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	contains(t, held.err, "error: the rollout of deployment/D is paused: objects would be lost")
 
-	c, err := client.New(client.Config{Servers: []string{server}, Timeout: client.DefaultConfig().Timeout})
+	// The hold ends after the wait has read it, and before the wait asks for the plan.
+	to, err := url.Parse(server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy, lifted := httputil.NewSingleHostReverseProxy(to), make(chan result, 1)
+	lift := sync.OnceFunc(func() { lifted <- oprc(t, server, former, "apply", "-f", "-") })
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == client.Resource(client.Deployments, "D", "plan") {
+			lift()
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	c, err := client.New(client.Config{Servers: []string{front.URL}, Timeout: client.DefaultConfig().Timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	r := &rollout{p: &program{err: io.Discard}, c: c, order: []string{"D"}, applied: map[string]appliedDeployment{"D": {key: "D", repackaged: true}}}
-	r.reset()
-	if err := r.look(ctx); err != nil || !waitsForObjects(r.deployments["D"]) {
-		t.Fatalf("the deployment is not on hold: %v", err)
+	p := &program{err: io.Discard}
+	if err := p.waitRunning(t.Context(), c, []appliedDeployment{{key: "D", repackaged: true}}, patience); err != nil {
+		t.Fatalf("the wait ended with %q, want that the deployment runs", err)
 	}
-	cli(t, server, former, "apply", "-f", "-").want(t, exitOK)
-	if err := r.follow(ctx); err != nil {
-		t.Errorf("the wait ended with %q, want that the deployment runs", err)
-	}
+	(<-lifted).want(t, exitOK)
 }

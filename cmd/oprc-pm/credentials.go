@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,7 +13,6 @@ import (
 	"github.com/oprc/oprc-pm/internal/auth/ownersocket"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/model"
 )
 
 // token returns the token to send, or "" if there is none. The order is: the flag, OPRC_TOKEN, the
@@ -81,27 +78,4 @@ func (p *program) ownNode(cmd *cobra.Command) {
 		dir = "data"
 	}
 	p.servers = []string{socketOf(dir)}
-}
-
-// printToken prints only the new token to standard output, so that it can be redirected to a file.
-// The explanation goes to standard error.
-func (p *program) printToken(t issuedToken) {
-	p.printf("%s\n", t.Token)
-	_, _ = fmt.Fprintf(p.err, "%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
-		t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"), t.scope())
-}
-
-// scope says which roles a token has, and where.
-func (t issuedToken) scope() string {
-	var held []string
-	for _, role := range t.Roles {
-		held = append(held, string(role)+where(model.Grant{Project: model.AllProjects}))
-	}
-	for _, project := range slices.Sorted(maps.Keys(t.Projects)) {
-		held = append(held, string(t.Projects[project])+where(model.Grant{Project: project}))
-	}
-	if len(held) == 0 {
-		return "has no role"
-	}
-	return "is " + strings.Join(held, " and ")
 }

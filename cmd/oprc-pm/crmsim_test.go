@@ -139,7 +139,7 @@ func TestCRMSimUsage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cli(t, "http://127.0.0.1:1", "", append([]string{"crm-sim", "--name", "x"}, args...)...).want(t, exitUsage)
+			oprc(t, "http://127.0.0.1:1", "", append([]string{"crm-sim", "--name", "x"}, args...)...).want(t, exitUsage)
 		})
 	}
 }

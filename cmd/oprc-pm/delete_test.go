@@ -14,7 +14,7 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge")
 	apply := func() {
-		cli(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+		oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	}
 	const lost = "  this deletes 2 units in edge, oaas-1, with the objects held there\n"
 	for line, want := range map[string]string{
@@ -32,13 +32,13 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	apply()
 	edge.SetFaults(sim.Faults{Refuse: true})
 	for _, line := range []string{"delete deployment D --cluster edge --wait=100ms", "delete deployment D --wait=100ms"} {
-		if r := cli(t, server, "", strings.Fields(line)...); r.code != exitUnavailable || r.out != "" {
+		if r := oprc(t, server, "", strings.Fields(line)...); r.code != exitUnavailable || r.out != "" {
 			t.Errorf("%s, while the unit stays: got %+v", line, r)
 		}
 	}
 	waiting := inBackground(t, []string{"OPRC_SERVER=" + server}, "delete", "deployment", "D", "--wait")
 	waitForText(t, &waiting.err, "deleting deployment/D")
-	cli(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-").want(t, exitOK)
 	<-waiting.code
 	equal(t, waiting.out.String(), "")
 	contains(t, waiting.err.String(), "deployment/D stays: it was applied again")
@@ -51,8 +51,8 @@ func TestDeleteFilesFromOneCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := shopWith("target_envs: [oaas-1, oaas-2]")
-	cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
-	r := cli(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitOK)
 	contains(t, r.err+r.out, "--cluster applies to deployments only", "deleted from cluster oaas-1")
-	cli(t, server, "", "get", "package", "shop").want(t, exitOK)
+	oprc(t, server, "", "get", "package", "shop").want(t, exitOK)
 }

@@ -254,3 +254,20 @@ func requirementsText(r model.NFRRequirements) string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+// objectsFields are the lines of describe that say where the objects of a deployment are.
+func objectsFields(d model.Deployment) []string {
+	save := "to save them: oprc-pm objects export " + d.Key + " -f FILE"
+	switch {
+	case d.VolumeClaim != "":
+		return []string{"Objects", "on claim " + d.VolumeClaim + ", which outlives the pods and the deployment", "", save}
+	case d.Status == nil || d.Status.ObjectPlaces == 0:
+		return nil
+	}
+	return []string{
+		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + "; they end with the last pod that has them",
+		"", save,
+		"", "to move them to a volume: export them, delete the deployment, apply it as persistent,",
+		"", "and import them (oprc-pm objects --help has the steps)",
+	}
+}

@@ -269,20 +269,6 @@ func (p *program) devApply(ctx context.Context, c *client.Client, set manifests)
 	return p.printUnits(ctx, c, applied)
 }
 
-// printUnits prints the table of what was applied.
-func (p *program) printUnits(ctx context.Context, c *client.Client, applied []appliedDeployment) error {
-	r := &rollout{p: p, c: c}
-	for _, a := range applied {
-		r.order = append(r.order, a.key)
-	}
-	r.reset()
-	if err := r.look(ctx); err != nil {
-		return err
-	}
-	r.table().write(p.out)
-	return nil
-}
-
 // simulators are the clusters of a development node. urls are the addresses of their CRMs. controls
 // are the addresses for fault injection, which work even while a CRM refuses all calls.
 type simulators struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // tell says something to a simulated cluster.
-func (s *simulators) tell(t *testing.T, cluster, faults string) {
+func tell(t *testing.T, s *simulators, cluster, faults string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.controls[cluster]+"/sim/faults", strings.NewReader(faults))
 	if err != nil {
@@ -38,7 +38,7 @@ func TestStoppedClusterShows(t *testing.T) {
 	url := "http://" + s.Addresses().HTTPAddr
 	shows := func(status string) func() bool {
 		return func() bool {
-			for line := range strings.Lines(cli(t, url, "", "get", "clusters").out) {
+			for line := range strings.Lines(oprc(t, url, "", "get", "clusters").out) {
 				if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "oaas-2" {
 					return fields[1] == status
 				}
@@ -47,11 +47,11 @@ func TestStoppedClusterShows(t *testing.T) {
 		}
 	}
 	within(t, patience, "oaas-2 is healthy", shows("Healthy"))
-	sims.tell(t, "oaas-2", `{"refuse":true}`)
+	tell(t, sims, "oaas-2", `{"refuse":true}`)
 	within(t, 10*time.Second, "oaas-2 is unhealthy", shows("Unhealthy"))
-	sims.tell(t, "oaas-2", `{}`)
+	tell(t, sims, "oaas-2", `{}`)
 	within(t, patience, "oaas-2 is healthy again", shows("Healthy"))
-	out := cli(t, url, "", "get", "events").out
+	out := oprc(t, url, "", "get", "events").out
 	for _, reason := range []string{"ClusterUnhealthy", "ClusterRecovered"} {
 		if !strings.Contains(out, reason) {
 			t.Errorf("events do not tell of %s:\n%s", reason, out)
@@ -59,34 +59,11 @@ func TestStoppedClusterShows(t *testing.T) {
 	}
 }
 
-// TestDevTellsHowToStopACluster: what the banner says can be typed.
-func TestDevTellsHowToStopACluster(t *testing.T) {
-	t.Parallel()
-	var out buffer
-	p := &program{out: &out}
-	sims := &simulators{controls: map[string]string{"oaas-1": "http://127.0.0.1:1", "oaas-2": "http://127.0.0.1:2"}}
-	p.devTry("http://127.0.0.1:8080", sims)
-	for _, want := range []string{
-		"oprc-pm get clusters --watch\n",
-		`curl -X PUT http://127.0.0.1:2/sim/faults -d '{"refuse":true}'`,
-		`curl -X PUT http://127.0.0.1:2/sim/faults -d '{}'`,
-		"oprc-pm get events\n",
-	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("got\n%s\nwant it to tell %q", out.String(), want)
-		}
-	}
-	p.devTry("http://127.0.0.1:9090", sims)
-	if want := "oprc-pm get clusters --watch --server http://127.0.0.1:9090\n"; !strings.Contains(out.String(), want) {
-		t.Errorf("got\n%s\nwant it to name a server that is not the default", out.String())
-	}
-}
-
 // TestDevHasAnExample covers a user who has the binary but no checkout.
 func TestDevHasAnExample(t *testing.T) {
 	t.Parallel()
-	text := cli(t, "", "", "dev", "--print-example").want(t, exitOK).out
-	cli(t, "", text, "apply", "--dry-run=client", "--strict", "-f", "-").want(t, exitOK)
+	text := oprc(t, "", "", "dev", "--print-example").want(t, exitOK).out
+	oprc(t, "", text, "apply", "--dry-run=client", "--strict", "-f", "-").want(t, exitOK)
 	dir := t.TempDir()
 	dev := inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0")
 	waitForText(t, &dev.out, "Nothing is stored yet", "oprc-pm dev --print-example > echo.yml", "oprc-pm apply -f echo.yml --wait --server http://127.0.0.1:")
@@ -97,7 +74,7 @@ func TestDevHasAnExample(t *testing.T) {
 		t.Errorf("got\n%s", dev.out.String())
 	}
 	dev.end(t)
-	cli(t, "", "", "dev", "--example", "--apply", "-").want(t, exitUsage)
+	oprc(t, "", "", "dev", "--example", "--apply", "-").want(t, exitUsage)
 }
 
 // within waits for a condition for so long.

@@ -18,11 +18,11 @@ func TestDevKeepsTheKindOfItsDirectory(t *testing.T) {
 			dev := inBackground(t, nil, append(args, kind.own)...)
 			waitForText(t, &dev.out, "The node is up")
 			if kind.own == "--as=platform" {
-				contains(t, cli(t, "", "", append(args, kind.own)...).want(t, exitFailure).err, "in use by another process")
+				contains(t, oprc(t, "", "", append(args, kind.own)...).want(t, exitFailure).err, "in use by another process")
 			}
 			dev.end(t)
-			contains(t, cli(t, "", "", append(args, kind.other)...).want(t, exitUsage).err, kind.advice)
+			contains(t, oprc(t, "", "", append(args, kind.other)...).want(t, exitUsage).err, kind.advice)
 		}
 	}
-	contains(t, cli(t, "", "", "dev", "--as", "real").want(t, exitUsage).err, "--as must be platform")
+	contains(t, oprc(t, "", "", "dev", "--as", "real").want(t, exitUsage).err, "--as must be platform")
 }

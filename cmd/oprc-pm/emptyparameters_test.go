@@ -89,7 +89,7 @@ func TestEveryQueryParameterWithAnEmptyValue(t *testing.T) {
 	awaitReadyFile(t, filepath.Join(dir, "ready.json"))
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{socketOf(filepath.Join(dir, "data"))}
-	cli(t, cfg.Servers[0], "name: P\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, cfg.Servers[0], "name: P\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n", "apply", "-f", "-").want(t, exitOK)
 	c, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)

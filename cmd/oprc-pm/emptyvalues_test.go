@@ -132,9 +132,9 @@ func TestEveryArgumentWithAnEmptyValue(t *testing.T) {
 func TestEmptyValuesChangeNothing(t *testing.T) {
 	t.Parallel()
 	server := startOwned(t)
-	own := func(args ...string) result { return cli(t, server, "name: mine\n", args...) }
+	own := func(args ...string) result { return oprc(t, server, "name: mine\n", args...) }
 	own("project", "create", "shop").want(t, exitOK)
-	cli(t, server, "name: theirs\nmetadata: {tags: [x]}\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n",
+	oprc(t, server, "name: theirs\nmetadata: {tags: [x]}\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n",
 		"apply", "-f", "-", "--project", "shop").want(t, exitOK)
 	state := func() string {
 		return own("get", "packages", "--tag", "", "--project", "").want(t, exitOK).out + own("get", "deployments", "--package", "").want(t, exitOK).out +

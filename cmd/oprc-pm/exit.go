@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
 // Exit codes, as documented in the program's help and in docs/programs.md.
@@ -136,4 +138,13 @@ func textOf(err error) string {
 		fmt.Fprintf(&text, "  request id: %s (%s)\n", answered.RequestID, answered.Server)
 	}
 	return text.String()
+}
+
+// damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
+func damaged(err error) error {
+	var damage *datadir.DamageError
+	if errors.As(err, &damage) || errors.Is(err, etcd.ErrChanged) {
+		return &exitError{exitDamaged, err}
+	}
+	return err
 }

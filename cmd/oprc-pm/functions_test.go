@@ -15,14 +15,14 @@ func TestUnknownFunctionsAreToldEverywhere(t *testing.T) {
 	told := func(text string, lines ...string) {
 		t.Helper()
 		for _, line := range lines {
-			r := cli(t, server, text, append(strings.Fields(line), "-f", "-")...)
+			r := oprc(t, server, text, append(strings.Fields(line), "-f", "-")...)
 			if n := strings.Count(r.err, "is not defined"); n != 1 || !strings.Contains(r.err, want) {
 				t.Errorf("%s: told %d times in\n%s", line, n, r.err)
 			}
 			if line == "import" {
 				continue
 			}
-			r = cli(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, exitUsage)
+			r = oprc(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, exitUsage)
 			contains(t, r.err, "is not defined in package shop; known: F")
 		}
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,7 +33,7 @@ func TestHintAtSecrets(t *testing.T) {
 		deployment + overrides + "}":                                                                "B_TOKEN, C_TOKEN",
 		deployment + "functions: [{function_key: f, " + container + ", config: {token: hunter2}}]}": "token",
 	} {
-		r := cli(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, exitOK)
+		r := oprc(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, exitOK)
 		if got := strings.Count(r.err, "hint:"); got != min(len(want), 1) || strings.Contains(r.err, "hunter2") || strings.Contains(r.out, "hint") {
 			t.Errorf("%s: got\n%s%s", document, r.out, r.err)
 		}
@@ -49,7 +48,7 @@ func TestExamplesHoldNoCredentials(t *testing.T) {
 	valid := 0
 	err := fs.WalkDir(os.DirFS("../../deploy/examples"), ".", func(path string, _ fs.DirEntry, err error) error {
 		if ext := filepath.Ext(path); ext == ".yml" || ext == ".yaml" {
-			r := cli(t, "", "", "apply", "--dry-run=client", "-f", "../../deploy/examples/"+path)
+			r := oprc(t, "", "", "apply", "--dry-run=client", "-f", "../../deploy/examples/"+path)
 			if r.code == exitOK {
 				valid++
 			}
@@ -76,7 +75,7 @@ func startTwoPlatformClusters(t *testing.T) (server string, clusters []*sim.Serv
 		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o700), s.WriteKubeconfig(filepath.Join(dir, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
-		cli(t, server, "", "create", "cluster", name, "--url", s.GRPCURL(), "--kubernetes").want(t, exitOK)
+		oprc(t, server, "", "create", "cluster", name, "--url", s.GRPCURL(), "--kubernetes").want(t, exitOK)
 		clusters = append(clusters, s)
 	}
 	return server, clusters
@@ -97,17 +96,17 @@ func TestSecretsAreShown(t *testing.T) {
 	server, _ := startTwoPlatformClusters(t)
 	show := func(args ...string) string {
 		t.Helper()
-		return strings.Join(strings.Fields(cli(t, server, "", args...).want(t, exitOK).out), " ")
+		return strings.Join(strings.Fields(oprc(t, server, "", args...).want(t, exitOK).out), " ")
 	}
-	cli(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	if got := show("describe", "deployment/D", "package/shop") + show("tree", "D") + show("plan", "D"); strings.Contains(strings.ToLower(got), "secret") {
 		t.Errorf("without secrets, got %s", got)
 	}
 	shop := shopInTwo("secrets: [db], pull_secrets: [hub]", "env_overrides: {west: {secrets: [mail], functions: [{function_key: f, pull_secrets: [mirror]}]}}")
-	contains(t, cli(t, server, shop, "diff", "-f", "-").want(t, exitFailure).out, "secrets:", "db", "hub", "mail", "mirror")
-	contains(t, cli(t, server, shop, "plan", "-f", "-").want(t, exitFailure).out,
+	contains(t, oprc(t, server, shop, "diff", "-f", "-").want(t, exitFailure).out, "secrets:", "db", "hub", "mail", "mirror")
+	contains(t, oprc(t, server, shop, "plan", "-f", "-").want(t, exitFailure).out,
 		"needs the Secret oaas.default.db in east, west\n", "needs the Secret oaas.default.mirror in west\n")
-	cli(t, server, shop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	contains(t, show("describe", "package", "shop"), "db oaas.default.db variables f hub oaas.default.hub image pull f")
 	contains(t, show("describe", "function", "f"), "secrets: - db", "pull_secrets: - hub")
 	contains(t, show("describe", "deployment", "D"), "db oaas.default.db variables f (all)",
@@ -149,14 +148,14 @@ func TestWaitForMissingSecret(t *testing.T) {
 			ends := func(code int, stdin, args string) {
 				t.Helper()
 				waitFor(t, args, func() error {
-					if r := cli(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
+					if r := oprc(t, server, stdin, strings.Fields(args)...); r.code != code || !strings.HasSuffix(r.err, end) {
 						return fmt.Errorf("got %+v", r)
 					}
 					return nil
 				})
 			}
 			if c.runs {
-				cli(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+				oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 			}
 			lack("oaas.default.db")
 			shop := shopInTwo("secrets: [db]", "")
@@ -167,7 +166,7 @@ func TestWaitForMissingSecret(t *testing.T) {
 			}()
 			waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
 			if c.rollout != "" {
-				cli(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, exitOK)
+				oprc(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, exitOK)
 				if got := <-code; got != exitFailure || !strings.HasSuffix(progress.String(), end) {
 					t.Errorf("exit code %d:\n%s", got, progress.String())
 				}
@@ -178,8 +177,8 @@ func TestWaitForMissingSecret(t *testing.T) {
 			}
 			ends(exitUnavailable, shop, "apply -f - --wait=500ms")
 			ends(exitUnavailable, "", "rollout status D --wait=500ms")
-			contains(t, cli(t, server, "", "tree", "D").want(t, exitOK).out, "! function f", "  "+command("east"))
-			contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, command("west"))
+			contains(t, oprc(t, server, "", "tree", "D").want(t, exitOK).out, "! function f", "  "+command("east"))
+			contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, command("west"))
 			lack()
 			if got := <-code; got != exitOK {
 				t.Errorf("exit code %d:\n%s", got, progress.String())
@@ -189,86 +188,6 @@ func TestWaitForMissingSecret(t *testing.T) {
 }
 
 const lacksDB = "f: the Secret oaas.shop.db does not exist; to create it, run kubectl -n oaas create secret generic oaas.shop.db --from-literal=KEY=VALUE"
-
-// Fault: A table on a terminal cuts long messages.
-// Expected: It keeps a command whole.
-func TestTerminalGetsWholeCommand(t *testing.T) {
-	t.Parallel()
-	device, err := os.Open(os.DevNull) // a character device, like a terminal
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer device.Close()
-	units, err := kindByName("units")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &program{out: device, now: time.Now, environ: []string{"TERM=xterm"}}
-	rows := []json.RawMessage{[]byte(`{"message":"` + lacksDB + `"}`), []byte(`{"message":"` + strings.Repeat("word ", 60) + `"}`)}
-	got, err := p.tableFor(units, rows, outputTable)
-	if err != nil {
-		t.Fatal(err)
-	}
-	contains(t, fmt.Sprint(got.rows), lacksDB, "…")
-}
-
-// Fault: A unit that lacks a Secret counts as down.
-// Expected: The wait goes on, unless another unit is down for another reason.
-func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
-	t.Parallel()
-	var screen strings.Builder
-	r := &rollout{p: &program{err: &screen}, order: []string{"D"}, live: true}
-	r.reset()
-	var d model.Deployment
-	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: lacksDB}
-	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
-	r.secrets.note(unit)
-	if done, err := r.outcome(); done {
-		t.Errorf("the wait ended with %v", err)
-	}
-	r.show()
-	r.show()
-	if got := screen.String(); strings.Count(got, "kubectl") != 1 || !strings.Contains(got, "KEY=VALUE\n\x1b[?7l") {
-		t.Errorf("a terminal got %q, want the command once, above the table", got)
-	}
-	r.units["D"]["west/u"] = model.UnitStatus{Phase: model.UnitDown, Message: "container crashed"}
-	if done, _ := r.outcome(); !done {
-		t.Error("the wait goes on although a container crashed")
-	}
-	other := unit
-	other.Cluster = "west"
-	r.secrets.note(other)
-	equal(t, r.secrets.explain(errors.New("east says "+lacksDB+"; more")).Error(),
-		"east says f: the Secret oaas.shop.db does not exist; more\ndeployment/D in east, west: "+strings.Replace(lacksDB, "run ", "run\n  ", 1))
-	// The user has created the Secret, and something else is wrong.
-	unit.Message, other.Message = "container crashed", ""
-	r.secrets.note(other)
-	r.secrets.note(unit)
-	equal(t, r.secrets.explain(errors.New("down")).Error(), "down")
-}
-
-// Fault: The name of an image is mistyped, and its function has a pull secret.
-// Expected: The wait ends once the deployment is down, and gives the reason once, with the command.
-func TestWaitEndsWhenImageIsNotPulled(t *testing.T) {
-	t.Parallel()
-	const why = "image img:1 cannot be pulled: not found; check the Secret oaas.default.hub; to create it, run"
-	const command = "kubectl -n oaas create secret docker-registry oaas.default.hub --docker-server=HOST"
-	r := &rollout{order: []string{"D"}}
-	r.reset()
-	var d model.Deployment
-	d.Key, d.Condition = "D", model.DeploymentDown
-	unit := model.UnitStatus{DeploymentKey: "D", Cluster: "east", Phase: model.UnitDown, Message: why + " " + command}
-	r.deployments["D"], r.units["D"] = d, map[string]model.UnitStatus{"east/u": unit}
-	r.secrets.note(unit)
-	const end = "\ndeployment/D in east: " + why + "\n  " + command
-	equal(t, r.secrets.explain(errors.New("waiting for east; east says "+unit.Message+"; more")).Error(), "waiting for east; more"+end)
-	done, err := r.outcome()
-	if !done || err == nil {
-		t.Fatalf("got done %t and the error %v, want a failure", done, err)
-	}
-	equal(t, r.secrets.explain(err).Error(), "deployment/D is down"+end)
-}
 
 // Fault: A deployment lists a function to scale it, and so drops the Secrets that its package names.
 // Expected: apply warns once, whether the package is in the files or stored. It refuses nothing.
@@ -290,7 +209,7 @@ func TestOwnFunctionWithoutSecrets(t *testing.T) {
 		{alone + own + "}], rollout: {return_to: 1}}", 0},
 		{alone + "env_overrides: {east: {functions: [{function_key: f, config: {A: b}}]}}}", 0},
 	} {
-		r := cli(t, server, c.document, "apply", "--strict", "-f", "-").want(t, exitOK)
+		r := oprc(t, server, c.document, "apply", "--strict", "-f", "-").want(t, exitOK)
 		if got := strings.Count(r.err, "without the secrets"); got != c.warnings {
 			t.Errorf("%s: got %d warnings, want %d:\n%s", c.document, got, c.warnings, r.err)
 		}

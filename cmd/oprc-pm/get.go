@@ -65,12 +65,6 @@ change is one line, in the format of the API.`,
 	return cmd
 }
 
-// outputFlag declares -o with the formats of a list.
-func (p *program) outputFlag(cmd *cobra.Command, output *string) {
-	cmd.Flags().StringVarP(output, "output", "o", outputTable, "table, wide, json or yaml")
-	fixedCompletion(cmd, "output", outputFormats...)
-}
-
 func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 	targets, err := parseTargets(args)
 	if err != nil {

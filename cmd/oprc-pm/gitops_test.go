@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -165,7 +164,7 @@ func TestGitopsWins(t *testing.T) {
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 
-	cli(t, server, shopWith("target_envs: [oaas-2]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-2]"), "apply", "-f", "-").want(t, exitOK)
 	awaitEvent(t, k, "shop PutBack: deployment/D", "+  - oaas-2")
 	waitFor(t, "the edit to be put back", func() error {
 		if d := deploymentAt(t, server, "D"); !slices.Equal(d.TargetEnvs, []string{"oaas-1"}) {
@@ -173,12 +172,12 @@ func TestGitopsWins(t *testing.T) {
 		}
 		return nil
 	})
-	cli(t, server, "", "delete", "deployment", "D").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "D").want(t, exitOK)
 	awaitEvent(t, k, "shop PutBack: deployment/D", "somebody deleted it")
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 
-	cli(t, server, "", "rollout", "pause", "D").want(t, exitOK)
-	cli(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK)
+	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
 	awaitEvent(t, k, "shop PutBack: package/shop", "img:9")
 	if d := deploymentAt(t, server, "D"); d.Rollout == nil || !d.Rollout.Paused {
 		t.Error("the pause was ended")
@@ -203,7 +202,7 @@ func TestGitopsAfterRollback(t *testing.T) {
 		awaitCondition(t, k, "OClassDeployment/d", synced, running)
 	}
 	image := func() string { return *deploymentAt(t, server, "D").Functions[0].ProvisionConfig.ContainerImage }
-	cli(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=False/RolledBack", "Ready=False/RolledBack", "Stalled=True/RolledBack")
 	// Another run knows it from the resource.
 	stop()
@@ -265,13 +264,13 @@ func TestGitopsDeletes(t *testing.T) {
 	k.delete("OClassDeployment/b")
 	awaitGone(t, k, "OClassDeployment/a")
 	awaitGone(t, k, "OClassDeployment/b")
-	cli(t, server, "", "get", "deployment", "a").want(t, exitOK)
-	cli(t, server, "", "get", "deployment", "b").want(t, exitNotFound)
+	oprc(t, server, "", "get", "deployment", "a").want(t, exitOK)
+	oprc(t, server, "", "get", "deployment", "b").want(t, exitNotFound)
 
 	// A document that the package no longer describes is deleted.
 	k.apply("OPackage/shop", shopPackage)
 	awaitEvent(t, k, "shop Deleted: deployment/D")
-	cli(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
+	oprc(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
 
 	// Without the definition all resources go, and nothing else.
 	k.mu.Lock()
@@ -279,18 +278,18 @@ func TestGitopsDeletes(t *testing.T) {
 	k.mu.Unlock()
 	k.delete("OClassDeployment/c")
 	awaitGone(t, k, "OClassDeployment/c")
-	cli(t, server, "", "get", "deployment", "c").want(t, exitOK)
+	oprc(t, server, "", "get", "deployment", "c").want(t, exitOK)
 
 	// If the program is gone, a resource that waits for it can be released by hand.
 	stop()
 	k.delete("OClassDeployment/e")
-	r := cli(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK)
+	r := oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK)
 	equal(t, r.out, "OClassDeployment team/e released\n")
 	if k.get("OClassDeployment/e") != nil || k.get("OPackage/shop") == nil {
 		t.Error("the wrong resources are there")
 	}
-	cli(t, server, "", "get", "deployment", "e").want(t, exitOK)
-	equal(t, cli(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK).out, "no resource waits\n")
+	oprc(t, server, "", "get", "deployment", "e").want(t, exitOK)
+	equal(t, oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK).out, "no resource waits\n")
 }
 
 // TestGitopsWithoutControlPlane: what is applied meanwhile is there when it is back, and nothing
@@ -352,12 +351,12 @@ func TestGitopsBesideAPerson(t *testing.T) {
 	faster.Store("PUT /api/v1/clusters/far", []string{"cordon", "far"})
 	k.apply("OCluster/far", "{name: far, url: \"http://127.0.0.1:1\", weight: 7}")
 	waitFor(t, "the change", func() error {
-		if out := cli(t, server, "", "get", "cluster", "far", "-o", "yaml").out; !strings.Contains(out, "weight: 7") {
+		if out := oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").out; !strings.Contains(out, "weight: 7") {
 			return errors.New(out)
 		}
 		return nil
 	})
-	contains(t, cli(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, exitOK).out, "cordoned: true")
+	contains(t, oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, exitOK).out, "cordoned: true")
 }
 
 // TestGitopsRenamesClass: a class gets another name in one resource and is deployed by another one.
@@ -381,7 +380,7 @@ func TestGitopsFlags(t *testing.T) {
 	t.Parallel()
 	k := newKubeAPI(t)
 	for _, namespaces := range []string{"a=", "=b", "a=x,a=y"} {
-		r := cli(t, "", "", "gitops", "--kubeconfig", k.kubeconfig, "--namespace", namespaces).want(t, exitUsage)
+		r := oprc(t, "", "", "gitops", "--kubeconfig", k.kubeconfig, "--namespace", namespaces).want(t, exitUsage)
 		contains(t, r.err, "NAMESPACE=PROJECT")
 	}
 }
@@ -409,45 +408,16 @@ func TestGitopsProjects(t *testing.T) {
 	awaitCondition(t, k, "OPackage/shop/shop", synced)
 	k.apply("OPackage/team/mail", "{name: mail, version: '1'}")
 	awaitCondition(t, k, "OPackage/team/mail", synced)
-	cli(t, server, "{name: office, version: '1'}", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "{name: office, version: '1'}", "apply", "-f", "-").want(t, exitOK)
 	k.apply("OPackage/shop/office", "{name: office, version: '2'}")
 	awaitCondition(t, k, "OPackage/shop/office", "Synced=False/Refused")
 	k.delete("OPackage/shop/office")
 	awaitGone(t, k, "OPackage/shop/office")
 	for name, want := range map[string]string{"shop": "retail", "mail": "", "office": ""} {
 		var p model.Package
-		r := cli(t, server, "", "get", "package", name, "-o", "json").want(t, exitOK)
+		r := oprc(t, server, "", "get", "package", name, "-o", "json").want(t, exitOK)
 		if err := json.Unmarshal([]byte(r.out), &p); err != nil || strings.TrimPrefix(p.Project, model.DefaultProject) != want {
 			t.Errorf("%s is in project %q, want %q (%v)", name, p.Project, want, err)
-		}
-	}
-}
-
-// TestGitopsToken: the token is that which the file holds at the time.
-func TestGitopsToken(t *testing.T) {
-	t.Parallel()
-	shown := make(chan string, 1)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		shown <- r.Header.Get("Authorization")
-		_, _ = w.Write([]byte("{}")) // the test reads what was shown
-	}))
-	t.Cleanup(server.Close)
-	file := tempFile(t, "token", "first\n")
-	p := &program{servers: []string{server.URL}, tokenFile: file}
-	c, err := p.lastingClient("")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	for _, token := range []string{"first", "second-one"} {
-		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.GetPackage(t.Context(), "x"); err != nil {
-			t.Fatal(err)
-		}
-		if got := <-shown; got != "Bearer "+token {
-			t.Errorf("got %q, want that of %s", got, token)
 		}
 	}
 }

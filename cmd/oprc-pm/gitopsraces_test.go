@@ -93,7 +93,7 @@ func TestGitopsDeletesUnnoted(t *testing.T) {
 		return 0
 	}))
 	t.Cleanup(stop)
-	cli(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
 	k.apply("OClassDeployment/d", classDeployment(""))
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=Unknown/Unavailable")
 	k.delete("OClassDeployment/d")
@@ -122,7 +122,7 @@ func TestGitopsLateWatch(t *testing.T) {
 	k.delete("OClassDeployment/e")
 	k.apply("OPackage/shop", shopPackage)
 	for _, key := range []string{"D", "E"} {
-		cli(t, server, "", "rollout", "pause", key).want(t, exitOK)
+		oprc(t, server, "", "rollout", "pause", key).want(t, exitOK)
 	}
 	awaitGone(t, k, "OClassDeployment/e")
 	awaitCondition(t, k, "OPackage/shop", synced)
@@ -144,7 +144,7 @@ func TestGitopsMovesDeployment(t *testing.T) {
 	k.delay(true)
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	k.delete("OClassDeployment/d")
-	cli(t, server, "", "rollout", "pause", "D").want(t, exitOK) // triggers a reconcile of its resource
+	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK) // triggers a reconcile of its resource
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=False/Deleting")
 	k.delay(false)
 	awaitGone(t, k, "OClassDeployment/d")
@@ -172,7 +172,7 @@ func TestGitopsBesideRefusal(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
 	startGitops(t, k, server, "--grace", "1ms")
-	cli(t, server, strings.Replace(shopPackage, "name: shop", "name: office", 1)+"deployments: [{key: E, class_key: C, target_envs: [oaas-1]}]", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, strings.Replace(shopPackage, "name: shop", "name: office", 1)+"deployments: [{key: E, class_key: C, target_envs: [oaas-1]}]", "apply", "-f", "-").want(t, exitOK)
 	image := func() string { return *deploymentAt(t, server, "D").Functions[0].ProvisionConfig.ContainerImage }
 	for _, next := range []string{"img:2", "img:3"} {
 		k.apply("OPackage/shop", shopPackage+"deployments: [{key: D, class_key: C, target_envs: [oaas-1], "+imaged(next)+"}, {key: E, class_key: C, target_envs: [oaas-1]}]")
@@ -184,7 +184,7 @@ func TestGitopsBesideRefusal(t *testing.T) {
 			return nil
 		})
 	}
-	cli(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
 	k.apply("OClassDeployment/other", "{key: F, package_name: shop, class_key: C, target_envs: [oaas-1]}")
 	awaitCondition(t, k, "OClassDeployment/other", synced, running)
 	if got := image(); got != "img:2" {
@@ -288,7 +288,7 @@ func TestGitopsLeavesNewer(t *testing.T) {
 		return http.StatusNoContent
 	}))
 	t.Cleanup(stop)
-	cli(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
 	k.apply("OClassDeployment/d", classDeployment(""))
 	awaitCondition(t, k, "OClassDeployment/d", synced, running)
 	k.delete("OClassDeployment/d")
@@ -329,8 +329,8 @@ func TestGitopsSeesNewDocument(t *testing.T) {
 	k.apply("OPackage/shop", shopPackage)
 	awaitCondition(t, k, "OPackage/shop", synced)
 	stop()
-	cli(t, server, "", "delete", "package", "shop").want(t, exitOK)
-	cli(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "delete", "package", "shop").want(t, exitOK)
+	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
 	startGitops(t, k, server)
 	awaitEvent(t, k, "shop PutBack: package/shop", "img:9")
 }
@@ -344,16 +344,16 @@ func TestGitopsNewName(t *testing.T) {
 	k.apply("OCluster/c", `{name: old, base_url: "http://127.0.0.1:1"}`)
 	awaitCondition(t, k, "OPackage/p", synced)
 	awaitCondition(t, k, "OCluster/c", synced)
-	cli(t, server, classDeployment(""), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, classDeployment(""), "apply", "-f", "-").want(t, exitOK)
 
 	k.apply("OCluster/c", `{name: new, base_url: "http://127.0.0.1:1"}`)
 	awaitEvent(t, k, "cluster/old is deleted")
-	cli(t, server, "", "get", "cluster", "old").want(t, exitNotFound)
+	oprc(t, server, "", "get", "cluster", "old").want(t, exitNotFound)
 
 	k.apply("OPackage/p", strings.Replace(shopPackage, "name: shop", "name: store", 1))
 	contains(t, fmt.Sprint(awaitCondition(t, k, "OPackage/p", "Synced=False/Refused")["status"]), "delete package/shop")
-	cli(t, server, "", "delete", "deployment", "D").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "D").want(t, exitOK)
 	awaitCondition(t, k, "OPackage/p", synced)
-	cli(t, server, "", "get", "package", "shop").want(t, exitNotFound)
-	cli(t, server, "", "get", "package", "store").want(t, exitOK)
+	oprc(t, server, "", "get", "package", "shop").want(t, exitNotFound)
+	oprc(t, server, "", "get", "package", "store").want(t, exitOK)
 }

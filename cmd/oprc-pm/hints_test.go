@@ -1,12 +1,9 @@
 package main
 
 import (
-	"encoding/json"
-	"io"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/oprc/oprc-pm/deploy/examples"
 )
@@ -24,13 +21,13 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		"delete main.go":         "did you mean -f main.go?",
 		"diff (1).yml":           "did you mean -f '(1).yml'?",
 	} {
-		contains(t, cli(t, "", "", strings.Fields(typed)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, "", "", strings.Fields(typed)...).want(t, exitUsage).err, want)
 	}
 }
 
 func TestMissingSocketNamesTheFlag(t *testing.T) {
 	t.Parallel()
-	contains(t, cli(t, "", "", "access", "init", "--data-dir", t.TempDir()).err, "a running node with --data-dir DIR")
+	contains(t, oprc(t, "", "", "access", "init", "--data-dir", t.TempDir()).err, "a running node with --data-dir DIR")
 }
 
 // TestEndOfUnitsIsTold: plan and delete report that units will stop. The next deployment with that
@@ -38,30 +35,16 @@ func TestMissingSocketNamesTheFlag(t *testing.T) {
 func TestEndOfUnitsIsTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
+	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
 	const fewer = "{key: Record, package_name: example, class_key: Record, target_envs: [oaas-1]}"
-	contains(t, cli(t, server, fewer, "plan", "-f", "-").want(t, exitFailure).out, "no longer selected; its data grid is deleted")
-	contains(t, cli(t, server, "", "delete", "package", "example").want(t, exitConflict).err, "--cascade")
-	equal(t, cli(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, exitOK).err,
+	contains(t, oprc(t, server, fewer, "plan", "-f", "-").want(t, exitFailure).out, "no longer selected; its data grid is deleted")
+	contains(t, oprc(t, server, "", "delete", "package", "example").want(t, exitConflict).err, "--cascade")
+	equal(t, oprc(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, exitOK).err,
 		"deleting package/example\n  deployment/Record goes with it\n  this deletes 2 units in oaas-1, oaas-2, with the objects held there\n")
-	cli(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
-	if got := cli(t, server, "", "describe", "deployment", "Record").want(t, exitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
+	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
+	if got := oprc(t, server, "", "describe", "deployment", "Record").want(t, exitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
 		t.Errorf("got other events than those since its creation:\n%s", got)
 	}
-}
-
-func TestPipesGetWholeMessages(t *testing.T) {
-	t.Parallel()
-	events, err := kindByName("events")
-	if err != nil {
-		t.Fatal(err)
-	}
-	long := strings.Repeat("word ", 60) + "end"
-	got, err := (&program{out: io.Discard, now: time.Now}).tableFor(events, []json.RawMessage{[]byte(`{"message":"` + long + `"}`)}, outputTable)
-	if err != nil {
-		t.Fatal(err)
-	}
-	contains(t, strings.Join(got.rows[0], " "), long)
 }
 
 // TestOutputFileIsTriedFirst: the refusal is all that is printed.
@@ -72,7 +55,7 @@ func TestOutputFileIsTriedFirst(t *testing.T) {
 		{"debug", "--out", filepath.Join(t.TempDir(), "missing", "debug.tar.gz")},
 		{"bench", "orchestrate", "--smoke", "--out", t.TempDir()},
 	} {
-		if got := cli(t, server, "", args...).want(t, exitFailure).err; !strings.HasPrefix(got, "error: write ") {
+		if got := oprc(t, server, "", args...).want(t, exitFailure).err; !strings.HasPrefix(got, "error: write ") {
 			t.Errorf("%s: got %q, want a refusal before the work", args[0], got)
 		}
 	}

@@ -12,19 +12,19 @@ func TestPackageOfThePythonSDK(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := filepath.Join("testdata", "python-sdk.yml") // printed by python -m app gen
-	r := cli(t, server, "", "apply", "-f", file).want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", file).want(t, exitOK)
 	equal(t, r.err, "WARNING: package/hello: Greeter.greet: nothing to run, since container_image or wasm_module_url is missing\n")
-	r = cli(t, server, "", "apply", "-f", file, "--strict").want(t, exitUsage)
+	r = oprc(t, server, "", "apply", "-f", file, "--strict").want(t, exitUsage)
 	contains(t, r.err, "package/hello: Greeter.greet: nothing to run")
-	r = cli(t, server, "", "apply", "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
+	r = oprc(t, server, "", "apply", "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
 	equal(t, r.err, "")
-	cli(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, exitOK)
-	contains(t, cli(t, server, "", "get", "package", "hello", "-o", "yaml").want(t, exitOK).out, "container_image: ghcr.io/me/app:1\n")
+	oprc(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, exitOK)
+	contains(t, oprc(t, server, "", "get", "package", "hello", "-o", "yaml").want(t, exitOK).out, "container_image: ghcr.io/me/app:1\n")
 	for _, verb := range []string{"diff", "plan", "rehearse"} {
-		r := cli(t, server, "", verb, "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
+		r := oprc(t, server, "", verb, "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
 		equal(t, verb+": "+r.err, verb+": ")
 	}
-	cli(t, server, "", "diff", "-f", file, "--image", "ghcr.io/me/app:2").want(t, exitFailure)
+	oprc(t, server, "", "diff", "-f", file, "--image", "ghcr.io/me/app:2").want(t, exitFailure)
 }
 
 const twoImages = `name: p
@@ -41,8 +41,8 @@ deployments:
 func TestImages(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
-	cli(t, server, twoImages, "apply", "-f", "-", "--image", "all:1", "--image", "g=one:1").want(t, exitOK)
-	got := cli(t, server, "", "export").want(t, exitOK).out
+	oprc(t, server, twoImages, "apply", "-f", "-", "--image", "all:1", "--image", "g=one:1").want(t, exitOK)
+	got := oprc(t, server, "", "export").want(t, exitOK).out
 	for line, want := range map[string]int{"container_image: all:1\n": 2, "container_image: one:1\n": 1, "container_image: ": 3, "port: 80\n": 1, "w.wasm\n": 1} {
 		if n := strings.Count(got, line); n != want {
 			t.Errorf("%q: got %d times, want %d, in\n%s", line, n, want, got)
@@ -95,16 +95,16 @@ env_overrides:
 	const both = all + "f runs all:1, g runs all:1\n" + one
 	for image, want := range map[string]string{"new:1": both, "f=new:1": all + "f runs all:1\n", "unbound=new:1": ""} {
 		for _, verb := range []string{"diff", "plan", "apply --dry-run=client"} {
-			r := cli(t, server, deployment+"---\n"+pkg, append(strings.Fields(verb), "-f", "-", "--strict", "--image", image)...)
+			r := oprc(t, server, deployment+"---\n"+pkg, append(strings.Fields(verb), "-f", "-", "--strict", "--image", image)...)
 			equal(t, verb+" "+image+"\n"+warnings(r), verb+" "+image+"\n"+want)
 		}
 	}
 	const own = "---\n{key: own, package_name: p, class_key: C, functions: [{function_key: f, provision_config: {container_image: old}}]}\n"
-	equal(t, warnings(cli(t, server, deployment+"---\n"+pkg+own, "apply", "-f", "-", "--strict", "--image", "new:1").want(t, exitOK)), both)
+	equal(t, warnings(oprc(t, server, deployment+"---\n"+pkg+own, "apply", "-f", "-", "--strict", "--image", "new:1").want(t, exitOK)), both)
 
 	// The files now hold only the package.
 	for _, verb := range []string{"diff", "plan", "apply"} {
-		contains(t, warnings(cli(t, server, pkg, verb, "-f", "-", "--image", "new:2")), one,
+		contains(t, warnings(oprc(t, server, pkg, verb, "-f", "-", "--image", "new:2")), one,
 			"warning: deployment/own: is not in the files, and its own functions win over --image: f runs new:1\n")
 	}
 }

@@ -11,9 +11,9 @@ func TestImportPrunes(t *testing.T) {
 	server := startServer(t, "memory")
 	filled(t, server)
 	before := exportOf(t, server)
-	cli(t, server, "name: extra\nversion: 1\n---\nname: extra2\nversion: 1\ndependencies: [extra]\n", "apply", "-f", "-").want(t, exitOK)
-	cli(t, server, "", "create", "cluster", "more", "--url", "http://127.0.0.1:1").want(t, exitOK)
-	r := cli(t, server, before, "import", "-f", "-", "--prune").want(t, exitOK)
+	oprc(t, server, "name: extra\nversion: 1\n---\nname: extra2\nversion: 1\ndependencies: [extra]\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "more", "--url", "http://127.0.0.1:1").want(t, exitOK)
+	r := oprc(t, server, before, "import", "-f", "-", "--prune").want(t, exitOK)
 	contains(t, r.out, "package/extra deleted", "package/extra2 deleted", "cluster/more deleted")
 	equal(t, exportOf(t, server), before)
 }
@@ -31,10 +31,10 @@ func TestImportRefuses(t *testing.T) {
 		"circle":    {"name: a\ndependencies: [b]\n---\nname: b\ndependencies: [a]\n", "form a cycle: a -> b -> a"},
 		"third":     {"name: a\n---\n\n---\nname: b\nfunctions:\n- {key: f, config: [\n", "document 3"},
 	} {
-		r := cli(t, server, test.in, "import", "-f", "-").want(t, exitUsage)
+		r := oprc(t, server, test.in, "import", "-f", "-").want(t, exitUsage)
 		contains(t, name+": "+r.err, test.want)
 	}
-	cli(t, server, "", "import").want(t, exitUsage)
+	oprc(t, server, "", "import").want(t, exitUsage)
 	equal(t, exportOf(t, server), empty)
 }
 
@@ -42,8 +42,8 @@ func TestImportRefuses(t *testing.T) {
 func TestImportOfWhatWasCutOff(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
-	cli(t, server, "name: a\n---\nname: b\nfunctions:\n- key: find\n  config: {PORT: \"80\", INDEX: /var/lib}\n", "apply", "-f", "-").want(t, exitOK)
-	whole := cli(t, server, "", "export").want(t, exitOK).out
+	oprc(t, server, "name: a\n---\nname: b\nfunctions:\n- key: find\n  config: {PORT: \"80\", INDEX: /var/lib}\n", "apply", "-f", "-").want(t, exitOK)
+	whole := oprc(t, server, "", "export").want(t, exitOK).out
 	want := exportOf(t, server)
 	within := strings.Index(whole, "/var/lib")
 	beforeLast := strings.LastIndex(whole, "---\n")
@@ -64,18 +64,18 @@ func TestImportOfWhatWasCutOff(t *testing.T) {
 		"a document is lost in it":   {whole[:strings.Index(whole, "---\n")] + whole[beforeLast:], "counts 2 documents", "--prune would delete", exitOK},
 		"by hand, without its break": {"name: a", "some may be missing", "--prune would delete", exitOK},
 	} {
-		r := cli(t, server, test.in, "import", "-f", "-", "--prune").want(t, exitUsage)
+		r := oprc(t, server, test.in, "import", "-f", "-", "--prune").want(t, exitUsage)
 		contains(t, name+": "+r.err, test.pruned)
 		equal(t, name+"\n"+exportOf(t, server), name+"\n"+want)
-		r = cli(t, server, test.in, "import", "-f", "-").want(t, test.code)
+		r = oprc(t, server, test.in, "import", "-f", "-").want(t, test.code)
 		contains(t, name+": "+r.err, test.plain)
-		cli(t, server, whole, "import", "-f", "-").want(t, exitOK)
+		oprc(t, server, whole, "import", "-f", "-").want(t, exitOK)
 	}
 	// The way out that the message names.
-	r := cli(t, server, earlier, "import", "-f", "-", "--prune").want(t, exitUsage)
+	r := oprc(t, server, earlier, "import", "-f", "-", "--prune").want(t, exitUsage)
 	_, line, _ := strings.Cut(r.err, "end it with the line\n")
 	line, _, _ = strings.Cut(line, "\n")
-	cli(t, server, earlier+strings.TrimSpace(line)+"\n", "import", "-f", "-", "--prune").want(t, exitOK)
+	oprc(t, server, earlier+strings.TrimSpace(line)+"\n", "import", "-f", "-", "--prune").want(t, exitOK)
 }
 
 // TestImportTakesWhatExportWrites uses more documents and values than a manifest file may have.
@@ -93,8 +93,8 @@ func TestImportTakesWhatExportWrites(t *testing.T) {
 		}
 		packages.WriteString("}\n")
 	}
-	cli(t, server, packages.String(), "import", "-f", "-").want(t, exitOK)
-	r := cli(t, server, cli(t, server, "", "export").want(t, exitOK).out, "import", "-f", "-", "--prune").want(t, exitOK)
+	oprc(t, server, packages.String(), "import", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, oprc(t, server, "", "export").want(t, exitOK).out, "import", "-f", "-", "--prune").want(t, exitOK)
 	if got := strings.Count(r.out, " unchanged\n"); got != count || strings.Count(r.out, "\n") != count {
 		t.Errorf("%d of %d packages are unchanged:\n%.300s", got, count, r.out)
 	}
@@ -105,8 +105,8 @@ func TestOlderExportsHaveSpacesOfAnyKind(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const text = "name: shop\nversion: one\u00a0\n"
-	cli(t, server, text, "import", "-f", "-").want(t, exitUsage)
-	cli(t, server, "# cluster 3f at index 12\n"+text, "import", "-f", "-").want(t, exitOK)
-	r := cli(t, server, "", "get", "package", "shop", "-o", "json").want(t, exitOK)
+	oprc(t, server, text, "import", "-f", "-").want(t, exitUsage)
+	oprc(t, server, "# cluster 3f at index 12\n"+text, "import", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, "", "get", "package", "shop", "-o", "json").want(t, exitOK)
 	contains(t, r.out, "\"one\u00a0\"")
 }

@@ -43,8 +43,8 @@ func startCallable(t *testing.T) (server string, edge *sim.Server) {
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/" })
 	server = "http://" + node.Addresses().HTTPAddr
 	// This platform is so fast that a unit could run before the node has detected its Kubernetes.
-	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
-	cli(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
+	oprc(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	return server, edge
 }
 
@@ -53,7 +53,7 @@ func TestInvoke(t *testing.T) {
 	server, edge := startCallable(t)
 	run := func(code int, stdin, line string) string {
 		t.Helper()
-		r := cli(t, server, stdin, strings.Fields(line)...).want(t, code)
+		r := oprc(t, server, stdin, strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
 	contains(t, run(exitOK, "", "invoke counter increment --object c1 --data 5"), `"simulated":"the simulator runs no code"`, `"calls":1,"data":5`)
@@ -101,8 +101,8 @@ func TestInvoke(t *testing.T) {
 func TestInvokeWithoutKubernetes(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	contains(t, cli(t, server, "", "invoke", "counter", "ping").want(t, exitConflict).err, "oprc-pm clusters access oaas-1")
+	oprc(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	contains(t, oprc(t, server, "", "invoke", "counter", "ping").want(t, exitConflict).err, "oprc-pm clusters access oaas-1")
 }
 
 // Fault: the methods of one class never answer, and their callers take all slots of the deployment.
@@ -139,23 +139,20 @@ func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 	if response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("got %s for one call more, want 429", response.Status)
 	}
-	cli(t, server, "", "invoke", "box", "put", "--object", "b").want(t, exitOK)
-	cli(t, server, "", "logs", "counter", "--data-grid").want(t, exitOK)
-	cli(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "invoke", "box", "put", "--object", "b").want(t, exitOK)
+	oprc(t, server, "", "logs", "counter", "--data-grid").want(t, exitOK)
+	oprc(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 }
 
-func TestPayloadsAreUnchangedInAPipeAndSafeOnATerminal(t *testing.T) {
+func TestPayloadsAreUnchangedInAPipe(t *testing.T) {
 	t.Parallel()
 	echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(model.HeaderCallStatus, string(model.CallOkay))
 		_, _ = io.Copy(w, r.Body)
 	}))
 	defer echo.Close()
-	for payload, want := range map[string]string{"5": "5\n", "a\x1b[2J\n": `a\u001b[2J` + "\n", "\xff\x1b[2J": "5 bytes of binary data"} {
-		equal(t, cli(t, echo.URL, payload, "invoke", "d", "m", "--data", "@-").want(t, exitOK).out, payload)
-		var shown strings.Builder
-		(&program{out: &shown, err: &shown}).showPayload([]byte(payload))
-		contains(t, shown.String(), want)
+	for _, payload := range []string{"5", "a\x1b[2J\n", "\xff\x1b[2J"} {
+		equal(t, oprc(t, echo.URL, payload, "invoke", "d", "m", "--data", "@-").want(t, exitOK).out, payload)
 	}
 }
 
@@ -173,7 +170,7 @@ func TestAFailedMethodIsReportedOnce(t *testing.T) {
 	for payload, want := range map[string]string{
 		"too much": "too much", `{"error":"too much"}`: "too much", `{"error":"too much","limit":5}`: `{"error":"too much","limit":5}`,
 	} {
-		r := cli(t, failing.URL, "", "invoke", "d", "m", "--data", payload).want(t, exitFailure)
+		r := oprc(t, failing.URL, "", "invoke", "d", "m", "--data", payload).want(t, exitFailure)
 		equal(t, r.out+r.err, "error: method m of deployment/d failed with APP_ERROR: "+want+"\n")
 	}
 }
@@ -184,5 +181,5 @@ func TestALostCallMayHaveRun(t *testing.T) {
 	t.Parallel()
 	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer dying.Close()
-	contains(t, cli(t, dying.URL, "", "invoke", "d", "m").want(t, exitUnavailable).err, "the method may have run")
+	contains(t, oprc(t, dying.URL, "", "invoke", "d", "m").want(t, exitUnavailable).err, "the method may have run")
 }

@@ -109,9 +109,9 @@ func TestLegacyClients(t *testing.T) {
 		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = compiler.URL, t.TempDir()
 	})
 	server := "http://" + s.Addresses().HTTPAddr
-	cli(t, server, "", "get", "clusters").want(t, exitOK)
+	oprc(t, server, "", "get", "clusters").want(t, exitOK)
 	waitFor(t, "the clusters were seen", func() error {
-		if text := cli(t, server, "", "get", "clusters", "-o", "json").out; strings.Contains(text, `"last_seen": null`) {
+		if text := oprc(t, server, "", "get", "clusters", "-o", "json").out; strings.Contains(text, `"last_seen": null`) {
 			return errors.New(text)
 		}
 		return nil

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"context"
+	"net/url"
+
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -28,10 +31,26 @@ type listing struct {
 	titled bool
 }
 
-// printDocuments prints documents that are already in memory.
-func (p *program) printDocuments(k *kind, raws []json.RawMessage, single bool, output string) error {
-	list := &listing{p: p, kind: k, output: output, single: single}
-	if err := list.add(raws); err != nil {
+// printList prints the documents of a kind that a query selects, for commands other than get.
+func (p *program) printList(ctx context.Context, kindName string, query url.Values, output string) error {
+	if err := checkOutput(output); err != nil {
+		return err
+	}
+	c, err := p.client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	k, err := kindByName(kindName)
+	if err != nil {
+		return err
+	}
+	found, err := fetch(ctx, c, targetGroup{kind: k}, query, 0)
+	if err != nil {
+		return err
+	}
+	list := &listing{p: p, kind: k, output: output}
+	if err := list.add(found.Items); err != nil {
 		return err
 	}
 	list.end()

@@ -37,7 +37,7 @@ func newSignedOn(t *testing.T, more ...string) *signedOn {
 	issuer := fmt.Sprintf(`{"corp":{"url":%q,"client_id":%q%s}}`, s.provider.URL, testissuer.ClientID, strings.Join(more, ""))
 	s.node = inBackground(t, []string{"OPRC_AUTH_ISSUERS=" + issuer}, serverArgs(dir, "--auth-mode", "enforce")...)
 	s.data, s.server = filepath.Join(dir, "data"), "http://"+awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	cli(t, "", "", "access", "init", "--data-dir", s.data).want(t, exitOK)
+	oprc(t, "", "", "access", "init", "--data-dir", s.data).want(t, exitOK)
 	return s
 }
 
@@ -62,7 +62,7 @@ func (s *signedOn) login(args ...string) result {
 	})
 	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	browser.CheckRedirect = func(next *http.Request, _ []*http.Request) error {
-		if next.URL.Path != callbackPath {
+		if next.URL.Path != "/callback" {
 			return nil
 		}
 		// As Chrome does before a public page leads to loopback.
@@ -100,7 +100,7 @@ func TestLogin(t *testing.T) {
 			contains(t, got.out, "signed in as corp:id1 until")
 			contains(t, got.err, "has no role yet")
 			contains(t, s.run("get", "packages").want(t, exitFailure).err, "access grant viewer corp:id1")
-			cli(t, "", "", "access", "grant", "developer", "corp:id1", "--data-dir", s.data).want(t, exitOK)
+			oprc(t, "", "", "access", "grant", "developer", "corp:id1", "--data-dir", s.data).want(t, exitOK)
 			s.provider.Down.Store(true)
 			s.run("get", "packages").want(t, exitOK)
 			contains(t, s.run("context").want(t, exitOK).out, "corp:id1", s.server, "in 11h")
@@ -212,14 +212,14 @@ func TestServiceAccount(t *testing.T) {
 	}
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce", "--config", settings)...)
 	server, data := "http://"+awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr, filepath.Join(dir, "data")
-	cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK)
+	oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK)
 	as := func(account string) result {
 		token := testissuer.SignWith(t, jose.EdDSA, private, "k", fmt.Sprintf(
 			`{"iss":"https://kubernetes.default.svc.cluster.local","aud":["oprc-pm"],"sub":"system:serviceaccount:shop:%s","exp":%d}`, account, time.Now().Add(time.Hour).Unix()))
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, "name: shop\n", "apply", "-f", "-")
 	}
 	contains(t, as("ci").want(t, exitFailure).err, "edge:system:serviceaccount:shop:ci has no role")
-	cli(t, "", "", "access", "grant", "developer", "edge:system:serviceaccount:shop:ci", "--data-dir", data).want(t, exitOK)
+	oprc(t, "", "", "access", "grant", "developer", "edge:system:serviceaccount:shop:ci", "--data-dir", data).want(t, exitOK)
 	as("ci").want(t, exitOK)
 	as("default").want(t, exitFailure)
 }

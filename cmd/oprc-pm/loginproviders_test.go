@@ -21,7 +21,7 @@ func TestLoginAtProviders(t *testing.T) {
 	}
 	s := newSignedOn(t, `,"cli_client_id":"oprc-pm","cli_client_secret":"known-to-all"`)
 	for _, group := range []string{"staff", "/staff/Site Reliability", "shop/platform", "shop:ops", ids[199]} {
-		cli(t, "", "", "access", "grant", "viewer", "group/corp:"+group, "--data-dir", s.data).want(t, exitOK)
+		oprc(t, "", "", "access", "grant", "viewer", "group/corp:"+group, "--data-dir", s.data).want(t, exitOK)
 	}
 	type answers = testissuer.Answers
 	const none, tooMany = "it sent no claim groups", "more groups than its tokens hold"
@@ -84,7 +84,7 @@ func TestGrantCommandCanBePasted(t *testing.T) {
 	const want = "oprc-pm access grant viewer 'corp:auth0|64af0'"
 	contains(t, s.login().want(t, exitOK).err, want)
 	contains(t, s.run("get", "packages").want(t, exitFailure).err, want)
-	cli(t, "", "", "access", "grant", "viewer", "corp:auth0|64af0", "--project", "default", "--data-dir", s.data).want(t, exitOK)
+	oprc(t, "", "", "access", "grant", "viewer", "corp:auth0|64af0", "--project", "default", "--data-dir", s.data).want(t, exitOK)
 	contains(t, s.run("delete", "package", "p").want(t, exitFailure).err, "grant developer 'corp:auth0|64af0' --project default)")
 	contains(t, s.run("cordon", "c").want(t, exitFailure).err, "grant operator 'corp:auth0|64af0')")
 }

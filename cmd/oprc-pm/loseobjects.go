@@ -3,27 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
-
-// waitsForObjects reports whether a deployment's change is on hold because it would lose objects.
-func waitsForObjects(d model.Deployment) bool {
-	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
-		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
-	})
-}
-
-// waitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
-func waitsForAccess(d model.Deployment) bool {
-	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
-		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonSecretsNeedAccess
-	})
-}
 
 // warnOfStakes warns if a change is on hold because it would lose objects, and lists the user's
 // options.
@@ -83,4 +70,9 @@ func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []ap
 		}
 	}
 	return nil
+}
+
+// loseObjectsFlag declares --lose-objects.
+func loseObjectsFlag(cmd *cobra.Command, lose *bool) {
+	cmd.Flags().BoolVar(lose, "lose-objects", false, "allow the change to delete data grids and the objects in them")
 }

@@ -15,7 +15,13 @@ import (
 	"syscall"
 )
 
-func main() { os.Exit(mainWithSignals()) }
+// buildVersion is set by the linker (make build).
+var buildVersion string
+
+func main() {
+	linkedVersion = buildVersion
+	os.Exit(mainWithSignals())
+}
 
 // mainWithSignals cancels the program's context on the first signal. It then restores the default
 // handling, so that a second signal kills the process at once.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
+	"github.com/oprc/oprc-pm/internal/dev/testtext"
 	"github.com/oprc/oprc-pm/internal/node"
 )
 
@@ -34,8 +35,8 @@ type result struct {
 	out, err string
 }
 
-// cli runs the program against the node at server ("" for none) with stdin.
-func cli(t *testing.T, server, stdin string, args ...string) result {
+// oprc runs the program against the node at server ("" for none) with stdin.
+func oprc(t *testing.T, server, stdin string, args ...string) result {
 	t.Helper()
 	var environ []string
 	if server != "" {
@@ -208,14 +209,7 @@ func waitForText(t *testing.T, b fmt.Stringer, texts ...string) {
 	})
 }
 
-func contains(t *testing.T, text string, wanted ...string) {
-	t.Helper()
-	for _, want := range wanted {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is not in:\n%s", want, text)
-		}
-	}
-}
+var contains, equal = testtext.Contains, testtext.Equal
 
 func tempFile(t *testing.T, name, content string) string {
 	t.Helper()

@@ -10,7 +10,7 @@ import (
 )
 
 // local runs a verb that needs no server.
-func local(t *testing.T, stdin string, args ...string) result { return cli(t, "", stdin, args...) }
+func local(t *testing.T, stdin string, args ...string) result { return oprc(t, "", stdin, args...) }
 
 func TestDirectoryHoldsFilesOfPeople(t *testing.T) {
 	t.Parallel()
@@ -77,7 +77,7 @@ func TestApplyFromURL(t *testing.T) {
 	answer("/shop.yml", "text/plain", "name: shop\n")
 	answer("/page", "text/html; charset=utf-8", "<html>")
 	answer("/bad.yml", "text/plain", "name: [")
-	answer("/large.yml", "text/plain", strings.Repeat("# large\n", maxManifestBytes/8+1))
+	answer("/large.yml", "text/plain", strings.Repeat("# large\n", 64<<20/8+1))
 	mux.Handle("/moved.yml", http.RedirectHandler("/shop.yml", http.StatusFound))
 	mux.Handle("/loop.yml", http.RedirectHandler("/loop.yml", http.StatusFound))
 	mux.HandleFunc("/cut.yml", func(w http.ResponseWriter, _ *http.Request) {
@@ -112,39 +112,25 @@ func TestApplyFromURL(t *testing.T) {
 	}
 }
 
-// A redirect must not lead from https to what anybody on the way can change.
-func TestRedirectKeepsHTTPS(t *testing.T) {
-	t.Parallel()
-	request := func(url string) *http.Request {
-		return httptest.NewRequest(http.MethodGet, url, http.NoBody)
-	}
-	if err := checkRedirect(request("http://a.example/"), []*http.Request{request("https://a.example/")}); err == nil {
-		t.Error("from https to http: got no error")
-	}
-	if err := checkRedirect(request("https://b.example/"), []*http.Request{request("https://a.example/")}); err != nil {
-		t.Errorf("from https to https: got %v", err)
-	}
-}
-
 // Reapplying the output of get changes nothing. A document that an earlier release accepted can be
 // applied as stored.
 func TestApplyOfWhatGetPrints(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
-	cli(t, server, "name: old\nfunctions: [{key: f, provision_config: {container_image: f, memory_limit: 512m}}]\n", "apply", "--force", "-f", "-").want(t, exitOK)
-	cli(t, server, "name: new\nfunctions: [{key: f, provision_config: {memory_limit: 512m}}]\n", "apply", "-f", "-").want(t, exitUsage)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "name: old\nfunctions: [{key: f, provision_config: {container_image: f, memory_limit: 512m}}]\n", "apply", "--force", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: new\nfunctions: [{key: f, provision_config: {memory_limit: 512m}}]\n", "apply", "-f", "-").want(t, exitUsage)
 	for _, kind := range []string{"packages", "deployments", "package/example", "deployment/Record", "cluster/oaas-1"} {
 		for _, format := range []string{"json", "yaml"} {
-			printed := cli(t, server, "", "get", kind, "-o", format).want(t, exitOK)
-			r := cli(t, server, printed.out, "apply", "--strict", "-f", "-").want(t, exitOK)
+			printed := oprc(t, server, "", "get", kind, "-o", format).want(t, exitOK)
+			r := oprc(t, server, printed.out, "apply", "--strict", "-f", "-").want(t, exitOK)
 			if r.out == "" || strings.Contains(r.out, "updated") || strings.Contains(r.out, "created") {
 				t.Errorf("get %s -o %s, applied: got %s", kind, format, r.out)
 			}
 		}
 	}
-	clusters := cli(t, server, "", "get", "clusters", "-o", "yaml").want(t, exitOK)
-	r := cli(t, server, clusters.out, "apply", "-f", "-").want(t, exitUsage)
+	clusters := oprc(t, server, "", "get", "clusters", "-o", "yaml").want(t, exitOK)
+	r := oprc(t, server, clusters.out, "apply", "-f", "-").want(t, exitUsage)
 	contains(t, r.err, "document 1: [0]: comes from a list of clusters", "oprc-pm export")
 }
 
@@ -160,7 +146,7 @@ deployments: [{key: d, class_key: A, functions: [{function_key: f, qos_requireme
 	const want = "warning: package/shop: state_spec.default_provider is stored and has no effect\n" +
 		"warning: deployment/d: functions.qos_requirement is stored and has no effect, nfr_requirements of the deployment has one\n"
 	for _, line := range []string{"apply --dry-run=client -f -", "apply --dry-run=server -f -", "plan -f -", "apply -f -", "import -f -"} {
-		r := cli(t, server, text, strings.Fields(line)...)
+		r := oprc(t, server, text, strings.Fields(line)...)
 		var warned strings.Builder
 		for one := range strings.Lines(r.err) {
 			if strings.Contains(one, "no effect") {

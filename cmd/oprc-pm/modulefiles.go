@@ -103,12 +103,6 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 	return s.files[len(s.files)-1], nil
 }
 
-// isDescriptor reports whether a path names an open file, as /dev/stdin does, and no file in a
-// directory.
-func isDescriptor(path string) bool {
-	return slices.Contains([]string{"/dev", "/dev/fd", "/proc/self/fd"}, filepath.Dir(path))
-}
-
 // hashModule returns the id of a file. It refuses what is not WebAssembly, because modules are
 // public, and somebody else's package could name a private file.
 func hashModule(path string) (id string, size int64, err error) {
@@ -215,28 +209,4 @@ func (p *program) uploadModules(ctx context.Context, c *client.Client, s *module
 		p.printf("module/%s uploaded (%s)\n", filepath.Base(f.path), humanize.IBytes(uint64(f.size)))
 	}
 	return nil
-}
-
-// uploadModule sends a file, and shows the progress. The server refuses it unless it has the id.
-func (p *program) uploadModule(ctx context.Context, c *client.Client, id, path string, size int64) error {
-	file, err := os.Open(filepath.Clean(path))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = file.Close() }() // opened read-only
-	shown := &progress{Reader: file, out: unescaping(p.err), now: p.now, of: fmt.Sprintf(" of %.1f MiB uploaded", float64(size)/(1<<20))}
-	defer shown.end()
-	return c.PutModule(ctx, id, shownFile{shown, file})
-}
-
-// shownFile is a file whose progress begins again with each attempt to upload it.
-type shownFile struct {
-	*progress
-	file *os.File
-}
-
-// Seek implements io.Seeker.
-func (f shownFile) Seek(offset int64, whence int) (at int64, err error) {
-	f.n, err = f.file.Seek(offset, whence)
-	return f.n, err
 }

@@ -51,22 +51,22 @@ func servesModule(t *testing.T, server, module string) bool {
 func TestApplyShipsModules(t *testing.T) {
 	t.Parallel()
 	server, dir := startNode(t), t.TempDir()
-	const module = wasmMagic + "one"
+	const module = wasmHeader + "one"
 	url := server + "/api/v1/artifacts/" + modules.IDOf([]byte(module))
 	path := writeBelow(t, dir, "dist/counter.wasm", module)
 	file := writeBelow(t, dir, "deploy/counter.yml", fmt.Sprintf(counterPackage, "../dist/counter.wasm"))
 
-	cli(t, "", "", "apply", "-f", file, "--dry-run=client").want(t, exitOK)
-	cli(t, server, "", "apply", "-f", file, "--dry-run=server").want(t, exitOK)
-	contains(t, cli(t, server, "", "diff", "-f", file).want(t, exitFailure).out, url)
-	contains(t, cli(t, server, "", "plan", "-f", file).want(t, exitFailure).out, "would be created")
-	cli(t, server, "", "rehearse", "-f", file).want(t, exitOK)
-	cli(t, server, "name: bad\nfunctions: [{key: f, provision_config: {memory_limit: 1m}}]", "apply", "-f", file, "-f", "-").want(t, exitUsage)
+	oprc(t, "", "", "apply", "-f", file, "--dry-run=client").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", file, "--dry-run=server").want(t, exitOK)
+	contains(t, oprc(t, server, "", "diff", "-f", file).want(t, exitFailure).out, url)
+	contains(t, oprc(t, server, "", "plan", "-f", file).want(t, exitFailure).out, "would be created")
+	oprc(t, server, "", "rehearse", "-f", file).want(t, exitOK)
+	oprc(t, server, "name: bad\nfunctions: [{key: f, provision_config: {memory_limit: 1m}}]", "apply", "-f", file, "-f", "-").want(t, exitUsage)
 	if servesModule(t, server, module) {
 		t.Fatal("a command that stores nothing uploaded the module")
 	}
 
-	contains(t, cli(t, server, "", "apply", "-f", file, "--wait=1m").want(t, exitOK).out, "module/counter.wasm uploaded")
+	contains(t, oprc(t, server, "", "apply", "-f", file, "--wait=1m").want(t, exitOK).out, "module/counter.wasm uploaded")
 	contains(t, exportOf(t, server), url)
 	if !servesModule(t, server, module) {
 		t.Fatal("the module is not served")
@@ -79,25 +79,25 @@ func TestApplyShipsModules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := cli(t, server, fmt.Sprintf(counterPackage, fromHere), "apply", "-f", "-").want(t, exitOK).out,
+	if got, want := oprc(t, server, fmt.Sprintf(counterPackage, fromHere), "apply", "-f", "-").want(t, exitOK).out,
 		"package/counter unchanged\ndeployment/counter unchanged\n"; got != want {
 		t.Errorf("from standard input: got %q, want %q", got, want)
 	}
-	cli(t, server, "", "diff", "-f", file).want(t, exitOK)
+	oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
 
 	// Without a server, a rehearsal must still tell the same module from another.
 	saved := filepath.Join(dir, "pm.backup")
-	cli(t, server, "", "cluster", "snapshot", "save", saved).want(t, exitOK)
-	same := cli(t, "", "", "rehearse", "-f", file, "--from-backup", saved).want(t, exitOK).out
-	writeBelow(t, dir, "dist/counter.wasm", wasmMagic+"two")
-	if other := cli(t, "", "", "rehearse", "-f", file, "--from-backup", saved); !strings.Contains(same, "no unit changes") || !strings.Contains(other.out, "counter") {
+	oprc(t, server, "", "cluster", "snapshot", "save", saved).want(t, exitOK)
+	same := oprc(t, "", "", "rehearse", "-f", file, "--from-backup", saved).want(t, exitOK).out
+	writeBelow(t, dir, "dist/counter.wasm", wasmHeader+"two")
+	if other := oprc(t, "", "", "rehearse", "-f", file, "--from-backup", saved); !strings.Contains(same, "no unit changes") || !strings.Contains(other.out, "counter") {
 		t.Errorf("with the same module:\n%s\nwith another:\n%s%s", same, other.out, other.err)
 	}
 
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	cli(t, server, "", "delete", "-f", file).want(t, exitOK)
+	oprc(t, server, "", "delete", "-f", file).want(t, exitOK)
 }
 
 // TestModulePathsInEveryPlace: each field that can hold a path is replaced, also if there are more
@@ -120,13 +120,13 @@ func TestModulePathsInEveryPlace(t *testing.T) {
 `
 	names := []string{"a.wasm", "b.wasm", "c.wasm", "d.wasm"}
 	for _, name := range names {
-		writeBelow(t, dir, name, wasmMagic+name)
+		writeBelow(t, dir, name, wasmHeader+name)
 	}
 	writeBelow(t, dir, "p.yml", text)
-	cli(t, server, "", "apply", "-f", dir).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", dir).want(t, exitOK)
 	for _, name := range names {
-		contains(t, exportOf(t, server), modules.IDOf([]byte(wasmMagic+name)))
-		if !servesModule(t, server, wasmMagic+name) {
+		contains(t, exportOf(t, server), modules.IDOf([]byte(wasmHeader+name)))
+		if !servesModule(t, server, wasmHeader+name) {
 			t.Errorf("%s is not served", name)
 		}
 	}
@@ -143,20 +143,20 @@ func TestPathsThatAreNoModules(t *testing.T) {
 	} {
 		file := writeBelow(t, dir, "counter.yml", fmt.Sprintf(counterPackage, path))
 		for _, verb := range []string{"apply", "apply --dry-run=client", "diff", "plan", "rehearse"} {
-			contains(t, cli(t, server, "", append(strings.Fields(verb), "-f", file)...).want(t, exitUsage).err, want, "line 3")
+			contains(t, oprc(t, server, "", append(strings.Fields(verb), "-f", file)...).want(t, exitUsage).err, want, "line 3")
 		}
 	}
 
-	module := writeBelow(t, dir, "counter.wasm", wasmMagic)
+	module := writeBelow(t, dir, "counter.wasm", wasmHeader)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, counterPackage, module) }))
 	defer web.Close()
-	contains(t, cli(t, server, "", "apply", "-f", web.URL+"/counter.yml").want(t, exitUsage).err, "may not name a file on this machine")
+	contains(t, oprc(t, server, "", "apply", "-f", web.URL+"/counter.yml").want(t, exitUsage).err, "may not name a file on this machine")
 
 	file := writeBelow(t, dir, "counter.yml", fmt.Sprintf(counterPackage, "notes.txt"))
-	contains(t, cli(t, server, "", "apply", "-f", file, "--force").want(t, exitOK).err, "the value stays as it is")
-	contains(t, cli(t, server, "", "apply", "-f", file).want(t, exitOK).out, "package/counter unchanged")
-	cli(t, server, "", "diff", "-f", file).want(t, exitOK)
-	if servesModule(t, server, "private") || servesModule(t, server, wasmMagic) {
+	contains(t, oprc(t, server, "", "apply", "-f", file, "--force").want(t, exitOK).err, "the value stays as it is")
+	contains(t, oprc(t, server, "", "apply", "-f", file).want(t, exitOK).out, "package/counter unchanged")
+	oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
+	if servesModule(t, server, "private") || servesModule(t, server, wasmHeader) {
 		t.Error("a refused file was uploaded")
 	}
 }
@@ -169,8 +169,8 @@ func TestPathsThatAreNoModules(t *testing.T) {
 func TestNodeReadsNoPath(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	text := fmt.Sprintf(counterPackage, writeBelow(t, t.TempDir(), "counter.wasm", wasmMagic))
-	cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	text := fmt.Sprintf(counterPackage, writeBelow(t, t.TempDir(), "counter.wasm", wasmHeader))
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Post(server+"/api/v1/rehearse?force=true", "application/yaml", strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
@@ -180,19 +180,6 @@ func TestNodeReadsNoPath(t *testing.T) {
 	report, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK || !strings.Contains(string(report), `"counter"`) {
 		t.Errorf("got %s %s (%v), want a change of the deployment", response.Status, report, err)
-	}
-}
-
-// TestPathsInPipes: shells give a pipe such names, as in apply -f <(envsubst < counter.yml).
-//
-// Fault: A file has no directory of its own.
-// Expected: Its paths are relative to the working directory.
-func TestPathsInPipes(t *testing.T) {
-	t.Parallel()
-	for _, file := range []string{"-", "/dev/stdin", "/dev/fd/63", "/proc/self/fd/11"} {
-		if _, err := new(moduleFiles).add(file, "unbuilt.wasm"); err == nil || err.Error() != "unbuilt.wasm does not exist" {
-			t.Errorf("%s: got %v", file, err)
-		}
 	}
 }
 
@@ -208,9 +195,9 @@ func TestModulesOverEtcd(t *testing.T) {
 		return startServer(t, "etcd", "ETCD_ENDPOINTS="+endpoint, "OPRC_ARTIFACT_DIR="+dir, "OPRC_ARTIFACT_BASE_URL=http://pm/modules")
 	}
 	firstDir, secondDir := t.TempDir(), t.TempDir()
-	const named, unnamed = wasmMagic + "named", "unnamed"
+	const named, unnamed = wasmHeader + "named", "unnamed"
 	text := fmt.Sprintf("name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: %q}}]", writeBelow(t, t.TempDir(), "a.wasm", named))
-	cli(t, start(firstDir), text, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, start(firstDir), text, "apply", "-f", "-").want(t, exitOK)
 	if _, err := modules.Below(firstDir).Keep([]byte(unnamed)); err != nil {
 		t.Fatal(err)
 	}
@@ -222,10 +209,13 @@ func TestModulesOverEtcd(t *testing.T) {
 		}
 		return nil
 	})
-	if got, want := cli(t, second, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n"; got != want {
+	if got, want := oprc(t, second, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n"; got != want {
 		t.Errorf("through the second node: got %q, want %q", got, want)
 	}
 	if !servesModule(t, second, unnamed) {
 		t.Error("the second node does not serve the module that only the first has")
 	}
 }
+
+// wasmHeader begins every WebAssembly module.
+const wasmHeader = "\x00asm"

@@ -12,7 +12,7 @@ import (
 func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
 	for begins, args := range map[string][]string{
 		"# cluster": {"export", "-f"},
 		"OPRCBKUP":  {"cluster", "snapshot", "save"},
@@ -25,7 +25,7 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 		if err := os.Symlink("file", link); err != nil {
 			t.Fatal(err)
 		}
-		cli(t, server, "", append(args, link)...).want(t, exitOK)
+		oprc(t, server, "", append(args, link)...).want(t, exitOK)
 		data, err := os.ReadFile(file)
 		if err != nil || !strings.HasPrefix(string(data), begins) {
 			t.Errorf("%q: got %.20q, %v", args, data, err)
@@ -36,7 +36,7 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 		if left, err := os.ReadDir(dir); err != nil || len(left) != 2 {
 			t.Errorf("%q: left are %v, %v", args, left, err)
 		}
-		cli(t, server, "", append(args, "/dev/full")...).want(t, exitFailure)
+		oprc(t, server, "", append(args, "/dev/full")...).want(t, exitFailure)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestStandardOutputByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := startNode(t)
-	cli(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
 	if code := run(t.Context(), []string{"export", "-f", path}, strings.NewReader(""), out, os.Stderr, []string{"OPRC_SERVER=" + server}); code != exitOK {
 		t.Fatalf("exit code %d", code)
 	}
@@ -65,14 +65,11 @@ func TestCredentialsDoNotShow(t *testing.T) {
 	for _, server := range []string{"http://me:s3cret@127.0.0.1:1", "ftp://me:s3cret@a"} {
 		for _, command := range []string{"get --help", "get packages --timeout 1s", "export --timeout 1s", "delete package a --timeout 1s", "cluster leave --timeout 1s"} {
 			for _, how := range [][]string{nil, {"--server", server}} {
-				r := cli(t, server, "", append(strings.Fields(command), how...)...)
+				r := oprc(t, server, "", append(strings.Fields(command), how...)...)
 				if text := r.out + r.err; strings.Contains(text, "s3cret") || text == "" {
 					t.Errorf("%s %q: %s", command, how, text)
 				}
 			}
 		}
-	}
-	if line := benchCommandLine([]string{"bench", "--server", "http://me:s3cret@a"}); strings.Contains(line, "s3cret") {
-		t.Errorf("a report has %q", line)
 	}
 }

@@ -30,14 +30,14 @@ func TestNamesAreTakenAsPrinted(t *testing.T) {
 		for word := range strings.FieldsSeq(line) {
 			bare = append(bare, word[strings.Index(word, "}")+1:])
 		}
-		got := cli(t, server, "", strings.Fields(strings.NewReplacer("{", "", "}", "").Replace(line))...)
-		if want := cli(t, server, "", bare...); got != want {
+		got := oprc(t, server, "", strings.Fields(strings.NewReplacer("{", "", "}", "").Replace(line))...)
+		if want := oprc(t, server, "", bare...); got != want {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}
 	}
-	equal(t, cli(t, server, "", "cordon", "cluster/east").want(t, exitOK).out, "cluster/east cordoned\n")
+	equal(t, oprc(t, server, "", "cordon", "cluster/east").want(t, exitOK).out, "cluster/east cordoned\n")
 	waitFor(t, "the events about the cluster", func() error {
-		return lacks(cli(t, server, "", "get", "events", "--name", "cluster/east").out, "ClusterCordoned")
+		return lacks(oprc(t, server, "", "get", "events", "--name", "cluster/east").out, "ClusterCordoned")
 	})
 	for line, want := range map[string]string{
 		"rollout pause package/shop-d":                  `"package/shop-d" is not a name, nor deployment/NAME`,
@@ -46,6 +46,6 @@ func TestNamesAreTakenAsPrinted(t *testing.T) {
 		"get units --env east --cluster west":           "--env and --cluster",
 		"plan testdata/python-sdk.yml":                  "did you mean -f testdata/python-sdk.yml?",
 	} {
-		contains(t, cli(t, server, "", strings.Fields(line)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, server, "", strings.Fields(line)...).want(t, exitUsage).err, want)
 	}
 }

@@ -7,7 +7,7 @@ import "testing"
 func TestNamesakes(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
-	cli(t, server, `name: a
+	oprc(t, server, `name: a
 classes: [{key: b.C, description: first}]
 functions: [{key: F, description: first}, {key: G}]
 ---
@@ -16,17 +16,17 @@ classes: [{key: C, description: second}]
 functions: [{key: F, description: second}]
 `, "apply", "-f", "-").want(t, exitOK)
 	for _, name := range []string{"function/F", "class/a.b.C"} {
-		r := cli(t, server, "", "describe", name).want(t, exitOK)
+		r := oprc(t, server, "", "describe", name).want(t, exitOK)
 		contains(t, r.out, "description: first\n", "\n---\n", "description: second\n")
 		equal(t, r.err, "warning: "+name+": is in 2 packages: a, a.b\n")
 		for _, format := range []string{outputJSON, outputYAML} {
-			r = cli(t, server, "", "get", name, "-o", format).want(t, exitOK)
+			r = oprc(t, server, "", "get", name, "-o", format).want(t, exitOK)
 			contains(t, r.out, "first")
 			equal(t, r.err, "warning: "+name+": is in 2 packages: a, a.b; only the first is shown, and --package chooses one\n")
 		}
-		r = cli(t, server, "", "get", name, "-o", "json", "--package", "a.b").want(t, exitOK)
+		r = oprc(t, server, "", "get", name, "-o", "json", "--package", "a.b").want(t, exitOK)
 		contains(t, r.out, "second")
 		equal(t, r.err, "")
 	}
-	equal(t, cli(t, server, "", "describe", "function", "G").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, "", "describe", "function", "G").want(t, exitOK).err, "")
 }

@@ -22,15 +22,15 @@ func TestNamesInVainAreTold(t *testing.T) {
 	const function = `env_overrides.edge.functions[0].function_key: function "none" is not defined in package shop`
 	for _, line := range []string{"plan", "apply --dry-run=server", "diff", "apply --strict"} {
 		args := append(strings.Fields(line), "-f", "-")
-		contains(t, cli(t, server, shopWith(wrong), args...).err, "env_overrides: no effect for Edge-1, production:", "env_templates: no effect for oaas1:",
+		contains(t, oprc(t, server, shopWith(wrong), args...).err, "env_overrides: no effect for Edge-1, production:", "env_templates: no effect for oaas1:",
 			"placement.weights: no effect for edge:", "failover.backups: no effect for oaas-7:", function)
-		if r := cli(t, server, shopWith(right), args...); strings.Contains(r.err, "no effect") {
+		if r := oprc(t, server, shopWith(right), args...); strings.Contains(r.err, "no effect") {
 			t.Errorf("%s: %s", line, r.err)
 		}
 	}
 	// The package is stored, and not in the file.
 	alone := "{key: D, package_name: shop, class_key: C, " + wrong + "}"
-	contains(t, cli(t, server, alone, "apply", "--strict", "-f", "-").want(t, exitOK).err, function)
+	contains(t, oprc(t, server, alone, "apply", "--strict", "-f", "-").want(t, exitOK).err, function)
 }
 
 // Fault: a cluster was created without a word although its TLS settings were unused, or its port
@@ -40,9 +40,9 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "plain"})
-	r := cli(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, exitOK)
+	r := oprc(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, exitOK)
 	contains(t, r.err, "warning: cluster/plain: tls is stored and has no effect")
-	r = cli(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
 	contains(t, r.err, "warning: cluster/far: base_url cannot be reached: its port must be 1 to 65535")
 }
 
@@ -52,13 +52,13 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 func TestDeleteDoesNotCallARunningDeploymentMissing(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, exitOK)
 	for _, path := range []string{"/api/v1", "/api", "/console"} {
-		r := cli(t, server+path+"/", "", "delete", "deployment", "D", "--ignore-not-found").want(t, exitUsage)
+		r := oprc(t, server+path+"/", "", "delete", "deployment", "D", "--ignore-not-found").want(t, exitUsage)
 		contains(t, r.err, "give the URL of the server without "+path+"\n")
 	}
-	r := cli(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1", "--ignore-not-found").want(t, exitOK)
+	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1", "--ignore-not-found").want(t, exitOK)
 	equal(t, r.out, "cluster/oas-1 not found\n")
-	r = cli(t, server, "", "delete", "deployment", "none", "--cluster", "oaas-1", "--ignore-not-found").want(t, exitOK)
+	r = oprc(t, server, "", "delete", "deployment", "none", "--cluster", "oaas-1", "--ignore-not-found").want(t, exitOK)
 	equal(t, r.out, "deployment/none not found\n")
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/internal/client"
-	"github.com/oprc/oprc-pm/model"
 )
 
 func (p *program) objectsCommand() *cobra.Command {
@@ -47,21 +46,4 @@ func findServer(ctx context.Context, c *client.Client, key string) (err error) {
 		_, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: client.Resource(client.Deployments, key)})
 	}
 	return err
-}
-
-// objectsFields are the lines of describe that say where the objects of a deployment are.
-func objectsFields(d model.Deployment) []string {
-	save := "to save them: oprc-pm objects export " + d.Key + " -f FILE"
-	switch {
-	case d.VolumeClaim != "":
-		return []string{"Objects", "on claim " + d.VolumeClaim + ", which outlives the pods and the deployment", "", save}
-	case d.Status == nil || d.Status.ObjectPlaces == 0:
-		return nil
-	}
-	return []string{
-		"Objects", "in memory, in " + model.Counted(int(d.Status.ObjectPlaces), "data grid") + "; they end with the last pod that has them",
-		"", save,
-		"", "to move them to a volume: export them, delete the deployment, apply it as persistent,",
-		"", "and import them (oprc-pm objects --help has the steps)",
-	}
 }

@@ -18,7 +18,7 @@ func TestAnEmptyExportReplacesNoObjects(t *testing.T) {
 		{asExport("d", `"c"`, numbered(3)), saved, saved, exitOK},
 	} {
 		file := tempFile(t, "d.jsonl", c.before)
-		cli(t, answering(t, c.answer), "", "objects", "export", "d", "-f", file).want(t, c.code)
+		oprc(t, answering(t, c.answer), "", "objects", "export", "d", "-f", file).want(t, c.code)
 		if got, err := os.ReadFile(file); err != nil || string(got) != c.after {
 			t.Errorf("got %s, %v after %s", got, err, c.before)
 		}

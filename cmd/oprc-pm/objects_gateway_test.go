@@ -61,7 +61,7 @@ func (g *fakeGateway) swap(path string, entries map[string]any) string {
 func TestObjectsCopy(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, `{name: p, classes: [{key: C}], deployments: [
+	oprc(t, server, `{name: p, classes: [{key: C}], deployments: [
   {key: from, class_key: C, odgm: {partition_count: 2}},
   {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}},
   {key: small, class_key: C, odgm: {collections: [small]}}]}`, "apply", "-f", "-").want(t, exitOK)
@@ -73,7 +73,7 @@ func TestObjectsCopy(t *testing.T) {
 	defer gateway.Close()
 	copyTo := func(code int, args ...string) string {
 		t.Helper()
-		r := cli(t, server, "", append([]string{"objects", "copy", "--gateway", gateway.URL, "from"}, args...)...).want(t, code)
+		r := oprc(t, server, "", append([]string{"objects", "copy", "--gateway", gateway.URL, "from"}, args...)...).want(t, code)
 		return r.out + r.err
 	}
 	contains(t, copyTo(exitOK, "to"), "10 objects copied, 0 there already", "keeps its objects in memory")
@@ -100,7 +100,7 @@ func TestObjectsCopy(t *testing.T) {
 	contains(t, copyTo(exitFailure, "to"), `"listed-only": the gateway lists it`)
 	contains(t, copyTo(exitFailure, "from"), "both deployments have the collection p.C")
 	contains(t, copyTo(exitFailure, "small"), "needs at least 1 collection of 2 partitions")
-	contains(t, cli(t, server, "", "objects", "copy", "from", "to", "--gateway", "").want(t, exitUsage).err, "--gateway")
+	contains(t, oprc(t, server, "", "objects", "copy", "from", "to", "--gateway", "").want(t, exitUsage).err, "--gateway")
 }
 
 // Fault: the gateway refuses single objects, or drops the connection while it gets one.
@@ -109,7 +109,7 @@ func TestObjectsCopy(t *testing.T) {
 func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, `{name: p, classes: [{key: C}], deployments: [
+	oprc(t, server, `{name: p, classes: [{key: C}], deployments: [
   {key: from, class_key: C, odgm: {partition_count: 2}},
   {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}}]}`, "apply", "-f", "-").want(t, exitOK)
 	g := &fakeGateway{objects: map[string]map[string]any{}}
@@ -133,7 +133,7 @@ func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
 	defer gateway.Close()
 	copyAll := func(code int) string {
 		t.Helper()
-		r := cli(t, server, "", "objects", "copy", "--gateway", gateway.URL, "from", "to").want(t, code)
+		r := oprc(t, server, "", "objects", "copy", "--gateway", gateway.URL, "from", "to").want(t, code)
 		return r.out + r.err
 	}
 	contains(t, copyAll(exitOK), "0 objects copied", "the gateway lists no objects")

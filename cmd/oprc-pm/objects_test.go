@@ -41,7 +41,7 @@ func startWithObjects(t *testing.T) withObjects {
 // run runs a subcommand of objects.
 func (w withObjects) run(code int, stdin, line string) result {
 	w.t.Helper()
-	return cli(w.t, w.server, stdin, strings.Fields("objects "+line)...).want(w.t, code)
+	return oprc(w.t, w.server, stdin, strings.Fields("objects "+line)...).want(w.t, code)
 }
 
 // held starts a subcommand of objects, and returns once the data grid holds a call after some have passed.
@@ -94,7 +94,7 @@ func onlyFile(t *testing.T, path, want string) {
 func TestObjectsRoundTrip(t *testing.T) {
 	t.Parallel()
 	w := startWithObjects(t)
-	cli(t, w.server, storeShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, w.server, storeShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	r := w.run(exitOK, "", "list wide")
 	equal(t, r.out+"|"+r.err, "|no objects found\n")
 	equal(t, w.run(exitOK, "", "list wide -o json").out, "[]\n")
@@ -146,12 +146,12 @@ func TestImportNamesWhatFails(t *testing.T) {
 	w := startWithObjects(t)
 	// An import must not list, which is slow in a large shard.
 	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Cut: true}})
-	w.run(exitOK, numbered(namedFailures+2)+`{"id":"gone"}`, "import box -f -")
+	w.run(exitOK, numbered(failuresByName+2)+`{"id":"gone"}`, "import box -f -")
 	w.edge.SetFaults(sim.Faults{})
 	if err := w.edge.Gateway().Delete("shop.Box", "gone"); err != nil {
 		t.Fatal(err)
 	}
-	changed := strings.ReplaceAll(numbered(namedFailures+2), `"n"`, `"m"`)
+	changed := strings.ReplaceAll(numbered(failuresByName+2), `"n"`, `"m"`)
 	r := w.run(exitFailure, changed+`{"id":"gone"} {"id":"new"} {"id":"huge","text":{"\u001b[2J":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`, "import box -f -")
 	contains(t, r.out, "1 object written, 0 unchanged")
 	contains(t, r.err, "error: 54 objects not imported\n", "--overwrite replaces it\n    o00000, o00001, ", "o00049\n  differs: 2 more\n",
@@ -242,10 +242,10 @@ func TestOnlyAWholeExportSucceeds(t *testing.T) {
 	sound := answering(t, whole)
 	for _, answer := range []string{"", "<html>", numbered(2), whole[:len(whole)-12], strings.Replace(whole, `"count":2`, `"count":3`, 1)} {
 		file := tempFile(t, "out.jsonl", "former")
-		cli(t, answering(t, answer)+","+sound, "", "objects", "export", "d", "-f", file).want(t, exitFailure)
+		oprc(t, answering(t, answer)+","+sound, "", "objects", "export", "d", "-f", file).want(t, exitFailure)
 		onlyFile(t, file, "former")
 	}
-	contains(t, cli(t, sound, "", "objects", "export", "d", "-f", "/dev/full").want(t, exitFailure).err, "no space left")
+	contains(t, oprc(t, sound, "", "objects", "export", "d", "-f", "/dev/full").want(t, exitFailure).err, "no space left")
 	var said bytes.Buffer
 	code := run(t.Context(), []string{"objects", "export", "d"}, nil, &failingWriter{room: len(whole) - 1, err: syscall.EPIPE}, &said, []string{"OPRC_SERVER=" + sound})
 	equal(t, result{code: code, err: said.String()}.want(t, exitFailure).err, "error: the output is not complete: broken pipe\n")
@@ -254,7 +254,7 @@ func TestOnlyAWholeExportSucceeds(t *testing.T) {
 func TestExportWarnsOfWhatCannotBeImported(t *testing.T) {
 	t.Parallel()
 	server := answering(t, asExport("d", `"c"`, `{"id":"huge","entries":{},"text":{"log":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`+"\n"))
-	contains(t, cli(t, server, "", "objects", "export", "d").want(t, exitOK).err, "WARNING: deployment/d: ", `"log" of object huge (4.0 MiB)`)
+	contains(t, oprc(t, server, "", "objects", "export", "d").want(t, exitOK).err, "WARNING: deployment/d: ", `"log" of object huge (4.0 MiB)`)
 }
 
 // Fault: a batch fails at the node, and then at the data grid. Later a data grid restarts between two batches.
@@ -275,8 +275,8 @@ func TestImportNoticesARestart(t *testing.T) {
 		}
 	}))
 	defer node.Close()
-	contains(t, cli(t, node.URL, numbered(1), "objects", "import", "d", "-f", "-").want(t, exitOK).out, "1 object written")
-	contains(t, cli(t, node.URL, numbered(model.MaxObjectsPerRequest+1), "objects", "import", "d", "-f", "-").want(t, exitFailure).err,
+	contains(t, oprc(t, node.URL, numbered(1), "objects", "import", "d", "-f", "-").want(t, exitOK).out, "1 object written")
+	contains(t, oprc(t, node.URL, numbered(model.MaxObjectsPerRequest+1), "objects", "import", "d", "-f", "-").want(t, exitFailure).err,
 		"a data grid has restarted", "repeat the command")
 }
 
@@ -292,7 +292,7 @@ func TestObjectsWithWrongArguments(t *testing.T) {
 		"import d -f a -f b":  "import each file by itself",
 		"get cart":            "an argument is missing; use: oprc-pm objects get DEPLOYMENT ID",
 	} {
-		contains(t, cli(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, exitUsage).err, want)
 	}
 }
 
@@ -308,7 +308,7 @@ func TestObjectsAskAServerThatAnswers(t *testing.T) {
 	}))
 	defer dead.Close()
 	for line, answer := range map[string]string{"list d": "{}", "get d o": "{}", "export d": asExport("d", `"c"`, "")} {
-		cli(t, dead.URL+","+answering(t, answer), "", strings.Fields("objects "+line)...).want(t, exitOK)
+		oprc(t, dead.URL+","+answering(t, answer), "", strings.Fields("objects "+line)...).want(t, exitOK)
 	}
 }
 
@@ -319,7 +319,7 @@ func TestAdviceAboutObjectsWorks(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, exitOK)
-	cli(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	o := withObjects{t: t, server: w.server}
 	const far = `{"id":"far","partition":1}`
 	if got := o.run(exitUsage, far, "import d -f -").err; !strings.Contains(got, "--cluster") || strings.Contains(got, "repeat") {
@@ -332,3 +332,6 @@ func TestAdviceAboutObjectsWorks(t *testing.T) {
 	equal(t, fmt.Sprint(strings.Count(said, "far")), "1")
 	contains(t, o.run(exitOK, "", advice).out, "far   a            1 ")
 }
+
+// failuresByName is how many objects an import names for each reason.
+const failuresByName = 50

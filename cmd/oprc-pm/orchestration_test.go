@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -29,7 +27,7 @@ func addSim(t *testing.T, server, name string, flags ...string) *sim.Server {
 	t.Helper()
 	s := sim.StartFor(t, sim.Config{Name: name})
 	args := append([]string{"create", "cluster", name, "--url", s.URL(), "--wait=1m"}, flags...)
-	r := cli(t, server, "", args...).want(t, exitOK)
+	r := oprc(t, server, "", args...).want(t, exitOK)
 	equal(t, r.out, "cluster/"+name+" created\n")
 	contains(t, r.err, "cluster/"+name+" Healthy\n")
 	return s
@@ -39,7 +37,7 @@ func addSim(t *testing.T, server, name string, flags ...string) *sim.Server {
 func clusterOf(t *testing.T, server string) string {
 	t.Helper()
 	var units []model.UnitStatus
-	r := cli(t, server, "", "get", "units", "--deployment", "D", "-o", "json").want(t, exitOK)
+	r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &units); err != nil || len(units) == 0 {
 		t.Fatalf("units: %v\n%s", err, r.out)
 	}
@@ -56,42 +54,42 @@ func TestClusterVerbs(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1", "--environment", "edge", "--weight", "50", "--capacity", "7")
-	cli(t, server, "", "create", "cluster", "edge-1", "--url", "http://other").want(t, exitConflict)
-	cli(t, server, "", "create", "cluster", "edge-1", "--url", "http://other", "--ignore-existing").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other").want(t, exitConflict)
+	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other", "--ignore-existing").want(t, exitOK)
 
-	r := cli(t, server, "", "get", "clusters").want(t, exitOK)
+	r := oprc(t, server, "", "get", "clusters").want(t, exitOK)
 	contains(t, r.out, "NAME     STATUS    NODES   AVAILABILITY   UNITS   CIRCUIT   SINCE", "edge-1   Healthy   3/3     0.99           0/7     closed")
-	r = cli(t, server, "", "get", "cluster/edge-1", "-o", "wide").want(t, exitOK)
+	r = oprc(t, server, "", "get", "cluster/edge-1", "-o", "wide").want(t, exitOK)
 	contains(t, r.out, "zone=eu-1", "edge", "50", "api", "http://127.0.0.1:")
-	r = cli(t, server, "", "describe", "cluster", "edge-1").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "cluster", "edge-1").want(t, exitOK)
 	contains(t, r.out, "Labels:        zone=eu-1\n", "Weight:        50\n", "Capacity:      7 units\n", "Circuit:       closed\n", "Units:\n  none\n", "Events:\n")
 
 	// What get prints can be applied as it is.
-	r = cli(t, server, "", "get", "cluster", "edge-1", "-o", "yaml").want(t, exitOK)
-	equal(t, cli(t, server, r.out, "apply", "--strict", "-f", "-").want(t, exitOK).out, "cluster/edge-1 unchanged\n")
-	cli(t, server, r.out, "diff", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, "", "get", "cluster", "edge-1", "-o", "yaml").want(t, exitOK)
+	equal(t, oprc(t, server, r.out, "apply", "--strict", "-f", "-").want(t, exitOK).out, "cluster/edge-1 unchanged\n")
+	oprc(t, server, r.out, "diff", "-f", "-").want(t, exitOK)
 
-	cli(t, server, shopWith("target_envs: [edge]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	if got := clusterOf(t, server); got != "edge-1" {
 		t.Fatalf("the unit is in %s", got)
 	}
-	r = cli(t, server, "", "delete", "cluster", "edge-1").want(t, exitConflict)
+	r = oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitConflict)
 	contains(t, r.err, "error: delete cluster/edge-1: ")
 
-	equal(t, cli(t, server, "", "cordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 cordoned\n")
-	contains(t, cli(t, server, "", "get", "cluster", "edge-1").want(t, exitOK).out, "Healthy,cordoned")
-	equal(t, cli(t, server, "", "uncordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 uncordoned\n")
+	equal(t, oprc(t, server, "", "cordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 cordoned\n")
+	contains(t, oprc(t, server, "", "get", "cluster", "edge-1").want(t, exitOK).out, "Healthy,cordoned")
+	equal(t, oprc(t, server, "", "uncordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 uncordoned\n")
 
-	cli(t, server, "", "drain", "edge-1").want(t, exitOK)
+	oprc(t, server, "", "drain", "edge-1").want(t, exitOK)
 	addSim(t, server, "edge-2", "--environment", "edge") // only now there is a place to go to
-	r = cli(t, server, "", "drain", "edge-1", "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "drain", "edge-1", "--wait=1m").want(t, exitOK)
 	contains(t, r.out, "cluster/edge-1 drained\n")
 	if got := clusterOf(t, server); got != "edge-2" {
 		t.Errorf("the unit is in %s", got)
 	}
-	equal(t, cli(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK).out, "cluster/edge-1 deleted\n")
-	cli(t, server, "", "get", "cluster", "edge-1").want(t, exitNotFound)
-	equal(t, cli(t, server, "", "delete", "cluster", "edge-2", "--force").want(t, exitOK).out, "cluster/edge-2 deleted\n")
+	equal(t, oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK).out, "cluster/edge-1 deleted\n")
+	oprc(t, server, "", "get", "cluster", "edge-1").want(t, exitNotFound)
+	equal(t, oprc(t, server, "", "delete", "cluster", "edge-2", "--force").want(t, exitOK).out, "cluster/edge-2 deleted\n")
 }
 
 // A drain that can't get any further ends at once, and says which deployments stay, and why.
@@ -99,12 +97,12 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1")
-	cli(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := cli(t, server, "", "drain", "edge-1", "--wait=1h").want(t, exitUnavailable)
+	oprc(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, "", "drain", "edge-1", "--wait=1h").want(t, exitUnavailable)
 	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "without the labels required", "oprc-pm uncordon edge-1")
-	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "being drained, but can't leave: no other cluster fits")
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "being drained, but can't leave: no other cluster fits")
 	waitFor(t, "the deployment says why it stays", func() error {
-		if r := cli(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {
 			return errors.New(r.out)
 		}
 		return nil
@@ -117,15 +115,15 @@ func TestApplyClusters(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [made]"))
-	r := cli(t, server, text, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, text, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "cluster/made valid (dry run)\npackage/shop valid (dry run)\ndeployment/D valid (dry run)\n")
-	r = cli(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "cluster/made: would be created (dry run)\npackage/shop: would be created (dry run)\ndeployment/D: would be created (dry run)\n")
-	cli(t, server, text, "diff", "-f", "-").want(t, exitFailure)
-	r = cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "diff", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	equal(t, r.out, "cluster/made created\npackage/shop created\ndeployment/D created\n")
-	cli(t, server, text, "diff", "-f", "-").want(t, exitOK)
-	r = cli(t, server, text, "delete", "-f", "-").want(t, exitOK)
+	oprc(t, server, text, "diff", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, text, "delete", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "deployment/D deleted\npackage/shop deleted\ncluster/made deleted\n")
 }
 
@@ -141,21 +139,21 @@ func TestApplyWaitsForClusters(t *testing.T) {
 		"other":  {"protocol: grpc, base_url: '" + other.URL() + "'", "error: other: "},
 	} {
 		file := fmt.Sprintf("clusters: [{name: %s, %s}]\n---\n%s", name, test.settings, shopWith("target_envs: [oaas-1]"))
-		cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
 		waitFor(t, "the cluster was asked", func() error {
-			if r := cli(t, server, "", "get", "cluster", name, "-o", "json").want(t, exitOK); !strings.Contains(r.out, `"message"`) {
+			if r := oprc(t, server, "", "get", "cluster", name, "-o", "json").want(t, exitOK); !strings.Contains(r.out, `"message"`) {
 				return errors.New(r.out)
 			}
 			return nil
 		})
 		// An apply that didn't change the cluster doesn't fail because of it.
-		cli(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 		file = strings.Replace(file, "{name", "{weight: 7, name", 1)
-		contains(t, cli(t, server, file, "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable).err, test.want)
+		contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable).err, test.want)
 	}
 	silent.SetFaults(sim.Faults{})
 	file := "clusters: [{name: silent, base_url: '" + silent.URL() + "'}]"
-	contains(t, cli(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK).err, "cluster/silent Healthy\n")
+	contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK).err, "cluster/silent Healthy\n")
 }
 
 func TestPlan(t *testing.T) {
@@ -164,23 +162,23 @@ func TestPlan(t *testing.T) {
 	text := shopWith("target_envs: [oaas-2]")
 	// A node is ready before it has registered the clusters of its configuration.
 	waitFor(t, "the clusters to be registered", func() error {
-		if r := cli(t, server, text, "plan", "-f", "-"); strings.Contains(r.out, "unknown environments") {
+		if r := oprc(t, server, text, "plan", "-f", "-"); strings.Contains(r.out, "unknown environments") {
 			return errors.New(r.out)
 		}
 		return nil
 	})
-	r := cli(t, server, text, "plan", "-f", "-").want(t, exitFailure)
+	r := oprc(t, server, text, "plan", "-f", "-").want(t, exitFailure)
 	contains(t, r.out, "package/shop: would be created\n", "deployment/D: would be created\n", "CLUSTER   ACTION", "oaas-2    create", "SELECTED", "WHY")
 	equal(t, r.err, "")
 
-	var planned plans
-	r = cli(t, server, text, "plan", "-f", "-", "-o", "json").want(t, exitFailure)
+	var planned struct{ Deployments []client.Plan }
+	r = oprc(t, server, text, "plan", "-f", "-", "-o", "json").want(t, exitFailure)
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)
 	}
-	cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	var units []model.UnitStatus
-	r = cli(t, server, "", "get", "units", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &units); err != nil || len(units) != 1 {
 		t.Fatalf("units: %v\n%s", err, r.out)
 	}
@@ -189,19 +187,19 @@ func TestPlan(t *testing.T) {
 	}
 
 	// What runs already needs nothing.
-	r = cli(t, server, text, "plan", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, text, "plan", "-f", "-").want(t, exitOK)
 	contains(t, r.out, "deployment/D: nothing would change\n", "keep")
-	r = cli(t, server, "", "plan", "D").want(t, exitOK)
+	r = oprc(t, server, "", "plan", "D").want(t, exitOK)
 	contains(t, r.out, "deployment/D: nothing would change\n")
 	// A package alone tells what it would roll.
-	r = cli(t, server, strings.Replace(shopPackage, "img:1", "img:2", 1), "plan", "-f", "-", "-o", "wide").want(t, exitFailure)
+	r = oprc(t, server, strings.Replace(shopPackage, "img:1", "img:2", 1), "plan", "-f", "-", "-o", "wide").want(t, exitFailure)
 	contains(t, r.out, "package/shop: would be updated\n", "deployment/D: stays, its units would change\n", "change ", "its data grid stays", units[0].ID)
-	r = cli(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-", "-o", "yaml").want(t, exitFailure)
+	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-", "-o", "yaml").want(t, exitFailure)
 	contains(t, r.out, "reason: UnknownEnvironment\n")
-	r = cli(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-").want(t, exitFailure)
 	contains(t, r.out, "cannot be placed (UnknownEnvironment)")
-	cli(t, server, "key: E\npackage_name: none\nclass_key: C\n", "plan", "-f", "-").want(t, exitNotFound)
-	cli(t, server, "", "plan", "none").want(t, exitNotFound)
+	oprc(t, server, "key: E\npackage_name: none\nclass_key: C\n", "plan", "-f", "-").want(t, exitNotFound)
+	oprc(t, server, "", "plan", "none").want(t, exitNotFound)
 }
 
 func TestRolloutVerbs(t *testing.T) {
@@ -211,33 +209,33 @@ func TestRolloutVerbs(t *testing.T) {
 		return shopWith("target_envs: [oaas-1, oaas-2], functions: [{function_key: F, provision_config: {container_image: \"" + image + "\"}}]")
 	}
 	for _, image := range []string{"img:7", "img:8"} {
-		cli(t, server, text(image), "apply", "-f", "-").want(t, exitOK)
-		r := cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+		oprc(t, server, text(image), "apply", "-f", "-").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
 		contains(t, r.out, "deployment/D Complete: revision ", " runs in 2 of 2 clusters")
 	}
-	contains(t, cli(t, server, "", "rollout", "status", "D").want(t, exitOK).out, "deployment/D Complete: revision 2 runs in 2 of 2 clusters")
-	r := cli(t, server, "", "rollout", "history", "D").want(t, exitOK)
+	contains(t, oprc(t, server, "", "rollout", "status", "D").want(t, exitOK).out, "deployment/D Complete: revision 2 runs in 2 of 2 clusters")
+	r := oprc(t, server, "", "rollout", "history", "D").want(t, exitOK)
 	contains(t, r.out, "DEPLOYMENT   REVISION   GENERATION", "D            1 ", "D            2 ")
-	r = cli(t, server, "", "get", "revisions", "--deployment", "D", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "revisions", "--deployment", "D", "-o", "json").want(t, exitOK)
 	var revisions []model.Revision
 	if err := json.Unmarshal([]byte(r.out), &revisions); err != nil || len(revisions) != 2 {
 		t.Errorf("revisions: %v\n%s", err, r.out)
 	}
-	r = cli(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
 	equal(t, r.out, "deployment/D rolled back to revision 1\n")
 	const stays = "until its own file is applied again.\n"
 	contains(t, r.err, stays)
-	r = cli(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, exitOK)
+	r = oprc(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, exitOK)
 	equal(t, r.out, "deployment/D unchanged: it is at revision 3\n")
 	equal(t, r.err, "")
-	r = cli(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, exitOK)
 	contains(t, r.out, "img:7")
 
-	equal(t, cli(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D paused\n")
-	equal(t, cli(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D unchanged\n")
-	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
-	cli(t, server, "", "rollout", "undo", "D", "--to-revision=99").want(t, exitNotFound)
-	cli(t, server, "", "rollout", "history", "none").want(t, exitNotFound)
+	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D paused\n")
+	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D unchanged\n")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
+	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=99").want(t, exitNotFound)
+	oprc(t, server, "", "rollout", "history", "none").want(t, exitNotFound)
 }
 
 // Events, records and runtimes are listed, also when a cluster does not answer.
@@ -245,28 +243,28 @@ func TestEventsAndRecords(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
-	cli(t, server, shopWith("target_envs: [edge-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := cli(t, server, "", "get", "events", "--kind", "deployment", "--name", "D").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--name", "D").want(t, exitOK)
 	contains(t, r.out, "AGE", "deployment/D", "Placed", "DeploymentRunning")
-	r = cli(t, server, "", "get", "events", "--reason", "Placed", "--since", "1h", "--limit", "1", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "events", "--reason", "Placed", "--since", "1h", "--limit", "1", "-o", "json").want(t, exitOK)
 	var events []model.Event
 	if err := json.Unmarshal([]byte(r.out), &events); err != nil || len(events) != 1 || events[0].Name != "D" {
 		t.Errorf("events: %v\n%s", err, r.out)
 	}
 	for _, kind := range []string{"records", "runtimes"} {
-		r = cli(t, server, "", "get", kind).want(t, exitOK)
+		r = oprc(t, server, "", "get", kind).want(t, exitOK)
 		contains(t, r.out, "CLUSTER   ID", "edge-1    c-", "oaas-2    c-")
 		equal(t, r.err, "")
-		r = cli(t, server, "", "get", kind, "--cluster", "edge-1", "--package", "shop", "-o", "json").want(t, exitOK)
+		r = oprc(t, server, "", "get", kind, "--cluster", "edge-1", "--package", "shop", "-o", "json").want(t, exitOK)
 		var records []model.DeploymentRecord
 		if err := json.Unmarshal([]byte(r.out), &records); err != nil || len(records) != 1 {
 			t.Fatalf("%s: %v\n%s", kind, err, r.out)
 		}
-		r = cli(t, server, "", "get", strings.TrimSuffix(kind, "s")+"/"+records[0].ID).want(t, exitOK)
+		r = oprc(t, server, "", "get", strings.TrimSuffix(kind, "s")+"/"+records[0].ID).want(t, exitOK)
 		contains(t, r.out, records[0].ID)
 	}
 	edge.SetFaults(sim.Faults{Refuse: true})
-	r = cli(t, server, "", "get", "records").want(t, exitOK)
+	r = oprc(t, server, "", "get", "records").want(t, exitOK)
 	contains(t, r.err, "warning: cluster edge-1 did not answer (")
 	if strings.Contains(r.out, "edge-1") || !strings.Contains(r.out, "oaas-2") {
 		t.Errorf("records without edge-1:\n%s", r.out)
@@ -287,7 +285,7 @@ func TestWatchClusters(t *testing.T) {
 		}
 		return fmt.Errorf("%s", watch.out.String())
 	})
-	cli(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK)
+	oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK)
 	waitForText(t, &watch.out, "deleted")
 	watch.end(t)
 }
@@ -295,16 +293,16 @@ func TestWatchClusters(t *testing.T) {
 func TestDeleteDeploymentFromOneCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := cli(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-1", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-1", "--wait=1m").want(t, exitOK)
 	equal(t, r.out, "deployment/D deleted from cluster oaas-1\n")
 	if got := clusterOf(t, server); got != "oaas-2" {
 		t.Errorf("the unit that is left is in %s", got)
 	}
-	r = cli(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1").want(t, exitNotFound)
+	r = oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1").want(t, exitNotFound)
 	contains(t, r.err, `cluster "oas-1" does not exist`)
-	cli(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-2", "--wait=1m").want(t, exitOK)
-	cli(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
+	oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-2", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
 }
 
 // Whoever applies a file again does not end a pause, a cordon or a drain.
@@ -313,23 +311,23 @@ func TestApplyKeepsSwitches(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [oaas-1], rollout: {wave: 1}"))
-	cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	cli(t, server, "", "rollout", "pause", "D").want(t, exitOK)
-	cli(t, server, "", "cordon", "made").want(t, exitOK)
-	cli(t, server, "", "drain", "made").want(t, exitOK)
-	equal(t, cli(t, server, text, "diff", "-f", "-").want(t, exitOK).out, "")
-	r := cli(t, server, text, "apply", "-f", "-", "--dry-run=server").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK)
+	oprc(t, server, "", "cordon", "made").want(t, exitOK)
+	oprc(t, server, "", "drain", "made").want(t, exitOK)
+	equal(t, oprc(t, server, text, "diff", "-f", "-").want(t, exitOK).out, "")
+	r := oprc(t, server, text, "apply", "-f", "-", "--dry-run=server").want(t, exitOK)
 	contains(t, r.out, "cluster/made: nothing would change", "deployment/D: nothing would change")
-	r = cli(t, server, strings.Replace(text, "zone: z", "zone: y", 1), "apply", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, strings.Replace(text, "zone: z", "zone: y", 1), "apply", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
 	equal(t, r.err, "cluster/made stays cordoned, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"cluster/made stays draining, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"deployment/D stays paused, although the file does not say so; to undo that, run oprc-pm rollout resume D\n")
-	contains(t, cli(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, exitOK).out, "draining", "zone=y")
+	contains(t, oprc(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, exitOK).out, "draining", "zone=y")
 
-	cli(t, server, "", "rollout", "resume", "D").want(t, exitOK)
-	cli(t, server, "", "uncordon", "made").want(t, exitOK)
-	r = cli(t, server, text, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK)
+	oprc(t, server, "", "uncordon", "made").want(t, exitOK)
+	r = oprc(t, server, text, "apply", "-f", "-").want(t, exitOK)
 	equal(t, r.out+r.err, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
 }
 
@@ -337,14 +335,14 @@ func TestApplyKeepsSwitches(t *testing.T) {
 func TestNewestEvents(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := cli(t, server, "", "get", "events", "--kind", "deployment", "--limit", "1").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "1").want(t, exitOK)
 	contains(t, r.out, "DeploymentRunning")
 	if strings.Contains(r.out, "Placed") {
 		t.Errorf("the newest event:\n%s", r.out)
 	}
 	equal(t, r.err, "there are older ones; --limit 1 was reached\n")
-	r = cli(t, server, "", "get", "events", "--kind", "deployment", "--limit", "2").want(t, exitOK)
+	r = oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "2").want(t, exitOK)
 	contains(t, r.out, "Placed", "DeploymentRunning")
 	equal(t, r.err, "")
 }
@@ -371,29 +369,29 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 	complete := func() {
 		t.Helper()
 		waitFor(t, "the rollout is complete", func() error {
-			r := cli(t, server, "", "rollout", "status", "D")
+			r := oprc(t, server, "", "rollout", "status", "D")
 			if strings.Contains(r.out, "deployment/D Complete: ") {
 				return nil
 			}
 			if strings.Contains(r.out, "resume tries it again") {
-				cli(t, server, "", "rollout", "resume", "D")
+				oprc(t, server, "", "rollout", "resume", "D")
 			}
 			return fmt.Errorf("%s", r.out)
 		})
 	}
-	cli(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := cli(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	contains(t, r.err, "error: the rollout of deployment/D has failed: ")
-	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitFailure)
-	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
+	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitFailure)
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
 
 	// Resume comes first: once its only unit runs, the rollout completes by itself.
-	equal(t, cli(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
 	edge.SetFaults(sim.Faults{})
 	complete()
 
 	brokenImages(edge, "img:worse")
-	r = cli(t, server, text("img:worse", "rollback"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r = oprc(t, server, text("img:worse", "rollback"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	contains(t, r.err, "error: deployment/D is rolled back: ")
 	complete() // with what ran before
 	if got := clusterOf(t, server); got != "edge-1" {
@@ -407,13 +405,13 @@ func TestWaitWarnsOfWhatIsMissing(t *testing.T) {
 	server := startNode(t)
 	addSim(t, server, "edge-1")
 	waitFor(t, "the clusters are healthy", func() error {
-		r := cli(t, server, "", "get", "clusters")
+		r := oprc(t, server, "", "get", "clusters")
 		if strings.Count(r.out, " Healthy ") == 3 {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
 	})
-	r := cli(t, server, shopWith("placement: {clusters: 4}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, shopWith("placement: {clusters: 4}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	contains(t, r.err, "warning: deployment/D runs, but not as asked for (NoFit): 3 of 4 clusters")
 }
 
@@ -464,33 +462,8 @@ func TestOrchestrationUsage(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			r := cli(t, server, "", strings.Fields(line)...).want(t, test.code)
+			r := oprc(t, server, "", strings.Fields(line)...).want(t, test.code)
 			contains(t, r.err, test.err)
 		})
-	}
-}
-
-// Selected clusters come first, and of the others only the best are shown.
-func TestVerdictTable(t *testing.T) {
-	t.Parallel()
-	var d client.Plan
-	text := `{"verdicts":[{"cluster":"a","score":0.1,"reasons":["far"]},{"cluster":"b","score":0.9,"reasons":["near","big"]},
-	  {"cluster":"c","selected":true,"reasons":["named"]},{"cluster":"d","score":0.5,"reasons":[]}`
-	for i := range 30 {
-		text += fmt.Sprintf(`,{"cluster":"x%02d","reasons":["not eligible"]}`, i)
-	}
-	if err := json.Unmarshal([]byte(text+"]}"), &d); err != nil {
-		t.Fatal(err)
-	}
-	got := verdictTable(d.Verdicts, false)
-	want := [][]string{{"c", "yes", "-", "named"}, {"b", "no", "0.90", "near; big"}, {"d", "no", "0.50", "-"}, {"a", "no", "0.10", "far"}}
-	if diff := cmp.Diff(want, got.rows[:4]); diff != "" {
-		t.Errorf("first rows (-want +got):\n%s", diff)
-	}
-	if len(got.rows) != 1+maxVerdicts {
-		t.Errorf("%d rows", len(got.rows))
-	}
-	if all := verdictTable(d.Verdicts, true); len(all.rows) != 34 {
-		t.Errorf("%d rows of all", len(all.rows))
 	}
 }

@@ -148,3 +148,24 @@ func humanDuration(d time.Duration) string {
 	}
 	return strconv.FormatInt(days/365, 10) + "y"
 }
+
+// printIndented prints a table under a plan.
+func (p *program) printIndented(t table) {
+	var text strings.Builder
+	t.write(&text)
+	p.printf("\n")
+	for line := range strings.Lines(text.String()) {
+		p.printf("  %s", line)
+	}
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+func uintText(n uint64) string { return strconv.FormatUint(n, 10) }
+
+func shareText(share float64) string { return strconv.FormatFloat(share, 'g', 8, 64) }

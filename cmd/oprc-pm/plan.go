@@ -257,18 +257,6 @@ func (p *program) printRequirements(d client.Plan) {
 	}
 }
 
-func shareText(share float64) string { return strconv.FormatFloat(share, 'g', 8, 64) }
-
-// printIndented prints a table under a plan.
-func (p *program) printIndented(t table) {
-	var text strings.Builder
-	t.write(&text)
-	p.printf("\n")
-	for line := range strings.Lines(text.String()) {
-		p.printf("  %s", line)
-	}
-}
-
 func (p *program) printChanges(d client.Plan) {
 	if len(d.Changes) == 0 {
 		return

@@ -28,29 +28,29 @@ deployments: [{key: X-d, class_key: C, target_envs: [edge]}]
 ---
 runtime_states: [{key: X-s, class_key: C, deployment_id: X-d}]
 `, "X", name)
-		cli(t, server, text, "apply", "-f", "-", "--project", team, "--wait=1m").want(t, exitOK)
+		oprc(t, server, text, "apply", "-f", "-", "--project", team, "--wait=1m").want(t, exitOK)
 	}
-	cli(t, server, "", "project", "create", "shop").want(t, exitOK)
+	oprc(t, server, "", "project", "create", "shop").want(t, exitOK)
 	apply("default", "bank")
 	apply("shop", "shop")
 	apply("default", "zoo")
 	for _, kind := range []string{"packages", "deployments", "classes", "functions", "units", "revisions", "events", "records", "runtimes", "runtime-states"} {
 		for _, limit := range []string{"0", "1"} {
-			got := cli(t, server, "", "get", kind, "--project", "shop", "-o", "json", "--limit", limit).want(t, exitOK).out
+			got := oprc(t, server, "", "get", kind, "--project", "shop", "-o", "json", "--limit", limit).want(t, exitOK).out
 			if !strings.Contains(got, "shop-") || strings.Contains(got, "bank-") || strings.Contains(got, "zoo-") {
 				t.Errorf("%s in shop, limit %s:\n%s", kind, limit, got)
 			}
 		}
-		got := cli(t, server, "", "get", kind, "--project", "default", "-o", "json").want(t, exitOK).out
+		got := oprc(t, server, "", "get", kind, "--project", "default", "-o", "json").want(t, exitOK).out
 		if strings.Contains(got, "shop-") || !strings.Contains(got, "bank-") {
 			t.Errorf("%s in default:\n%s", kind, got)
 		}
 	}
-	contains(t, cli(t, server, "", "get", "clusters", "--project", "shop").want(t, exitOK).out, "edge")
+	contains(t, oprc(t, server, "", "get", "clusters", "--project", "shop").want(t, exitOK).out, "edge")
 	contains(t, runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_PROJECT=shop"}, "", "get", "packages").want(t, exitOK).out, "bank-p")
-	contains(t, cli(t, server, "", "get", "packages", "--project", "shpo").want(t, exitNotFound).err, `project "shpo" does not exist`)
-	cli(t, server, "", "get", "package", "shop-p", "--project", "shop").want(t, exitOK)
-	contains(t, cli(t, server, "", "get", "package", "bank-p", "--project", "shop").want(t, exitNotFound).err, "does not exist in project shop")
+	contains(t, oprc(t, server, "", "get", "packages", "--project", "shpo").want(t, exitNotFound).err, `project "shpo" does not exist`)
+	oprc(t, server, "", "get", "package", "shop-p", "--project", "shop").want(t, exitOK)
+	contains(t, oprc(t, server, "", "get", "package", "bank-p", "--project", "shop").want(t, exitNotFound).err, "does not exist in project shop")
 
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "units", "--project", "shop", "--watch")
 	waitForText(t, &watch.out, "shop-d")
@@ -68,10 +68,10 @@ runtime_states: [{key: X-s, class_key: C, deployment_id: X-d}]
 func TestExportInOneProject(t *testing.T) {
 	t.Parallel()
 	server := withTeams(t)
-	r := cli(t, server, "", "export", "--project", "bank").want(t, exitOK)
+	r := oprc(t, server, "", "export", "--project", "bank").want(t, exitOK)
 	contains(t, r.out, "name: shop-p\n", "name: bank-p\n")
 	contains(t, r.err, "warning: the export holds all projects, not only bank")
-	equal(t, cli(t, server, "", "export").want(t, exitOK).err, "")
-	got := cli(t, server, "name: shop-p\n", "import", "-f", "-", "--project", "bank").want(t, exitFailure).err
+	equal(t, oprc(t, server, "", "export").want(t, exitOK).err, "")
+	got := oprc(t, server, "name: shop-p\n", "import", "-f", "-", "--project", "bank").want(t, exitFailure).err
 	contains(t, got, "it is in shop, and the request is limited to bank by --project")
 }

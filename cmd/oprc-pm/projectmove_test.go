@@ -28,7 +28,7 @@ deployments: [{key: cart, class_key: Cart, target_envs: [a], env_overrides: {a: 
 		t.Errorf("a resume would not help:\n%s", stuck)
 	}
 	project := func(args ...string) result {
-		return cli(t, "", "", slices.Concat([]string{"project"}, args, []string{"--data-dir", filepath.Join(dir, "data")})...)
+		return oprc(t, "", "", slices.Concat([]string{"project"}, args, []string{"--data-dir", filepath.Join(dir, "data")})...)
 	}
 	project("create", "web").want(t, exitOK)
 	const names = "its Secrets there: oaas.web.db, oaas.web.registry"
@@ -52,7 +52,7 @@ func TestSharingAPlatform(t *testing.T) {
 	with := func(token, input string, args ...string) result {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + strings.TrimSpace(token)}, input, args...)
 	}
-	admin := cli(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out
+	admin := oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out
 	with(admin, "name: base\n---\nname: site\ndependencies: [base]\n", "apply", "-f", "-").want(t, exitOK)
 	with(admin, "", "project", "create", "shop").want(t, exitOK)
 	with(admin, "", "project", "move", "site").want(t, exitUsage)

@@ -19,12 +19,12 @@ func startOwned(t *testing.T) string {
 func TestProjectVerbs(t *testing.T) {
 	t.Parallel()
 	server := startOwned(t)
-	own := func(args ...string) result { return cli(t, server, "", args...) }
+	own := func(args ...string) result { return oprc(t, server, "", args...) }
 	own("project", "create", "shop").want(t, exitOK)
 	own("project", "set", "shop", "--max-packages", "2", "--max-deployments", "3", "--max-bytes", "64Mi").want(t, exitOK)
 	own("project", "set", "shop", "--max-packages", "1", "--max-deployments", "none").want(t, exitOK)
-	cli(t, server, "name: shop\n", "apply", "-f", "-", "--project", "shop").want(t, exitOK)
-	r := cli(t, server, "name: more\n", "apply", "-f", "-", "--project", "shop").want(t, exitFailure)
+	oprc(t, server, "name: shop\n", "apply", "-f", "-", "--project", "shop").want(t, exitOK)
+	r := oprc(t, server, "name: more\n", "apply", "-f", "-", "--project", "shop").want(t, exitFailure)
 	contains(t, r.err, "has 1 package and may have 1", "oprc-pm project set shop --max-packages")
 	list := strings.Join(strings.Fields(own("project", "list").want(t, exitOK).out), " ")
 	contains(t, list, "NAME PACKAGES DEPLOYMENTS SIZE AGE BY default 0 0 0 B", "shop 1 / 1 0 ", " / 64 MiB")

@@ -43,31 +43,31 @@ func TestRehearse(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	here := shopWith("target_envs: [oaas-1, oaas-2]")
-	cli(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	changed := strings.Replace(here, "img:1", "img:2", 1)
 	server := readOnly(t, node)
 
-	r := cli(t, server, changed, "rehearse", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, changed, "rehearse", "-f", "-").want(t, exitOK)
 	contains(t, r.out, "apply: done after ", "DEPLOYMENT   UNIT      CLUSTER", "D            changes   oaas-1", "This does no harm.\n")
-	r = cli(t, server, changed, "rehearse", "-f", "-", "--lose", "oaas-2").want(t, exitFailure)
+	r = oprc(t, server, changed, "rehearse", "-f", "-", "--lose", "oaas-2").want(t, exitFailure)
 	contains(t, r.out, "lose oaas-2: done after ", "D            lost   oaas-2", "1 deployment runs in fewer places than wanted:\n", "1 of 2", "This does harm.\n")
-	r = cli(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
+	r = oprc(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
 	var report rehearse.Report
 	if err := json.Unmarshal([]byte(r.out), &report); err != nil || len(report.Steps) != 1 || len(report.Steps[0].Units) != 1 || !report.Harm {
 		t.Errorf("JSON: %v\n%s", err, r.out)
 	}
 
 	file := filepath.Join(t.TempDir(), "pm.backup")
-	cli(t, node, "", "cluster", "snapshot", "save", file).want(t, exitOK)
-	contains(t, cli(t, "", changed, "rehearse", "-f", "-", "--from-backup", file).want(t, exitOK).out, "D            changes   oaas-1")
+	oprc(t, node, "", "cluster", "snapshot", "save", file).want(t, exitOK)
+	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-backup", file).want(t, exitOK).out, "D            changes   oaas-1")
 	wishes := tempFile(t, "all.yaml", "clusters:\n  - {name: oaas-1, url: \"http://a.invalid\"}\n---\n"+shopWith("target_envs: [oaas-1]"))
-	contains(t, cli(t, "", changed, "rehearse", "-f", "-", "--from-export", wishes).want(t, exitFailure).out, "not registered: oaas-2")
+	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-export", wishes).want(t, exitFailure).out, "not registered: oaas-2")
 
 	for _, wrong := range [][]string{
 		{}, {"--lose", "nowhere"}, {"--lose", "oaas-1", "--look-ahead", "0s"}, {"--lose", "oaas-1", "--from-backup", wishes},
 		{"--lose", "oaas-1", "--from-backup", file, "--from-export", wishes},
 	} {
-		cli(t, server, "", append([]string{"rehearse"}, wrong...)...).want(t, exitUsage)
+		oprc(t, server, "", append([]string{"rehearse"}, wrong...)...).want(t, exitUsage)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestRehearseAsReader(t *testing.T) {
 	dir := t.TempDir()
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce")...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	admin := strings.TrimSpace(cli(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
+	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
 	with := func(token, stdin string, args ...string) result {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, stdin, args...)
 	}
@@ -112,7 +112,7 @@ func TestRehearseBesideANode(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	here := shopWith("target_envs: [oaas-1, oaas-2]")
-	cli(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	changed := strings.Replace(here, "img:1", "img:2", 1)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, node+"/api/v1/rehearse?lose=oaas-2", strings.NewReader(changed))
 	if err != nil {
@@ -129,7 +129,7 @@ func TestRehearseBesideANode(t *testing.T) {
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	r := cli(t, node, changed, "rehearse", "-f", "-", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
+	r := oprc(t, node, changed, "rehearse", "-f", "-", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
 	var beside, alone rehearse.Report
 	if err := errors.Join(json.Unmarshal(body, &beside), json.Unmarshal([]byte(r.out), &alone)); err != nil {
 		t.Fatalf("%v: %s", err, body)

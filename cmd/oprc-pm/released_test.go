@@ -183,7 +183,7 @@ func TestReleasedRoutesAndAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cli(t, server, string(text)+"    odgm: {log: warn}\n", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, string(text)+"    odgm: {log: warn}\n", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	ask := func(method, path, body string) (int, string) { return askNode(t, server, "", method, path, body) }
 	_, description := ask(http.MethodGet, "/openapi.yaml", "")
 	var api struct {
@@ -194,7 +194,7 @@ func TestReleasedRoutesAndAnswers(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(description), &api); err != nil {
 		t.Fatal(err)
 	}
-	unit := regexp.MustCompile(`record-[a-z2-7]{16}`).FindString(cli(t, server, "", "get", "units", "-o", "json").out)
+	unit := regexp.MustCompile(`record-[a-z2-7]{16}`).FindString(oprc(t, server, "", "get", "units", "-o", "json").out)
 	routes, answers := map[string]bool{}, map[string]bool{}
 	for path, methods := range api.Paths {
 		for method, operation := range methods {
@@ -269,7 +269,7 @@ func closedAnswers(t *testing.T, answers map[string]bool) {
 	dir := t.TempDir()
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce")...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	token := strings.TrimSpace(cli(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
+	token := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
 	for _, rq := range [][3]string{
 		{http.MethodPost, "/api/v1/projects", `{"name":"web","limits":{"packages":7}}`},
 		{http.MethodPost, "/api/v1/access/tokens", `{"name":"ci","role":"developer"}`},
@@ -390,8 +390,8 @@ func TestReleasedExports(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			server := startNode(t)
-			cli(t, server, "", "import", "-f", file).want(t, exitOK)
-			cli(t, server, "", "diff", "-f", file).want(t, exitOK)
+			oprc(t, server, "", "import", "-f", file).want(t, exitOK)
+			oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
 		})
 	}
 }

@@ -16,24 +16,24 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	}
 	const deployment = "---\n{key: D, package_name: p, class_key: C, target_envs: [oaas-1]}\n"
 	for _, image := range []string{"img:1", "img:2"} {
-		cli(t, server, pkg(image)+deployment, "apply", "-f", "-").want(t, exitOK)
-		cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+		oprc(t, server, pkg(image)+deployment, "apply", "-f", "-").want(t, exitOK)
+		oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
 	}
-	equal(t, cli(t, server, pkg("img:3"), "apply", "-f", "-").want(t, exitOK).err, "")
-	cli(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
-	cli(t, server, "", "rollout", "undo", "D").want(t, exitOK)
+	equal(t, oprc(t, server, pkg("img:3"), "apply", "-f", "-").want(t, exitOK).err, "")
+	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D").want(t, exitOK)
 	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's functions until its own file is applied again\n"
 	for _, verb := range []string{"plan", "diff"} {
-		equal(t, cli(t, server, pkg("img:4"), verb, "-f", "-").want(t, exitFailure).err, want)
-		equal(t, cli(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, exitFailure).err, "")
+		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, exitFailure).err, want)
+		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, exitFailure).err, "")
 	}
-	contains(t, cli(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "it was rolled back to revision 2, and keeps")
-	equal(t, cli(t, server, pkg("img:4"), "apply", "-f", "-").want(t, exitOK).err, want)
-	if r := cli(t, server, "", "get", "units", "--deployment", "D", "-o", "yaml").want(t, exitOK); strings.Contains(r.out, "img:4") {
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "it was rolled back to revision 2, and keeps")
+	equal(t, oprc(t, server, pkg("img:4"), "apply", "-f", "-").want(t, exitOK).err, want)
+	if r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "yaml").want(t, exitOK); strings.Contains(r.out, "img:4") {
 		t.Errorf("it follows its package:\n%s", r.out)
 	}
-	equal(t, cli(t, server, pkg("img:5")+deployment, "apply", "-f", "-").want(t, exitOK).err, "")
-	equal(t, cli(t, server, pkg("img:6"), "apply", "-f", "-").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, pkg("img:5")+deployment, "apply", "-f", "-").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, pkg("img:6"), "apply", "-f", "-").want(t, exitOK).err, "")
 }
 
 // Fault: no list showed that a deployment keeps the functions of an earlier revision.
@@ -43,7 +43,7 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 	server := startNode(t)
 	pinned := func() string {
 		t.Helper()
-		header, row, _ := strings.Cut(cli(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, exitOK).out, "\n")
+		header, row, _ := strings.Cut(oprc(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, exitOK).out, "\n")
 		at := strings.Index(header, "PINNED TO")
 		if at < 0 {
 			t.Fatalf("the column is missing: %s", header)
@@ -52,11 +52,11 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 	}
 	file := shopWith("target_envs: [oaas-1]")
 	for _, image := range []string{"img:1", "img:2"} {
-		cli(t, server, file, "apply", "-f", "-", "--image", image, "--wait=1m").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-", "--image", image, "--wait=1m").want(t, exitOK)
 	}
 	equal(t, pinned(), "-\n")
-	cli(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
 	equal(t, pinned(), "revision 1\n")
-	cli(t, server, file, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
 	equal(t, pinned(), "-\n")
 }

@@ -82,11 +82,6 @@ objects import when the rollout is complete.`,
 	return p.clientFlags(cmd)
 }
 
-// loseObjectsFlag declares --lose-objects.
-func loseObjectsFlag(cmd *cobra.Command, lose *bool) {
-	cmd.Flags().BoolVar(lose, "lose-objects", false, "allow the change to delete data grids and the objects in them")
-}
-
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
 // confirmation only if the change needed the permission: most changes lose no objects.
 func (p *program) loseObjects(ctx context.Context, c *client.Client, key string) (allowed bool, _ error) {
@@ -112,23 +107,7 @@ undo rolls back to one of them.`,
 		Args:              usageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkOutput(output); err != nil {
-				return err
-			}
-			c, err := p.client()
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			revisions, err := kindByName(client.Revisions)
-			if err != nil {
-				return err
-			}
-			found, err := fetch(cmd.Context(), c, targetGroup{kind: revisions}, url.Values{"deployment": {args[0]}}, 0)
-			if err != nil {
-				return err
-			}
-			return p.printDocuments(revisions, found.Items, false, output)
+			return p.printList(cmd.Context(), client.Revisions, url.Values{"deployment": {args[0]}}, output)
 		},
 	})
 	p.outputFlag(cmd, &output)

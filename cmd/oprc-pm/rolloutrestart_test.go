@@ -21,7 +21,7 @@ func TestRestartFunctions(t *testing.T) {
 	server, edge := startCallable(t)
 	run := func(code int, line string) string {
 		t.Helper()
-		r := cli(t, server, "", strings.Fields(line)...).want(t, code)
+		r := oprc(t, server, "", strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
 	contains(t, run(exitConflict, "rollout restart box"), "in memory", "oprc-pm rollout restart box --functions")
@@ -37,7 +37,7 @@ func TestRestartFunctions(t *testing.T) {
 	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
 	run(exitOK, "rollout restart box --functions")
 	waitFor(t, "the wait tells why", func() error {
-		r := cli(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, exitUnavailable)
+		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, exitUnavailable)
 		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
 	})
 	contains(t, run(exitOK, "invoke box put --object b"), `"calls":3`)
@@ -53,8 +53,8 @@ func TestRestartFunctions(t *testing.T) {
 func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 	t.Parallel()
 	server, _ := startCallable(t)
-	cli(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, exitOK)
-	contains(t, cli(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, exitFailure).err,
+	oprc(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, exitOK)
+	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, exitFailure).err,
 		"deployment/box in cluster edge: all pods are replaced", "not all functions were restarted: deployment/box in cluster oaas-1: there is no access")
 	c, err := client.New(client.Config{Servers: []string{server}})
 	if err != nil {
@@ -105,6 +105,6 @@ func TestRestartFunctionsEndsWithWholeCommands(t *testing.T) {
 		fmt.Fprintf(w, `{"clusters":[{"cluster":"east","state":"restarting","message":%[1]q},{"cluster":"west","state":"restarting","message":%[1]q}]}`, lacksDB)
 	}))
 	defer node.Close()
-	r := cli(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, exitUnavailable)
+	r := oprc(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, exitUnavailable)
 	contains(t, r.err, "may still run: deployment/box in cluster east: "+lacksDB+"\n", "west: "+lacksDB+"\n")
 }

@@ -72,10 +72,10 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 			t.Parallel()
 			made := documentMaker{rand.New(rand.NewPCG(seed, 0))}.stream(t, 12)
 			first, second := startServer(t, "memory"), startServer(t, "memory")
-			cli(t, first, made, "import", "-f", "-").want(t, exitOK)
+			oprc(t, first, made, "import", "-f", "-").want(t, exitOK)
 			want := exportOf(t, first)
 
-			cli(t, second, cli(t, first, "", "export").want(t, exitOK).out, "import", "--prune", "-f", "-").want(t, exitOK)
+			oprc(t, second, oprc(t, first, "", "export").want(t, exitOK).out, "import", "--prune", "-f", "-").want(t, exitOK)
 			equal(t, exportOf(t, second), want)
 			for name, line := range userLines(t, first) {
 				equal(t, name+userLines(t, second)[name], name+line)
@@ -83,9 +83,9 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 			for _, kind := range []string{"package", "deployment"} {
 				for _, name := range names(t, first, kind) {
 					for _, format := range []string{"yaml", "json"} {
-						text := cli(t, first, "", "get", kind, name, "-o", format).want(t, exitOK).out
-						cli(t, first, text, "diff", "-f", "-").want(t, exitOK)
-						r := cli(t, first, text, "apply", "-f", "-").want(t, exitOK)
+						text := oprc(t, first, "", "get", kind, name, "-o", format).want(t, exitOK).out
+						oprc(t, first, text, "diff", "-f", "-").want(t, exitOK)
+						r := oprc(t, first, text, "apply", "-f", "-").want(t, exitOK)
 						equal(t, r.out, kind+"/"+name+" unchanged\n")
 					}
 				}
@@ -99,7 +99,7 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 func names(t *testing.T, server, kind string) []string {
 	t.Helper()
 	var found []struct{ Name, Key string }
-	if err := json.Unmarshal([]byte(cli(t, server, "", "get", kind, "-o", "json").want(t, exitOK).out), &found); err != nil {
+	if err := json.Unmarshal([]byte(oprc(t, server, "", "get", kind, "-o", "json").want(t, exitOK).out), &found); err != nil {
 		t.Fatal(err)
 	}
 	list := make([]string, len(found))

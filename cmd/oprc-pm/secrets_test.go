@@ -63,7 +63,7 @@ func TestCVE202128235SecretsShowNowhere(t *testing.T) {
 	}))
 	t.Cleanup(echo.Close)
 	grants := filepath.Join(dir, "grants.yaml")
-	admin := strings.TrimSpace(cli(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", grants).want(t, exitOK).out)
+	admin := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", grants).want(t, exitOK).out)
 	words["configured token"] = admin
 	settings := filepath.Join(dir, "pm.yaml")
 	collector := testotlp.New(t)
@@ -113,7 +113,7 @@ crm:
 		r := with("", strings.Fields(args)...)
 		words.search(t, "oprc-pm "+args, r.out+r.err)
 	}
-	words.search(t, "--print-config", cli(t, "", "", serverArgs(dir, "--config", settings, "--print-config")...).want(t, exitOK).out)
+	words.search(t, "--print-config", oprc(t, "", "", serverArgs(dir, "--config", settings, "--print-config")...).want(t, exitOK).out)
 	searchAnswers(t, words, server, admin)
 	node.end(t)
 	words.search(t, "the log", node.err.String())

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
-	"github.com/oprc/oprc-pm/cluster/datadir"
 	profiles "github.com/oprc/oprc-pm/deploy/config"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/namedfile"
@@ -25,9 +23,6 @@ type serverOptions struct {
 	readyFile   string
 	printConfig bool
 }
-
-// serverVerb is the only command that reloads settings.
-const serverVerb = "server"
 
 func (p *program) serverCommand() *cobra.Command {
 	var o serverOptions
@@ -118,74 +113,6 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 	again.Attach(s)
 	defer context.AfterFunc(ctx, func() { tellManager(logger.Logger, daemon.SdNotifyStopping) })()
 	return p.serve(ctx, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
-}
-
-// serverConfig loads a node's settings for other commands.
-func (p *program) serverConfig(file string) (config.Config, error) {
-	return p.settings(p.getenv("OPRC_PROFILE"), file)
-}
-
-// settings reads profile, file, environment and flags, and validates the result.
-func (p *program) settings(profile, file string, flags ...*config.Flag) (config.Config, error) {
-	var files []config.File
-	if profile != "" {
-		name, data, err := profiles.Profile(strings.ToLower(profile))
-		if err != nil {
-			return config.Config{}, usagef("there is no profile %q, only %s", profile, strings.Join(profiles.Profiles(), " and "))
-		}
-		files = append(files, config.File{Name: name, Data: data})
-	}
-	if file != "" {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return config.Config{}, usagef("%v", err)
-		}
-		files = append(files, config.File{Name: file, Data: data})
-	}
-	cfg, err := config.LoadFiles(files, p.environ, flags...)
-	if err != nil {
-		return config.Config{}, usagef("the configuration cannot be read:\n%w", err)
-	}
-	chooseStorage(&cfg)
-	if err := nodeName(&cfg); err != nil {
-		return config.Config{}, err
-	}
-	if pod, ok := p.pod(cfg.Cluster.NodeName); ok {
-		cfg.Cluster.Follower = pod.ordinal > 0
-	}
-	if err := cfg.Validate(); err != nil {
-		return config.Config{}, usagef("the configuration is invalid:\n%w", err)
-	}
-	return cfg, nil
-}
-
-// nodeName fills in the host name if the node has no configured name.
-func nodeName(c *config.Config) error {
-	if c.Cluster.NodeName != "" {
-		return nil
-	}
-	name, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("find the host's name (give --node-name): %w", err)
-	}
-	c.Cluster.NodeName = name
-	return nil
-}
-
-// chooseStorage selects etcd if the settings name an etcd but no storage type. A node that already
-// stores documents itself keeps using them.
-func chooseStorage(cfg *config.Config) {
-	endpoints := cfg.Sources["storage.etcd.endpoints"]
-	if cfg.Sources["storage.type"] != "" || endpoints == "" {
-		return
-	}
-	if datadir.Used(cfg.Cluster.DataDir) {
-		cfg.Warnings = append(cfg.Warnings, fmt.Sprintf(
-			"%s names an etcd, and %s holds the documents of this node: the node keeps using these. Set storage.type (STORAGE_TYPE) to etcd or raft to choose",
-			endpoints, cfg.Cluster.DataDir))
-		return
-	}
-	cfg.Storage.Type = config.StorageEtcd
 }
 
 // startService starts a node of this program.

@@ -48,9 +48,9 @@ func TestServerKeepsItsDataOverARestart(t *testing.T) {
 			t.Errorf("ready file: %+v", ready)
 		}
 		server := "http://" + ready.HTTPAddr
-		r := cli(t, server, "name: kept\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
+		r := oprc(t, server, "name: kept\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
 		equal(t, r.out, "package/kept "+want+"\n")
-		r = cli(t, server, "", "cluster", "members").want(t, exitOK)
+		r = oprc(t, server, "", "cluster", "members").want(t, exitOK)
 		contains(t, r.out, "n1     leader   yes     yes     "+ready.HTTPAddr)
 		if code := node.end(t); code != exitOK {
 			t.Fatalf("round %d: exit code %d\n%s", round, code, node.err.String())
@@ -70,7 +70,7 @@ func TestServerRefusesATakenPort(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = taken.Close() })
 	dir := t.TempDir()
-	r := cli(t, "", "", serverArgs(dir, "--http-addr", taken.Addr().String())...).want(t, exitFailure)
+	r := oprc(t, "", "", serverArgs(dir, "--http-addr", taken.Addr().String())...).want(t, exitFailure)
 	contains(t, r.err, "error: open the API: listen on "+taken.Addr().String())
 	if _, err := os.Stat(filepath.Join(dir, "data")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the data directory was touched: %v", err)
@@ -114,10 +114,10 @@ func TestPrintConfig(t *testing.T) {
 func TestServerConfigErrors(t *testing.T) {
 	t.Parallel()
 	file := tempFile(t, "config.yaml", "sever: {}\ncluster:\n  bootstrap_expct: 3\n")
-	r := cli(t, "", "", "server", "--config", file).want(t, exitUsage)
+	r := oprc(t, "", "", "server", "--config", file).want(t, exitUsage)
 	contains(t, r.err, "error: the configuration cannot be read:\n", "config.yaml: line 1: sever: unknown key, did you mean server?\n",
 		"config.yaml: line 3: cluster.bootstrap_expct: unknown key, did you mean bootstrap_expect?\n")
-	r = cli(t, "", "", "server", "--http-addr", "x", "--bootstrap-expect", "3", "--node-name", "a b").want(t, exitUsage)
+	r = oprc(t, "", "", "server", "--http-addr", "x", "--bootstrap-expect", "3", "--node-name", "a b").want(t, exitUsage)
 	contains(t, r.err, "error: the configuration is invalid:\n", "server.http_addr: ", "cluster.node_name: ", "cluster.join: must name a node")
 }
 
@@ -197,7 +197,7 @@ func TestDev(t *testing.T) {
 	node = inBackground(t, nil, args...)
 	waitForText(t, &node.out, "\nThe node is up.")
 	server := "http://" + awaitReadyFile(t, ready).HTTPAddr
-	r := cli(t, server, "", "get", "deployments").want(t, exitOK)
+	r := oprc(t, server, "", "get", "deployments").want(t, exitOK)
 	contains(t, r.out, "Record   example   Record   RUNNING")
 }
 
@@ -205,7 +205,7 @@ func TestDev(t *testing.T) {
 func TestDevChecksBeforeItStarts(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	cli(t, "", "", "dev", "--data-dir", dir, "--apply", tempFile(t, "bad.yml", "name: ''\nversion: 1\n")).want(t, exitUsage)
+	oprc(t, "", "", "dev", "--data-dir", dir, "--apply", tempFile(t, "bad.yml", "name: ''\nversion: 1\n")).want(t, exitUsage)
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the data directory was touched: %v", err)
 	}
@@ -222,7 +222,7 @@ func TestCRMSim(t *testing.T) {
 		c.CRM.Clusters["edge"] = cluster
 	})
 	waitFor(t, "health of the cluster", func() error {
-		if r := cli(t, "http://"+s.Addresses().HTTPAddr, "", "get", "cluster/edge"); !strings.Contains(r.out, "Healthy   7/7") {
+		if r := oprc(t, "http://"+s.Addresses().HTTPAddr, "", "get", "cluster/edge"); !strings.Contains(r.out, "Healthy   7/7") {
 			return fmt.Errorf("it is %q", r.out)
 		}
 		return nil
@@ -289,10 +289,10 @@ func TestPasswordsInURLsAreHidden(t *testing.T) {
 func TestProfiles(t *testing.T) {
 	t.Parallel()
 	file := tempFile(t, "config.toml", "[cluster]\njoin = ['n1', 'n2']\n[observability]\nlog_format = 'text'\n")
-	r := cli(t, "", "", "server", "--profile", "production", "--config", file, "--print-config").want(t, exitOK)
+	r := oprc(t, "", "", "server", "--profile", "production", "--config", file, "--print-config").want(t, exitOK)
 	contains(t, r.out, "data_dir: /var/lib/oprc-pm\n", "bootstrap_expect: 3\n", "- n1\n", "log_format: text\n")
 	r = runIn(t.Context(), []string{"OPRC_PROFILE=Development", "LOG_LEVEL=warn"}, "", "server", "--print-config").want(t, exitOK)
 	contains(t, r.out, "http_addr: 127.0.0.1:8080\n", "log_level: warn\n")
-	r = cli(t, "", "", "server", "--profile", "staging", "--print-config").want(t, exitUsage)
+	r = oprc(t, "", "", "server", "--profile", "staging", "--print-config").want(t, exitUsage)
 	contains(t, r.err, `there is no profile "staging", only development and production`)
 }

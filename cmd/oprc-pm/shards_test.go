@@ -37,7 +37,7 @@ func startTwoGrids(t *testing.T) twoGrids {
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), cluster.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
-		cli(t, w.server, "", "create", "cluster", name, "--url", cluster.GRPCURL(), "--kubernetes").want(t, exitOK)
+		oprc(t, w.server, "", "create", "cluster", name, "--url", cluster.GRPCURL(), "--kubernetes").want(t, exitOK)
 		w.clusters[name] = cluster
 	}
 	c, err := client.New(client.Config{Servers: []string{w.server}})
@@ -53,13 +53,13 @@ func startTwoGrids(t *testing.T) twoGrids {
 func (w twoGrids) apply(fields string, flags ...string) result {
 	w.Helper()
 	const shop = "name: shop\nclasses: [{key: C, function_bindings: [{name: f, function_key: f}]}]\nfunctions: [{key: f, provision_config: {container_image: 'f:1'}}]\n"
-	return cli(w.T, w.server, shop+"deployments: [{key: d, class_key: C, "+fields+"}]", append([]string{"apply", "-f", "-", "--wait=1m"}, flags...)...)
+	return oprc(w.T, w.server, shop+"deployments: [{key: d, class_key: C, "+fields+"}]", append([]string{"apply", "-f", "-", "--wait=1m"}, flags...)...)
 }
 
 // run runs a command whose arguments have no spaces.
 func (w twoGrids) run(command string) result {
 	w.Helper()
-	return cli(w.T, w.server, "", strings.Fields(command)...)
+	return oprc(w.T, w.server, "", strings.Fields(command)...)
 }
 
 // fill imports an object into both partitions of the collections a and b, and returns their export.
@@ -151,7 +151,7 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 	refused := func(w twoGrids, whole string) {
 		w.Helper()
 		equal(w.T, w.export(client.InCluster("east")), whole)
-		got := cli(w.T, w.server, `{"id":"late"}`, "objects", "import", "d", "-f", "-", "--cluster", "east").want(w.T, exitConflict)
+		got := oprc(w.T, w.server, `{"id":"late"}`, "objects", "import", "d", "-f", "-", "--cluster", "east").want(w.T, exitConflict)
 		contains(w.T, got.err, "a change will end the data grid in cluster east")
 	}
 	t.Run("paused", func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 		w.run("drain east").want(t, exitOK)
 		waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
 		equal(t, w.export(), whole)
-		cli(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, exitOK)
+		oprc(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, exitOK)
 		w.run("rollout resume d --lose-objects").want(t, exitOK)
 		refused(w, whole)
 		w.clusters["west"].SetFaults(sim.Faults{})
@@ -196,7 +196,7 @@ func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
 	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true})
 	w.apply("target_envs: [west], "+fourShards+"}").want(t, exitOK)
 	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true, Calls: []string{"kube-list"}, Status: 500})
-	cli(t, w.server, `{"id":"o"}`, "objects", "import", "d", "-f", "-").want(t, exitOK)
+	oprc(t, w.server, `{"id":"o"}`, "objects", "import", "d", "-f", "-").want(t, exitOK)
 	contains(t, w.export(), "cluster east", "add --cluster west")
 	contains(t, w.run("objects export d --cluster west").want(t, exitOK).err, "only the copies in cluster west")
 }
@@ -209,7 +209,7 @@ func TestObjectsWhileAChangeWaits(t *testing.T) {
 	w := startTwoGrids(t)
 	w.apply("target_envs: [east], "+fourShards+", shard_type: none}").want(t, exitOK)
 	whole := w.fill("o")
-	cli(t, w.server, "", "cordon", "east").want(t, exitOK)
+	oprc(t, w.server, "", "cordon", "east").want(t, exitOK)
 	waiting := w.apply("target_envs: [west], odgm: {collections: [c], shard_type: none}")
 	contains(t, waiting.out+waiting.err, "--lose-objects")
 	equal(t, w.export(), whole)
@@ -252,7 +252,7 @@ func TestObjectsNeedAccessToKubernetes(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
 	plain := sim.StartFor(t, sim.Config{Name: "plain"})
-	cli(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, exitOK)
+	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, exitOK)
 	w.apply("target_envs: [plain]").want(t, exitOK)
 	_, err := w.objects.Export(t.Context(), "d", io.Discard)
 	contains(t, fmt.Sprint(err), "no access to the Kubernetes of cluster plain", "oprc-pm clusters access plain")

@@ -23,12 +23,8 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-const (
-	// snapshotStall is how long a server may be silent while it sends a backup.
-	snapshotStall = 2 * time.Minute
-	// restoreWait is how long a restore may take.
-	restoreWait = 15 * time.Minute
-)
+// restoreWait is how long a restore may take.
+const restoreWait = 15 * time.Minute
 
 func (p *program) snapshotCommand() *cobra.Command {
 	cmd := group(&cobra.Command{
@@ -83,7 +79,7 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 		return fmt.Errorf("save: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }() // a close error loses nothing
-	source := &progress{Reader: response.Body, out: unescaping(p.err), now: p.now}
+	source := &meter{Reader: response.Body, out: unescaping(p.err), now: p.now}
 	if file != "" && p.isOutput(file) {
 		_, named, err := copyBackup(p.out, source)
 		source.end()
@@ -132,42 +128,6 @@ func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) 
 		return h, nil, writing // not a fault of the backup
 	}
 	return h, named, err
-}
-
-type writerFunc func([]byte) (int, error)
-
-func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
-
-// progress reports the bytes that pass through it, a few times a second.
-type progress struct {
-	io.Reader
-	out  io.Writer
-	now  func() time.Time
-	n    int64
-	next time.Time
-	told bool
-	// of follows the amount.
-	of string
-}
-
-func (r *progress) Read(b []byte) (int, error) {
-	n, err := r.Reader.Read(b)
-	r.n += int64(n)
-	now := r.now()
-	if r.next.IsZero() {
-		r.next = now.Add(time.Second)
-	}
-	if now.After(r.next) {
-		r.next, r.told = now.Add(time.Second/2), true
-		_, _ = fmt.Fprintf(r.out, "\r%.1f MiB%s", float64(r.n)/(1<<20), r.of)
-	}
-	return n, err
-}
-
-func (r *progress) end() {
-	if r.told {
-		_, _ = fmt.Fprintln(r.out)
-	}
 }
 
 func (p *program) snapshotRestoreCommand() *cobra.Command {
@@ -251,8 +211,6 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 	}
 	return nil
 }
-
-func (p *program) errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.err, format, args...) }
 
 // inspectFile verifies a backup file from start to end. named lists the modules that it names.
 func inspectFile(path string) (h backup.Header, named []string, size int64, err error) {

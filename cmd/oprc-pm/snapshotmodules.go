@@ -44,7 +44,7 @@ func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file stri
 				continue
 			}
 			if err == nil {
-				shown := &progress{Reader: module, out: unescaping(p.err), now: p.now, of: " of module " + id[:12]}
+				shown := &meter{Reader: module, out: unescaping(p.err), now: p.now, of: " of module " + id[:12]}
 				_, err = folder.Put(id, shown)
 				err = errors.Join(err, module.Close())
 				shown.end()

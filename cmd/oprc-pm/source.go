@@ -63,3 +63,23 @@ func (p *program) tellNamed(ctx context.Context, c manifest.Stored, functions ma
 	p.endWarnings()
 	return err
 }
+
+// warnIneffective warns about fields that have no effect. It is for commands that send no write,
+// whose response would carry the warning.
+func (p *program) warnIneffective(set manifests) {
+	for i := range set.Clusters {
+		for _, text := range set.Clusters[i].Ineffective() {
+			p.warn("cluster/"+set.Clusters[i].Name, text)
+		}
+	}
+	for i := range set.Packages {
+		for _, text := range set.Packages[i].Ineffective() {
+			p.warn("package/"+set.Packages[i].Name, text)
+		}
+	}
+	for i := range set.Deployments {
+		for _, text := range set.Deployments[i].Ineffective() {
+			p.warn("deployment/"+set.Deployments[i].Key, text)
+		}
+	}
+}

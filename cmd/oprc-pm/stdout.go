@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 )
 
@@ -80,4 +82,10 @@ func (p *program) outputFile() (info os.FileInfo, isFile bool) {
 	}
 	info, err := file.Stat()
 	return info, err == nil
+}
+
+// isDescriptor reports whether a path names an open file, as /dev/stdin does, and no file in a
+// directory.
+func isDescriptor(path string) bool {
+	return slices.Contains([]string{"/dev", "/dev/fd", "/proc/self/fd"}, filepath.Dir(path))
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"strings"
 	"syscall"
@@ -30,7 +29,7 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 func TestLostOutputIsAFailure(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
 	changed := tempFile(t, "changed.yml", "name: example\nversion: \"9\"\n")
 	for _, command := range []string{
 		"get packages", "get packages -o json", "get packages -o yaml", "get package example -o yaml", "get classes",
@@ -62,17 +61,5 @@ func TestClosedPipe(t *testing.T) {
 	var errOut bytes.Buffer
 	if code := run(t.Context(), []string{"version"}, strings.NewReader(""), writer, &errOut, nil); code != exitFailure || !strings.Contains(errOut.String(), "broken pipe") {
 		t.Errorf("exit code %d, said %q", code, errOut.String())
-	}
-}
-
-func TestAnotherErrorComesBeforeLostOutput(t *testing.T) {
-	t.Parallel()
-	lost, other := errors.New("lost"), usagef("other")
-	for name, test := range map[string]struct{ err, want error }{
-		"none": {nil, lost}, "a difference": {&exitError{exitFailure, errSilent}, lost}, "the same": {lost, lost}, "another": {other, other},
-	} {
-		if got := outputLost(t.Context(), test.err, lost); !errors.Is(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
-		}
 	}
 }

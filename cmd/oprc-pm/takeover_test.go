@@ -140,7 +140,7 @@ func (f *legacyPlatform) settled(url, key string, ids ...string) {
 		var d struct {
 			model.Deployment
 		}
-		got := cli(f.t, url, "", "get", "deployment", key, "-o", "json")
+		got := oprc(f.t, url, "", "get", "deployment", key, "-o", "json")
 		if err := json.Unmarshal([]byte(got.out), &d); err != nil {
 			return fmt.Errorf("%w: %s %s", err, got.out, got.err)
 		}
@@ -148,7 +148,7 @@ func (f *legacyPlatform) settled(url, key string, ids ...string) {
 			return fmt.Errorf("it is %+v", d.DeploymentObserved)
 		}
 		for name := range f.clusters {
-			units := cli(f.t, url, "", "get", "units", "--cluster", name).out
+			units := oprc(f.t, url, "", "get", "units", "--cluster", name).out
 			ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return strings.Contains(units, id) })
 		}
 		if len(ids) > 0 {
@@ -195,9 +195,9 @@ func TestTakeoverForthAndBack(t *testing.T) {
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
 	// As its user wrote it, long ago.
 	file := "deployments:\n- {key: cart, package_name: shop, class_key: Cart, target_envs: [a, b]}\n"
-	cli(t, url, file, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, url, file, "apply", "-f", "-").want(t, exitOK)
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
-	cli(t, url, f.shop("img:2"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, url, f.shop("img:2"), "apply", "-f", "-").want(t, exitOK)
 	for name, cluster := range f.clusters {
 		waitFor(t, name+" runs the new image", func() error {
 			answer, err := cluster.Gateway().Invoke("shop.Cart", "o1", "add")
@@ -265,10 +265,10 @@ func TestTakeoverAfterDeletions(t *testing.T) {
 	gone := func(key, unit string) {
 		t.Helper()
 		waitFor(t, key+" is gone", func() error {
-			if got := cli(t, url, "", "get", "deployment", key); got.code != exitNotFound {
+			if got := oprc(t, url, "", "get", "deployment", key); got.code != exitNotFound {
 				return fmt.Errorf("it is there: %s", got.out)
 			}
-			if units := cli(t, url, "", "drift").out; strings.Contains(units, unit) {
+			if units := oprc(t, url, "", "drift").out; strings.Contains(units, unit) {
 				return fmt.Errorf("its unit is there: %s", units)
 			}
 			return nil
@@ -313,7 +313,7 @@ func TestTakeoverByHand(t *testing.T) {
 	takeover("plan").want(t, exitOK)
 	url, stop := f.node()
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
-	cli(t, url, "", "takeover", "end", "cart-00000010").want(t, exitConflict)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitConflict)
 	stop()
 	f.untouched()
 
@@ -321,14 +321,14 @@ func TestTakeoverByHand(t *testing.T) {
 	url, stop = f.node()
 	defer stop()
 	f.settled(url, "cart", "cart-00000010", "cart-00000020", "cart-00000021")
-	cli(t, url, "", "takeover", "end", "cart-00000010").want(t, exitOK)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitOK)
 	waitFor(t, "the unit is gone", func() error {
-		if units := cli(t, url, "", "get", "units").out; strings.Contains(units, "cart-00000010") || !strings.Contains(units, "cart-00000011") || !strings.Contains(units, "cart-00000020") {
+		if units := oprc(t, url, "", "get", "units").out; strings.Contains(units, "cart-00000010") || !strings.Contains(units, "cart-00000011") || !strings.Contains(units, "cart-00000020") {
 			return fmt.Errorf("there are\n%s", units)
 		}
 		return nil
 	})
-	cli(t, url, "", "takeover", "end", "cart-00000010").want(t, exitNotFound)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitNotFound)
 }
 
 // TestTakeoverCopy: what an earlier package manager holds in memory comes to etcd by its API,

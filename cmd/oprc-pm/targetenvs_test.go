@@ -12,7 +12,7 @@ func TestUnknownClustersAreToldEverywhere(t *testing.T) {
 	text := shopWith("target_envs: [oaas-1, oaas-22]")
 	const want = "warning: deployment/D: target_envs: no cluster or environment is called oaas-22; known: oaas-2, oaas-1\n"
 	for _, line := range []string{"plan", "apply --dry-run=server", "diff", "rehearse", "apply", "diff"} {
-		r := cli(t, server, text, append(strings.Fields(line), "-f", "-")...)
+		r := oprc(t, server, text, append(strings.Fields(line), "-f", "-")...)
 		if n := strings.Count(r.err, want); n != 1 {
 			t.Errorf("%s: told %d times in\n%s", line, n, r.err)
 		}
@@ -20,7 +20,7 @@ func TestUnknownClustersAreToldEverywhere(t *testing.T) {
 	// One that comes with the same files is known.
 	text = "clusters: [{name: oaas-22, base_url: \"http://crm.invalid\"}]\n---\n" + text
 	for _, line := range []string{"plan", "apply --dry-run=server", "diff", "rehearse"} {
-		if r := cli(t, server, text, append(strings.Fields(line), "-f", "-")...); strings.Contains(r.err, "is called") {
+		if r := oprc(t, server, text, append(strings.Fields(line), "-f", "-")...); strings.Contains(r.err, "is called") {
 			t.Errorf("%s: %s", line, r.err)
 		}
 	}

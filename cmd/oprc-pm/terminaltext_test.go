@@ -17,7 +17,7 @@ func TestNoOutputControlsTheTerminal(t *testing.T) {
 "deployments": [{"key": "D", "class_key": "C", "target_envs": ["oaas-1"], "telemetry": {"resource_attributes": {"X": "X"}}}]}`, "X", text)
 	}
 	server := startNode(t)
-	cli(t, server, file(odd), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, file(odd), "apply", "-f", "-").want(t, exitOK)
 	harmless := func(what, text string) {
 		t.Helper()
 		if !strings.Contains(text, `\u202e`) || strings.ContainsFunc(strings.ReplaceAll(text, "\n", ""), isControl) {
@@ -28,7 +28,7 @@ func TestNoOutputControlsTheTerminal(t *testing.T) {
 		"get packages -o yaml", "get package p -o json", "get deployment D -o yaml", "describe function F", "describe class p.C",
 		"describe deployment D", "export", "diff -f -",
 	} {
-		harmless(line, cli(t, server, file("plain"), strings.Fields(line)...).out)
+		harmless(line, oprc(t, server, file("plain"), strings.Fields(line)...).out)
 	}
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "packages", "--watch", "-o", "json")
 	waitForText(t, &watch.out, "\n")
@@ -37,14 +37,14 @@ func TestNoOutputControlsTheTerminal(t *testing.T) {
 		t.Errorf("the watch prints no JSON: %s", watch.out.String())
 	}
 	for _, format := range []string{outputYAML, outputJSON} {
-		text := cli(t, server, "", "get", "package", "p", "-o", format).want(t, exitOK).out
-		equal(t, cli(t, server, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n")
+		text := oprc(t, server, "", "get", "package", "p", "-o", format).want(t, exitOK).out
+		equal(t, oprc(t, server, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n")
 	}
 
 	// Text that no command has cleaned: a result, a question and a cell.
 	backup := t.TempDir() + "/a\u202eb"
-	harmless("save", cli(t, server, "", "cluster", "snapshot", "save", backup).want(t, exitOK).out)
-	harmless("restore", cli(t, server+"/\u202e", "no\n", "cluster", "snapshot", "restore", backup, "--force").err)
+	harmless("save", oprc(t, server, "", "cluster", "snapshot", "save", backup).want(t, exitOK).out)
+	harmless("restore", oprc(t, server+"/\u202e", "no\n", "cluster", "snapshot", "restore", backup, "--force").err)
 	var drawn strings.Builder
 	table{header: []string{"A", "B"}, rows: [][]string{{"\u202e", "1"}}}.write(&drawn)
 	equal(t, drawn.String(), "A        B\n\\u202e   1\n")

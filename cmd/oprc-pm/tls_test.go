@@ -14,28 +14,28 @@ import (
 func madePKI(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "pki")
-	cli(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
-	cli(t, "", "", "tls", "issue", "node", "n1", "--dir", dir, "--host", "127.0.0.1,n1.example.com").want(t, exitOK)
-	cli(t, "", "", "tls", "issue", "client", "ci", "--dir", dir).want(t, exitOK)
+	oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
+	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", dir, "--host", "127.0.0.1,n1.example.com").want(t, exitOK)
+	oprc(t, "", "", "tls", "issue", "client", "ci", "--dir", dir).want(t, exitOK)
 	return dir
 }
 
 func TestTLSVerbs(t *testing.T) {
 	t.Parallel()
 	dir := madePKI(t)
-	r := cli(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
+	r := oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
 	equal(t, r.out, dir+" is complete; nothing was changed\n")
-	r = cli(t, "", "", "tls", "inspect", dir, filepath.Join(dir, "n1"), filepath.Join(dir, "ci")).want(t, exitOK)
+	r = oprc(t, "", "", "tls", "inspect", dir, filepath.Join(dir, "n1"), filepath.Join(dir, "ci")).want(t, exitOK)
 	contains(t, r.out, "authority   nodes of shop", "node        n1", "server.shop", "n1.example.com,localhost,127.0.0.1", "client      ci", "364 days", "gossip")
-	r = cli(t, "", "", "tls", "renew", filepath.Join(dir, "n1"), "--dir", dir, "--days", "2000").want(t, exitOK)
+	r = oprc(t, "", "", "tls", "renew", filepath.Join(dir, "n1"), "--dir", dir, "--days", "2000").want(t, exitOK)
 	equal(t, r.out, filepath.Join(dir, "n1", "api.crt")+" renewed\n"+filepath.Join(dir, "n1", "node.crt")+" renewed\n")
-	r = cli(t, "", "", "tls", "gossip-key").want(t, exitOK)
+	r = oprc(t, "", "", "tls", "gossip-key").want(t, exitOK)
 	if err := writeFile(filepath.Join(dir, "more.keys"), r.out); err != nil {
 		t.Fatal(err)
 	}
-	cli(t, "", "", "tls", "inspect", filepath.Join(dir, "more.keys")).want(t, exitOK)
+	oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "more.keys")).want(t, exitOK)
 
-	cli(t, "", "", "tls", "issue", "client", "short", "--dir", dir, "--days", "1").want(t, exitOK)
+	oprc(t, "", "", "tls", "issue", "client", "short", "--dir", dir, "--days", "1").want(t, exitOK)
 	for name, tt := range map[string]struct {
 		args []string
 		code int
@@ -47,7 +47,7 @@ func TestTLSVerbs(t *testing.T) {
 		"no such file":  {[]string{"inspect", filepath.Join(dir, "none.crt")}, exitFailure, "none.crt"},
 		"what is a key": {[]string{"inspect", filepath.Join(dir, "n1", "node.key")}, exitUsage, "holds no certificate"},
 	} {
-		r := cli(t, "", "", append([]string{"tls"}, tt.args...)...)
+		r := oprc(t, "", "", append([]string{"tls"}, tt.args...)...)
 		if r.code != tt.code || !strings.Contains(r.err, tt.says) {
 			t.Errorf("%s: exit code %d, %s", name, r.code, r.err)
 		}
@@ -80,7 +80,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	}
 	get := func(args ...string) result {
 		t.Helper()
-		return cli(t, server, "", append([]string{"get", "packages", "--timeout", "5s"}, args...)...)
+		return oprc(t, server, "", append([]string{"get", "packages", "--timeout", "5s"}, args...)...)
 	}
 	get("--ca-file", ca).want(t, exitOK)
 	get(append(cert(dir), "--ca-file", ca)...).want(t, exitOK)
@@ -90,7 +90,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	contains(t, get(append(cert(strangers), "--ca-file", ca)...).want(t, exitUnavailable).err, "tls")
 	contains(t, get("--ca-file", filepath.Join(dir, "none")).want(t, exitUsage).err, "--ca-file")
 	contains(t, get("--key-file", ca).want(t, exitUsage).err, "--cert-file")
-	contains(t, cli(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, exitUsage).err, "https://")
+	contains(t, oprc(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, exitUsage).err, "https://")
 
 	// Replace the files one at a time: a mismatched pair is not loaded.
 	for _, name := range []string{"api.crt", "api.key"} {
@@ -114,14 +114,14 @@ func TestKeyringAndWarnings(t *testing.T) {
 	dir := madePKI(t)
 	s, _ := secureNode(t, dir)
 	server := "http://" + s.Addresses().HTTPAddr
-	shown := cli(t, "", "", "tls", "inspect", filepath.Join(dir, "gossip.keys")).want(t, exitOK).out
+	shown := oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "gossip.keys")).want(t, exitOK).out
 	fields := strings.Fields(shown)
 	print := fields[len(fields)-1]
-	r := cli(t, server, "", "cluster", "keyring").want(t, exitOK)
+	r := oprc(t, server, "", "cluster", "keyring").want(t, exitOK)
 	equal(t, r.out, "NAME   SECURITY   SENDS WITH     UNDERSTANDS\ndev    require    "+print+"   "+print+"\n\nAll nodes agree; you can take the next step.\n")
-	contains(t, cli(t, server, "", "cluster", "keyring", "-o", "json").want(t, exitOK).out, `"security": "require"`, print)
-	equal(t, cli(t, startNode(t), "", "cluster", "keyring").want(t, exitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; you can take the next step.\n")
-	r = cli(t, server, "", "cluster", "health").want(t, exitOK)
+	contains(t, oprc(t, server, "", "cluster", "keyring", "-o", "json").want(t, exitOK).out, `"security": "require"`, print)
+	equal(t, oprc(t, startNode(t), "", "cluster", "keyring").want(t, exitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; you can take the next step.\n")
+	r = oprc(t, server, "", "cluster", "health").want(t, exitOK)
 	if strings.Contains(r.out, "warning") {
 		t.Errorf("nothing is to be warned of:\n%s", r.out)
 	}

@@ -186,3 +186,26 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 	p.printToken(issued)
 	return nil
 }
+
+// printToken prints only the new token to standard output, so that it can be redirected to a file.
+// The explanation goes to standard error.
+func (p *program) printToken(t issuedToken) {
+	p.printf("%s\n", t.Token)
+	_, _ = fmt.Fprintf(p.err, "%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
+		t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"), t.scope())
+}
+
+// scope says which roles a token has, and where.
+func (t issuedToken) scope() string {
+	var held []string
+	for _, role := range t.Roles {
+		held = append(held, string(role)+where(model.Grant{Project: model.AllProjects}))
+	}
+	for _, project := range slices.Sorted(maps.Keys(t.Projects)) {
+		held = append(held, string(t.Projects[project])+where(model.Grant{Project: project}))
+	}
+	if len(held) == 0 {
+		return "has no role"
+	}
+	return "is " + strings.Join(held, " and ")
+}

@@ -19,7 +19,7 @@ import (
 func waitForTree(t *testing.T, server string, texts ...string) (out string) {
 	t.Helper()
 	waitFor(t, "the tree", func() error {
-		out = cli(t, server, "", "tree", "D").want(t, exitOK).out
+		out = oprc(t, server, "", "tree", "D").want(t, exitOK).out
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
 				return fmt.Errorf("%q is not in:\n%s", text, out)
@@ -42,16 +42,16 @@ func TestTreeFollowsARollout(t *testing.T) {
 		edges[name].SetFaults(broken)
 	}
 	text := shopWith("target_envs: [edge-3, edge-1, edge-2], rollout: {wave: 1}")
-	cli(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	if out := waitForTree(t, server, "deployment D: running (revision 1)", "function F: running (pods of img:1)"); strings.ContainsAny(out, "!") || strings.Contains(out, "Rollout") {
 		t.Errorf("a healthy deployment has a mark or a rollout:\n%s", out)
 	}
 
-	cli(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, exitOK)
 	out := waitForTree(t, server, "Rollout of D, revision 2", "failed    1", "next      1", "old       1", "! function F: DOWN (pods of img:2)", "running (pods of img:1)")
 	contains(t, out, "├─ ! cluster edge-", "image img:2 not found")
 	var root model.ResourceNode
-	if err := json.Unmarshal([]byte(cli(t, server, "", "tree", "deployment/D", "-o", "json").want(t, exitOK).out), &root); err != nil {
+	if err := json.Unmarshal([]byte(oprc(t, server, "", "tree", "deployment/D", "-o", "json").want(t, exitOK).out), &root); err != nil {
 		t.Fatal(err)
 	}
 	failed, next, old := root.Rollout.Steps[0].Cluster, root.Rollout.Steps[1].Cluster, root.Rollout.Steps[2].Cluster
@@ -70,15 +70,15 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 	}
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
 	server := "http://" + node.Addresses().HTTPAddr
-	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
-	cli(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
+	oprc(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	waitForTree(t, server, "data grid: running", "volume d-", "objects (on the volume)")
 	for waiting, why := range map[string]string{
 		"ImagePullBackOff": "cannot be pulled", "CrashLoopBackOff": "container crashed", "Unschedulable": "no node has room", "FailedCreate": "exceeded quota",
 	} {
 		image := "img:" + strings.ToLower(waiting)
 		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
-		cli(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, exitOK)
+		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, exitOK)
 		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED (pods of "+image+")", why)
 	}
 }
@@ -86,55 +86,12 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 func TestTreeNames(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
 	for _, name := range []string{"shop", "package/shop", "package shop"} {
-		out := cli(t, server, "", append([]string{"tree"}, strings.Fields(name)...)...).want(t, exitOK).out
+		out := oprc(t, server, "", append([]string{"tree"}, strings.Fields(name)...)...).want(t, exitOK).out
 		contains(t, out, "package shop: running (1 deployment)\n└─ class C: running", "deployment D: running", "cluster oaas-1: healthy")
 	}
-	contains(t, cli(t, server, "", "tree", "none").want(t, exitNotFound).err, `there is no deployment and no package "none"`)
-	contains(t, cli(t, server, "", "tree", "deployment/shop").want(t, exitNotFound).err, `deployment "shop" does not exist`)
-	contains(t, cli(t, server, "", "tree", "cluster/oaas-1").want(t, exitUsage).err, "name one deployment or one package")
-}
-
-// Japanese text has no spaces and takes two columns for each character. Control characters must not
-// reach the terminal, and an address stays whole.
-func TestTreeText(t *testing.T) {
-	t.Parallel()
-	now := time.Now()
-	why := strings.Repeat("イメージが見つかりません。", 4) + "\x1b[2J"
-	image := "registry.example.com/" + strings.Repeat("x", 20) + "/cart:1.9"
-	root := model.ResourceNode{
-		Kind: model.ResourceDeployment, Name: "買い物かご", State: "down", Why: "東京: " + why, Since: new(now.Add(-4 * time.Minute)), Broken: true, Omitted: 2,
-		Children: []model.ResourceNode{{Kind: model.ResourceCluster, Name: "東京", State: "healthy", Broken: true, Children: []model.ResourceNode{
-			{Kind: model.ResourceFunction, Name: "商品を追加する", State: "down", Why: why, Detail: "pods of " + image, Broken: true},
-			{Kind: model.ResourceObjects, Detail: "on the volume"},
-		}}},
-	}
-	equal(t, treeText(root, false, now), `! deployment 買い物かご: DOWN for 4m
-├─ ! cluster 東京: healthy
-│  ├─ ! function 商品を追加する: DOWN
-│  │     (pods of `+image+`)
-│  │     イメージが見つかりません。イメージが見つかりません。イメージが見つかり
-│  │     ません。イメージが見つかりません。 [2J
-│  └─ objects (on the volume)
-└─ 2 more clusters: see oprc-pm tree deployment/買い物かご
-`)
-}
-
-func TestLargeTreeIsFolded(t *testing.T) {
-	t.Parallel()
-	root := model.ResourceNode{Kind: model.ResourceDeployment, Name: "D", State: "moving"}
-	for i := range wholeTreeNodes {
-		unit := model.ResourceNode{Kind: model.ResourceUnit, Name: "u", State: "running"}
-		if i == 0 {
-			unit.State = "moving"
-		}
-		root.Children = append(root.Children, model.ResourceNode{Kind: model.ResourceCluster, Name: fmt.Sprint("c", i), State: "healthy", Children: []model.ResourceNode{unit}})
-	}
-	for wide, want := range map[bool]int{false: 1, true: wholeTreeNodes} {
-		text := treeText(root, wide, time.Now())
-		if got := strings.Count(text, "unit u"); got != want || strings.Contains(text, "-o wide") == wide {
-			t.Errorf("wide %t: got %d units, want %d:\n%s", wide, got, want, text)
-		}
-	}
+	contains(t, oprc(t, server, "", "tree", "none").want(t, exitNotFound).err, `there is no deployment and no package "none"`)
+	contains(t, oprc(t, server, "", "tree", "deployment/shop").want(t, exitNotFound).err, `deployment "shop" does not exist`)
+	contains(t, oprc(t, server, "", "tree", "cluster/oaas-1").want(t, exitUsage).err, "name one deployment or one package")
 }

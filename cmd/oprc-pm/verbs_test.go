@@ -7,20 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 )
 
 func writeFile(path, content string) error { return os.WriteFile(path, []byte(content), 0o600) }
-
-func equal(t *testing.T, got, want string) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
 
 // The whole way of the example through the verbs, with the tables that people
 // see.
@@ -28,99 +19,99 @@ func TestExampleThroughTheVerbs(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 
-	r := cli(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
 	equal(t, r.out, "package/example created\ndeployment/Record created\n")
 	contains(t, r.err, "deployment/Record RUNNING (oaas-1 RUNNING, oaas-2 RUNNING)\n")
 
-	r = cli(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
 	equal(t, r.out, "package/example unchanged\ndeployment/Record unchanged\n")
 
-	r = cli(t, server, "", "get", "deployments").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployments").want(t, exitOK)
 	equal(t, settled(r.out), `KEY      PACKAGE   CLASS    CONDITION   ENVIRONMENTS    AGE   OBJECTS IN
 Record   example   Record   RUNNING     oaas-1,oaas-2   0s    -
 `)
-	r = cli(t, server, "", "get", "pkg", "example").want(t, exitOK)
+	r = oprc(t, server, "", "get", "pkg", "example").want(t, exitOK)
 	equal(t, settled(r.out), `NAME      VERSION   CLASSES   FUNCTIONS   TAGS   AGE
 example   1.0       1         1           -      0s
 `)
-	r = cli(t, server, "", "get", "units").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units").want(t, exitOK)
 	equal(t, settled(r.out), `DEPLOYMENT   CLUSTER   UNIT                      PHASE     SINCE   MESSAGE
 Record       oaas-1    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
 Record       oaas-2    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
 `)
-	r = cli(t, server, "", "get", "classes").want(t, exitOK)
+	r = oprc(t, server, "", "get", "classes").want(t, exitOK)
 	equal(t, r.out, `KEY              FUNCTIONS   CONSISTENCY
 example.Record   echo        NONE
 `)
-	r = cli(t, server, "", "get", "fn/Record.echo").want(t, exitOK)
+	r = oprc(t, server, "", "get", "fn/Record.echo").want(t, exitOK)
 	equal(t, r.out, `KEY           TYPE     IMAGE
 Record.echo   CUSTOM   ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
 `)
-	r = cli(t, server, "", "get", "clusters").want(t, exitOK)
+	r = oprc(t, server, "", "get", "clusters").want(t, exitOK)
 	contains(t, r.out, "NAME     STATUS", "oaas-1   Healthy   3/3     0.99", "oaas-2   Healthy   3/3     0.99")
-	r = cli(t, server, "", "cluster", "members").want(t, exitOK)
+	r = oprc(t, server, "", "cluster", "members").want(t, exitOK)
 	contains(t, r.out, "NAME   ROLE", "dev    leader   yes     yes     127.0.0.1:")
 
-	r = cli(t, server, "", "describe", "deployment/Record").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "deployment/Record").want(t, exitOK)
 	contains(t, r.out, "Deployment:    Record\n", "Condition:     RUNNING\n", "Conditions:\n", "Ready         True",
 		"Units:\n", "  oaas-1    record-", "Spec:\n  key: Record\n")
-	r = cli(t, server, "", "describe", "package", "example").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "package", "example").want(t, exitOK)
 	contains(t, r.out, "Package:     example\n", "Classes:\n", "  Record   echo      Record.echo   PUBLIC   yes\n", "Deployments:\n", "  Record   example")
-	r = cli(t, server, "", "describe", "cluster", "oaas-1").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "cluster", "oaas-1").want(t, exitOK)
 	contains(t, r.out, "Cluster:       oaas-1\n", "Status:        Healthy\n", "  Record   example")
 
-	r = cli(t, server, "", "delete", "package", "example").want(t, exitConflict)
+	r = oprc(t, server, "", "delete", "package", "example").want(t, exitConflict)
 	contains(t, r.err, "error: delete package/example: ")
-	r = cli(t, server, "", "delete", "-f", example, "--wait").want(t, exitOK)
+	r = oprc(t, server, "", "delete", "-f", example, "--wait").want(t, exitOK)
 	equal(t, r.out, "deployment/Record deleted\npackage/example deleted\n")
-	r = cli(t, server, "", "get", "units").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units").want(t, exitOK)
 	equal(t, r.out+r.err, "no units found\n")
-	cli(t, server, "", "delete", "-f", example).want(t, exitNotFound)
-	r = cli(t, server, "", "delete", "-f", example, "--ignore-not-found").want(t, exitOK)
+	oprc(t, server, "", "delete", "-f", example).want(t, exitNotFound)
+	r = oprc(t, server, "", "delete", "-f", example, "--ignore-not-found").want(t, exitOK)
 	equal(t, r.out, "deployment/Record not found\npackage/example not found\n")
 }
 
 func TestDeleteCascadeWaits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
-	cli(t, server, "", "delete", "package/example", "--cascade", "--wait=1m").want(t, exitOK)
-	cli(t, server, "", "get", "deployment/Record").want(t, exitNotFound)
-	cli(t, server, "", "get", "package/example").want(t, exitNotFound)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "", "delete", "package/example", "--cascade", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "get", "deployment/Record").want(t, exitNotFound)
+	oprc(t, server, "", "get", "package/example").want(t, exitNotFound)
 }
 
 func TestOutputForPrograms(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	r := cli(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
+	r := oprc(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
 	equal(t, r.out, "[]\n")
-	cli(t, server, "", "apply", "-f", example).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example).want(t, exitOK)
 
 	var list []model.Package
-	r = cli(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &list); err != nil || len(list) != 1 || list[0].Name != "example" {
 		t.Errorf("list: %v\n%s", err, r.out)
 	}
 	var one model.Package
-	r = cli(t, server, "", "get", "package", "example", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "package", "example", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &one); err != nil || one.Name != "example" {
 		t.Errorf("one: %v\n%s", err, r.out)
 	}
 	// What get prints as YAML can be applied as it is.
-	r = cli(t, server, "", "get", "package", "example", "-o", "yaml").want(t, exitOK)
-	r = cli(t, server, r.out, "apply", "-f", "-", "--strict").want(t, exitOK)
+	r = oprc(t, server, "", "get", "package", "example", "-o", "yaml").want(t, exitOK)
+	r = oprc(t, server, r.out, "apply", "-f", "-", "--strict").want(t, exitOK)
 	equal(t, r.out, "package/example unchanged\n")
 
 	var members []struct {
 		Name string `json:"name"`
 		Role string `json:"role"`
 	}
-	r = cli(t, server, "", "cluster", "members", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "cluster", "members", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &members); err != nil || len(members) != 1 || members[0].Role != "leader" {
 		t.Errorf("members: %v\n%s", err, r.out)
 	}
 	var info node.Build
-	r = cli(t, "", "", "version", "-o", "json").want(t, exitOK)
+	r = oprc(t, "", "", "version", "-o", "json").want(t, exitOK)
 	if err := json.Unmarshal([]byte(r.out), &info); err != nil || info.Version == "" || info.Go == "" {
 		t.Errorf("version: %v\n%s", err, r.out)
 	}
@@ -137,7 +128,7 @@ func TestFilters(t *testing.T) {
 	} {
 		files = append(files, "-f", tempFile(t, name, content))
 	}
-	cli(t, server, "", files...).want(t, exitOK)
+	oprc(t, server, "", files...).want(t, exitOK)
 	for args, want := range map[string]string{
 		"--tag x":                       "alpha",
 		"--tag y,z":                     "alpha beta",
@@ -147,7 +138,7 @@ func TestFilters(t *testing.T) {
 		"--limit 2 --consistency lease": "alpha beta",
 		"--tag nothing":                 "",
 	} {
-		r := cli(t, server, "", append([]string{"get", "packages", "-o", "json"}, strings.Fields(args)...)...).want(t, exitOK)
+		r := oprc(t, server, "", append([]string{"get", "packages", "-o", "json"}, strings.Fields(args)...)...).want(t, exitOK)
 		var list []model.Package
 		if err := json.Unmarshal([]byte(r.out), &list); err != nil {
 			t.Fatal(err)
@@ -217,7 +208,7 @@ func TestApplyInput(t *testing.T) {
 		"syntax":          {args: []string{"apply", "-f", "-"}, stdin: "name: [", code: exitUsage, err: []string{"standard input: "}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := cli(t, server, test.stdin, test.args...).want(t, test.code)
+			r := oprc(t, server, test.stdin, test.args...).want(t, test.code)
 			equal(t, r.out, test.out)
 			contains(t, r.err, test.err...)
 		})
@@ -238,7 +229,7 @@ func TestApplyDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r := cli(t, server, "", "apply", "-f", dir, "--wait").want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", dir, "--wait").want(t, exitOK)
 	equal(t, r.out, "package/two created\npackage/one created\ndeployment/D created\n")
 }
 
@@ -247,7 +238,7 @@ func TestApplyWaitFails(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const unknown = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [mars]}]\n"
-	r := cli(t, server, unknown, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r := oprc(t, server, unknown, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
 	equal(t, r.out, "package/p created\ndeployment/D created\n")
 	contains(t, r.err, "error: deployment/D is down: ", "mars")
 }
@@ -255,7 +246,7 @@ func TestApplyWaitFails(t *testing.T) {
 func TestApplyWaitRunsOutOfTime(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	r := cli(t, server, "", "apply", "-f", example, "--wait=1ms").want(t, exitUnavailable)
+	r := oprc(t, server, "", "apply", "-f", example, "--wait=1ms").want(t, exitUnavailable)
 	contains(t, r.err, "error: after 1ms not everything runs: deployment/Record ")
 }
 
@@ -265,17 +256,17 @@ func TestDiff(t *testing.T) {
 	const before = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [oaas-1]}]\n"
 	after := strings.NewReplacer("version: 1", "version: 2", "oaas-1", "oaas-2").Replace(before)
 
-	r := cli(t, server, before, "diff", "-f", "-").want(t, exitFailure)
+	r := oprc(t, server, before, "diff", "-f", "-").want(t, exitFailure)
 	contains(t, r.out, "--- server/package/p\n+++ file/package/p\n@@ -0,0 +1,", "+name: p\n", "--- server/deployment/D\n")
 	equal(t, r.err, "")
-	cli(t, server, before, "apply", "-f", "-").want(t, exitOK)
-	r = cli(t, server, before, "diff", "-f", "-").want(t, exitOK)
+	oprc(t, server, before, "apply", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, before, "diff", "-f", "-").want(t, exitOK)
 	equal(t, r.out, "")
-	r = cli(t, server, after, "diff", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, after, "diff", "-f", "-").want(t, exitFailure)
 	contains(t, r.out, "--- server/package/p\n+++ file/package/p\n", " name: p\n-version: \"1\"\n+version: \"2\"\n",
 		"--- server/deployment/D\n+++ file/deployment/D\n", "-  - oaas-1\n+  - oaas-2\n")
-	cli(t, server, after, "apply", "-f", "-").want(t, exitOK)
-	cli(t, server, after, "diff", "-f", "-").want(t, exitOK)
+	oprc(t, server, after, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, after, "diff", "-f", "-").want(t, exitOK)
 }
 
 func TestExitCodes(t *testing.T) {
@@ -329,7 +320,7 @@ func TestExitCodes(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			r := cli(t, server, "", strings.Fields(line)...).want(t, test.code)
+			r := oprc(t, server, "", strings.Fields(line)...).want(t, test.code)
 			contains(t, r.err, test.err)
 			if test.code != exitOK && !strings.HasPrefix(r.err, "error: ") {
 				t.Errorf("stderr does not begin with error: but is %q", r.err)
@@ -345,7 +336,7 @@ func TestServersAreTriedInTurn(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const dead = "http://127.0.0.1:1"
-	cli(t, dead+","+server, "", "apply", "-f", example).want(t, exitOK)
-	r := cli(t, dead, "", "get", "packages", "--timeout", "2s").want(t, exitUnavailable)
+	oprc(t, dead+","+server, "", "apply", "-f", example).want(t, exitOK)
+	r := oprc(t, dead, "", "get", "packages", "--timeout", "2s").want(t, exitUnavailable)
 	contains(t, r.err, "error: cannot reach http://127.0.0.1:1: ", "refused")
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/node"
 )
 
-// buildVersion is set by the linker (make build).
-var buildVersion string
+// linkedVersion is the version that the linker gave to package main, if any. main sets it first.
+var linkedVersion string
 
 // version names this build.
 func version() string {
-	if buildVersion != "" {
-		return buildVersion
+	if linkedVersion != "" {
+		return linkedVersion
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version

@@ -33,7 +33,7 @@ func TestPersistentClass(t *testing.T) {
 	server := "http://" + node.Addresses().HTTPAddr
 	run := func(code int, stdin, line string) string {
 		t.Helper()
-		r := cli(t, server, stdin, strings.Fields(line)...).want(t, code)
+		r := oprc(t, server, stdin, strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
 	run(exitOK, "", "create cluster edge --url "+edge.GRPCURL()) // its Kubernetes is yet to be found

@@ -355,13 +355,6 @@ func (r *rollout) sorted(key string) []model.UnitStatus {
 	return units
 }
 
-func unitText(u model.UnitStatus) string {
-	if u.LastError != "" {
-		return u.LastError
-	}
-	return u.Message
-}
-
 // show prints the progress: redrawn in place on a terminal, else a line for each
 // deployment whose state changed.
 func (r *rollout) show() {
@@ -404,4 +397,31 @@ func redraw(w io.Writer, above string, t table, drawn int) int {
 	text.WriteString("\x1b[?7h")
 	_, _ = io.WriteString(unescaping(w), text.String())
 	return len(t.rows) + 1
+}
+
+// appliedDeployment is a deployment that was sent, and the index of the write.
+type appliedDeployment struct {
+	key   string
+	index uint64
+	// generation after the write.
+	generation uint64
+	// repackaged is true if its package was changed just before. The deployment may not have been
+	// reconciled with that change yet.
+	repackaged bool
+	// changed is true if the write changed the deployment.
+	changed bool
+}
+
+// printUnits prints the table of what was applied.
+func (p *program) printUnits(ctx context.Context, c *client.Client, applied []appliedDeployment) error {
+	r := &rollout{p: p, c: c}
+	for _, a := range applied {
+		r.order = append(r.order, a.key)
+	}
+	r.reset()
+	if err := r.look(ctx); err != nil {
+		return err
+	}
+	r.table().write(p.out)
+	return nil
 }

@@ -9,10 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
-	"github.com/oprc/oprc-pm/model"
-	"github.com/oprc/oprc-pm/storage"
 )
 
 // Fault: A module compiles for a while, or can't be loaded while the old unit still answers.
@@ -30,13 +27,13 @@ func TestWaitForModules(t *testing.T) {
 	server := "http://" + node.Addresses().HTTPAddr
 	apply := func(code int, module, grid string) string {
 		t.Helper()
-		r := cli(t, server, `name: shop
+		r := oprc(t, server, `name: shop
 classes: [{key: C, function_bindings: [{name: f, function_key: f, stateless: true}]}]
 functions: [{key: f, function_type: WASM, provision_config: {wasm_module_url: "`+module+`"}}]
 deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: client`+grid+`}}]`, strings.Fields("apply -f - --wait=1m")...).want(t, code)
 		return r.out + r.err
 	}
-	cli(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
 	apply(exitOK, "oci://registry.example/c:1", "")
 	if _, err := edge.Gateway().Invoke("shop.C", "o", "f"); err != nil {
 		t.Errorf("the first call: %v", err)
@@ -50,28 +47,8 @@ deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: cli
 		pauses bool
 	}{{"c:1", false}, {"c:1", false}, {"c:2", true}} {
 		onVolume := strings.NewReplacer("shop", "disk", "key: D", "key: E", `container_image: "img:1"`, "wasm_module_url: oci://registry.example/"+step.module).Replace(persistentShop)
-		if r := cli(t, server, onVolume, "apply", "-f", "-", "--wait=1m").want(t, exitOK); strings.Contains(r.err, pause) != step.pauses {
+		if r := oprc(t, server, onVolume, "apply", "-f", "-", "--wait=1m").want(t, exitOK); strings.Contains(r.err, pause) != step.pauses {
 			t.Errorf("%+v: got\n%s", step, r.err)
 		}
-	}
-}
-
-func TestWaitShowsTheCompilation(t *testing.T) {
-	t.Parallel()
-	var out strings.Builder
-	opened := 0
-	r := &rollout{p: &program{err: &out}, order: []string{"D"}, opened: func() { opened++ }}
-	r.reset()
-	r.units["D"] = map[string]model.UnitStatus{}
-	const unit = `{"cluster":"edge","phase":"DEPLOYING","message":"it compiles","modules":{"state":"compiling","shards":1}}`
-	for range 2 {
-		if err := r.take(client.Change{Kind: storage.KindUnit, Key: "D/edge/u", Document: []byte(unit)}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.show()
-	contains(t, out.String(), "(edge DEPLOYING: it compiles)")
-	if opened != 1 {
-		t.Errorf("the wait was extended %d times, want once for one shard", opened)
 	}
 }

@@ -141,3 +141,12 @@ func surelyLacksSecret(message string) bool {
 	_, command, _ := model.CutSecretCommand(message)
 	return strings.Contains(command, " create secret generic ")
 }
+
+// namesSecrets reports whether any function of a revision's deployment has a Secret in any cluster.
+func namesSecrets(d model.Deployment) bool {
+	has := model.DeploymentUnit{Functions: d.Functions}.HasSecrets()
+	for _, override := range d.EnvOverrides {
+		has = has || model.DeploymentUnit{Functions: override.Apply(d.Functions)}.HasSecrets()
+	}
+	return has
+}

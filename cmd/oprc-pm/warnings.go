@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"strings"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
 // If the same warning applies to many resources, it is printed at once for the first, and
@@ -52,26 +55,6 @@ func (p *program) warnAs(label, about, text string) {
 	}
 }
 
-// warnIneffective warns about fields that have no effect. It is for commands that send no write,
-// whose response would carry the warning.
-func (p *program) warnIneffective(set manifests) {
-	for i := range set.Clusters {
-		for _, text := range set.Clusters[i].Ineffective() {
-			p.warn("cluster/"+set.Clusters[i].Name, text)
-		}
-	}
-	for i := range set.Packages {
-		for _, text := range set.Packages[i].Ineffective() {
-			p.warn("package/"+set.Packages[i].Name, text)
-		}
-	}
-	for i := range set.Deployments {
-		for _, text := range set.Deployments[i].Ineffective() {
-			p.warn("deployment/"+set.Deployments[i].Key, text)
-		}
-	}
-}
-
 func (p *program) warnOne(label, about, text string) {
 	_, _ = fmt.Fprintf(p.err, "%s: %s: %s\n", label, message(about), text)
 }
@@ -89,4 +72,14 @@ func (p *program) endWarnings() {
 		}
 	}
 	p.warned = warnings{ended: append(p.warned.ended, p.warned.order...)}
+}
+
+func (p *program) printWritten(kind, name string, result client.WriteResult) {
+	for _, warning := range result.Warnings {
+		if manifest.TellsOfFunctions(warning) {
+			continue // already reported by the check of all files together, which has more context
+		}
+		p.warn(kind+"/"+name, warning)
+	}
+	p.printf("%s/%s %s\n", kind, name, result.Status)
 }

@@ -12,14 +12,14 @@ import (
 func TestWatchTable(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "packages", "--tag", "x", "--watch")
 	waitForText(t, &watch.out, "before")
-	cli(t, server, "name: before\nversion: 1\nmetadata: {tags: [x], author: unseen}\n", "apply", "-f", "-").want(t, exitOK)
-	cli(t, server, "name: other\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
-	cli(t, server, "name: after-all-of-them\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x], author: unseen}\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: other\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: after-all-of-them\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
 	waitForText(t, &watch.out, "after-all-of-them")
-	cli(t, server, "", "delete", "package", "before").want(t, exitOK)
+	oprc(t, server, "", "delete", "package", "before").want(t, exitOK)
 	waitForText(t, &watch.out, "deleted")
 	if code := watch.end(t); code != exitInterrupted {
 		t.Errorf("exit code %d\n%s", code, watch.err.String())
@@ -37,9 +37,9 @@ func TestWatchJSON(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "deployments", "-w", "-o", "json")
-	cli(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
 	waitForText(t, &watch.out, `"condition":"RUNNING"`)
-	cli(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
 	waitForText(t, &watch.out, `"type":"delete"`)
 	watch.end(t)
 	var index uint64
@@ -58,11 +58,11 @@ func TestWatchJSON(t *testing.T) {
 func TestWatchUnits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	cli(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "units", "--env", "oaas-2", "-w")
 	// What it lists first tells that it watches from there on.
 	waitForText(t, &watch.out, "RUNNING")
-	cli(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
 	waitForText(t, &watch.out, "DELETING")
 	watch.end(t)
 	if strings.Contains(watch.out.String(), "oaas-1") {

@@ -80,6 +80,7 @@ var rooms = []room{
 	{path: "internal/dev/testcluster", about: "several real nodes in one process, for tests", mayImport: []string{"*"}},
 	{path: "internal/dev/testetcd", about: "real etcd servers, and a proxy that is in the way, for tests"},
 	{path: "internal/dev/testleak", about: "goroutines that tests leave behind"},
+	{path: "internal/dev/testtext", about: "comparisons of printed text, for tests"},
 	{path: "internal/dev/testtls", about: "certificate authorities for tests"},
 	{path: "internal/dev/testissuer", about: "an OpenID provider for tests, which can be cut off and change its keys"},
 	{path: "internal/dev/testotlp", about: "a collector of traces, for tests"},
@@ -101,7 +102,7 @@ var rooms = []room{
 // testSupport may be imported by every _test.go file.
 var testSupport = []string{
 	"model", "storage", "storage/memory", "storage/storagetest", "storage/backup", "fsm", "internal/classes/modules",
-	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/testtls",
+	"internal/dev/testcluster", "internal/dev/testetcd", "internal/dev/testissuer", "internal/dev/testleak", "internal/dev/testotlp", "internal/dev/testproc", "internal/dev/testtext", "internal/dev/testtls",
 }
 
 // A library is a module outside the standard library, and the rooms it may
@@ -144,12 +145,12 @@ var libraries = []library{
 	{module: "github.com/go-jose/go-jose/v4", rooms: []string{"internal/auth/issuers", "internal/dev/testissuer"}, inTests: true},
 	{module: "github.com/zitadel/oidc/v3", rooms: []string{"internal/dev/testissuer"}},
 	{module: "golang.org/x/oauth2", rooms: []string{"internal/auth/issuers"}},
-	{module: "github.com/spf13/cobra", rooms: []string{"cmd/oprc-pm"}},
-	{module: "github.com/coreos/go-systemd/v22", rooms: []string{"cmd/oprc-pm"}},
-	{module: "github.com/KimMachineGun/automemlimit", rooms: []string{"cmd/oprc-pm"}},
-	{module: "github.com/clipperhouse/displaywidth", rooms: []string{"cmd/oprc-pm"}},
-	{module: "github.com/spf13/pflag", rooms: []string{"cmd/oprc-pm"}},
-	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm"}},
+	{module: "github.com/spf13/cobra", rooms: []string{"cmd/oprc-pm/..."}},
+	{module: "github.com/coreos/go-systemd/v22", rooms: []string{"cmd/oprc-pm/..."}},
+	{module: "github.com/KimMachineGun/automemlimit", rooms: []string{"cmd/oprc-pm/..."}},
+	{module: "github.com/clipperhouse/displaywidth", rooms: []string{"cmd/oprc-pm/..."}},
+	{module: "github.com/spf13/pflag", rooms: []string{"cmd/oprc-pm/..."}},
+	{module: "github.com/dustin/go-humanize", rooms: []string{"internal/config", "cmd/oprc-pm/..."}},
 	{module: "github.com/pelletier/go-toml/v2", rooms: []string{"internal/config"}},
 	{module: "go.yaml.in/yaml/v4", rooms: []string{"model", "internal/config"}, inTests: true},
 	{module: "github.com/go-json-experiment/json", rooms: []string{"model", "storage", "fsm", "httpapi"}, inTests: true},
@@ -165,7 +166,7 @@ var libraries = []library{
 	{module: "golang.org/x/sys", rooms: []string{"internal/dev/faults/fabric", "internal/dev/faults/disk"}},
 	{module: "golang.org/x/time", rooms: []string{"httpapi"}},
 	{module: "golang.org/x/sync", rooms: []string{"*"}, inTests: true},
-	{module: "github.com/google/go-cmp", rooms: []string{"storage/storagetest"}, inTests: true},
+	{module: "github.com/google/go-cmp", rooms: []string{"storage/storagetest", "internal/dev/testtext"}, inTests: true},
 	{module: "go.uber.org/goleak", rooms: []string{"internal/dev/testleak"}, inTests: true},
 	{module: "github.com/itchyny/gojq", inTests: true},
 	{module: "mvdan.cc/sh/v3", inTests: true},

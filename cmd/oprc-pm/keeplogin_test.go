@@ -2,8 +2,13 @@ package main
 
 import (
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/dev/testtext"
 )
 
 // Fault: a command wrote back the contexts that it had read at its start, and so erased the logins
@@ -23,8 +28,12 @@ func TestContextsOfOthersStay(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	got := runIn(t.Context(), environ, "", "context").want(t, exitOK).out
+	var got strings.Builder
+	list := func(env *program) *cobra.Command { return env.contextCommand() }
+	if code := execute(t.Context(), list, []string{}, nil, &got, &got, environ); code != exitOK {
+		t.Fatalf("context: got exit code %d and %s", code, got.String())
+	}
 	for i := range logins {
-		contains(t, got, "http://pm"+strconv.Itoa(i))
+		testtext.Contains(t, got.String(), "http://pm"+strconv.Itoa(i))
 	}
 }

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/shell"
+)
+
+// foreignCommands maps commands that users know from other tools to their equivalent here.
+var foreignCommands = map[string]string{
+	"rollback": "use oprc-pm rollout undo NAME",
+	"undo":     "use oprc-pm rollout undo NAME",
+	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
+}
+
+// group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
+// subcommand is a usage error.
+func group(cmd *cobra.Command) *cobra.Command {
+	cmd.SuggestionsMinimumDistance = 2
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
+		if hint, known := foreignCommands[args[0]]; known {
+			text += ": " + hint
+		} else if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+			text += ", did you mean " + strings.Join(near, " or ") + "?"
+		}
+		return usagef("%s", text)
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	return cmd
+}
+
+// usageArgs turns the errors of a cobra argument check into usage errors that show the command's
+// usage line.
+func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if arg := takenForName(cmd, args); arg != "" {
+			return usagef("%s is read as a name; for a time to wait write --wait=%s", arg, arg)
+		}
+		if check(cmd, args) == nil {
+			return nil
+		}
+		text := "an argument is missing"
+		if len(args) > 0 && check(cmd, append(slices.Clone(args), "")) != nil {
+			text = fmt.Sprintf("unexpected %q", strings.Join(args, " "))
+		}
+		// What follows the arguments that the command needs may be files.
+		for needed := range args {
+			if cmd.Flags().ShorthandLookup("f") != nil && check(cmd, args[:needed]) == nil {
+				return usagef("unexpected %q%s", strings.Join(args[needed:], " "), asFiles(args[needed:]))
+			}
+		}
+		return usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
+	}
+}
+
+// asFiles returns a hint to append if the arguments were probably meant as files.
+func asFiles(args []string) string {
+	quoted := make([]string, len(args))
+	for i, arg := range args {
+		quoted[i] = shell.Quote(arg)
+	}
+	return ", did you mean -f " + strings.Join(quoted, " -f ") + "?"
+}
+
+// orFile adds that hint to the error about a name, if a file has that name.
+func orFile(err error, name string) error {
+	if info, missing := os.Stat(name); missing != nil || info.IsDir() {
+		return err
+	}
+	return fmt.Errorf("%w%s", err, asFiles([]string{name}))
+}
+
+// takenForName returns the argument that was meant as the value of --wait. A flag with an optional
+// value does not consume the next word.
+func takenForName(cmd *cobra.Command, args []string) string {
+	wait := cmd.Flags().Lookup("wait")
+	if wait == nil || !wait.Changed || wait.Value.String() != wait.NoOptDefVal {
+		return ""
+	}
+	for _, arg := range args {
+		if _, err := time.ParseDuration(arg); err == nil {
+			return arg
+		}
+	}
+	return ""
+}
+
+// flagText rewords a flag error without the names of library functions.
+func flagText(err error) string {
+	text := err.Error()
+	at := strings.Index(text, ": strconv.Parse")
+	if at < 0 {
+		return text
+	}
+	switch wanted := text[at+len(": strconv.Parse"):]; {
+	case strings.HasSuffix(text, "value out of range"):
+		return text[:at] + ": too large"
+	case strings.HasPrefix(wanted, "Bool"):
+		return text[:at] + ": must be true or false"
+	case strings.HasPrefix(wanted, "Float"):
+		return text[:at] + ": must be a number"
+	}
+	return text[:at] + ": must be a whole number"
+}

@@ -1,0 +1,8 @@
+package main
+
+import "github.com/spf13/cobra"
+
+// objectsCommands returns the top-level commands of this package.
+func (p *program) objectsCommands() []*cobra.Command {
+	return []*cobra.Command{p.invokeCommand(), p.objectsCommand()}
+}

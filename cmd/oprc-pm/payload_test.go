@@ -1,0 +1,17 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/internal/dev/testtext"
+)
+
+func TestPayloadsAreSafeOnATerminal(t *testing.T) {
+	t.Parallel()
+	for payload, want := range map[string]string{"5": "5\n", "a\x1b[2J\n": `a\u001b[2J` + "\n", "\xff\x1b[2J": "5 bytes of binary data"} {
+		var shown strings.Builder
+		(&program{out: &shown, err: &shown}).showPayload([]byte(payload))
+		testtext.Contains(t, shown.String(), want)
+	}
+}

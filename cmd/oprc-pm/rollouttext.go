@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// currentRevision returns the revision that a deployment runs or is rolling out, or zero if there
+// is none.
+func currentRevision(ctx context.Context, c *client.Client, d model.Deployment) (model.Revision, error) {
+	if d.RolloutStatus == nil || d.RolloutStatus.Revision == 0 {
+		return model.Revision{}, nil
+	}
+	number := uintText(d.RolloutStatus.Revision)
+	revision, err := client.Get[model.Revision](ctx, c, client.Resource(client.Deployments, d.Key, "revisions", number), url.Values{})
+	if err != nil && !client.NotFound(err) {
+		return model.Revision{}, fmt.Errorf("read revision %s of deployment/%s: %w", number, d.Key, err)
+	}
+	return revision, nil
+}
+
+// rolloutText formats the state of a rollout; cause is why its revision exists. The text has no
+// times, so that it changes only when the rollout does.
+func rolloutText(d model.Deployment, cause string) string {
+	r := d.RolloutStatus
+	switch {
+	case d.DeletionRequestedAt != nil:
+		return "is being deleted"
+	case r == nil:
+		return "has not been acted on yet"
+	case d.ObservedGeneration < d.Generation:
+		return fmt.Sprintf("generation %d has not been acted on yet", d.Generation)
+	case unplannedChange(d):
+		return fmt.Sprintf("generation %d cannot be planned; revision %d stays where it is", d.Generation, r.Revision)
+	}
+	if cause != "" {
+		cause = " (" + cell(cause) + ")"
+	}
+	text := fmt.Sprintf("%s: revision %d%s runs in %d of %d clusters", r.Phase, r.Revision, cause, r.Updated, r.Total)
+	if r.Message != "" {
+		text += ": " + cell(r.Message)
+	}
+	return text
+}
+
+// rolloutNext returns the user's next step for a rollout that can't proceed by itself.
+func rolloutNext(d model.Deployment) string {
+	r := d.RolloutStatus
+	switch {
+	case r == nil || d.DeletionRequestedAt != nil || d.ObservedGeneration < d.Generation:
+		return ""
+	case waitsForObjects(d):
+		return "describe deployment " + d.Key + " shows your options"
+	case waitsForAccess(d):
+		return "it then continues by itself"
+	case r.Phase == model.RolloutFailed:
+		return "rollout resume tries it again, rollout undo rolls it back"
+	case r.Phase == model.RolloutPaused:
+		return "rollout resume continues it"
+	case d.Rollout != nil && d.Rollout.Paused:
+		return "paused: changes wait for rollout resume"
+	}
+	return ""
+}
+
+// rolloutOver reports whether nothing more will happen by itself.
+func rolloutOver(d model.Deployment) bool {
+	if d.RolloutStatus == nil || d.ObservedGeneration < d.Generation || unplannedChange(d) {
+		return false
+	}
+	return d.RolloutStatus.Phase != model.RolloutProgressing
+}
+
+// unplannedChange reports whether the newest generation was reconciled but could not be planned.
+// The recorded rollout then belongs to an earlier generation.
+func unplannedChange(d model.Deployment) bool {
+	return d.ObservedGeneration >= d.Generation && d.RolloutStatus != nil && d.RolloutStatus.Generation < d.Generation
+}
+
+// waitsForObjects reports whether a deployment's change is on hold because it would lose objects.
+func waitsForObjects(d model.Deployment) bool {
+	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
+		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
+	})
+}
+
+// waitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
+func waitsForAccess(d model.Deployment) bool {
+	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
+		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonSecretsNeedAccess
+	})
+}
+
+func unitText(u model.UnitStatus) string {
+	if u.LastError != "" {
+		return u.LastError
+	}
+	return u.Message
+}

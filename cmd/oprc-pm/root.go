@@ -1,0 +1,73 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
+and deployments, decides where each deployment runs, and keeps the clusters in that
+desired state.
+
+Exit codes: 0 success · 1 failure, or a difference (diff, plan) · 2 wrong usage or
+invalid input · 3 not found · 4 conflict with the current state · 5 unavailable
+or timed out · 65 damaged data directory · 70 a fault stopped the node · 130 interrupted.`
+
+// run is main without the process. It returns the exit code.
+func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer, environ []string) int {
+	return execute(ctx, rootCommand, args, in, out, errOut, environ)
+}
+
+// helpGroups gives the section of the help for each command that is not under "Use".
+var helpGroups = map[string]string{
+	"server": "node", "dev": "node", "gitops": "node", "crm-sim": "node", "check": "node",
+	"tls": "other", "takeover": "other", "audit": "other", "debug": "other", "bench": "other", "version": "other", "completion": "other",
+}
+
+// rootCommand returns the tree of all commands.
+func rootCommand(p *program) *cobra.Command {
+	root := group(&cobra.Command{
+		Use:   "oprc-pm",
+		Short: "Package Manager of an Object-as-a-Service platform",
+		Long:  rootLong,
+		Example: `  oprc-pm dev --apply deploy/examples/echo.yml
+  oprc-pm get deployments`,
+		Version: version(),
+	})
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.CompletionOptions.DisableDefaultCmd = true
+	root.SetVersionTemplate("oprc-pm {{.Version}}\n")
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		// After a misspelled command all flags are unknown, so report the command instead.
+		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 {
+			if err := cmd.ValidateArgs(words); err != nil {
+				return err
+			}
+		}
+		return usagef("%s (see %s --help)", flagText(err), cmd.CommandPath())
+	})
+	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
+	root.SetHelpCommandGroupID("other")
+	for _, cmd := range slices.Concat(
+		p.showCommands(),
+		p.applyCommands(),
+		p.operateCommands(),
+		p.objectsCommands(),
+		p.accessCommands(),
+		p.certsCommands(),
+		p.adminCommands(),
+		p.serveCommands(),
+		p.takeoverCommands(),
+		p.benchcmdCommands(),
+		[]*cobra.Command{p.versionCommand()},
+	) {
+		cmd.GroupID = cmp.Or(helpGroups[cmd.Name()], "client")
+		root.AddCommand(cmd)
+	}
+	takePrintedNames(root)
+	return root
+}

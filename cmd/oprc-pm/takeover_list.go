@@ -1,0 +1,8 @@
+package main
+
+import "github.com/spf13/cobra"
+
+// takeoverCommands returns the top-level commands of this package.
+func (p *program) takeoverCommands() []*cobra.Command {
+	return []*cobra.Command{p.takeoverCommand()}
+}

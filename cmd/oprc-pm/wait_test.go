@@ -1,0 +1,121 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/dev/testtext"
+	"github.com/oprc/oprc-pm/model"
+	"github.com/oprc/oprc-pm/storage"
+)
+
+func TestRedraw(t *testing.T) {
+	t.Parallel()
+	var screen strings.Builder
+	first := table{header: []string{"A"}, rows: [][]string{{"1"}, {"2"}}}
+	drawn := redraw(&screen, "", first, 0)
+	testtext.Equal(t, screen.String(), "\x1b[?7lA\n1\n2\n\x1b[?7h")
+	screen.Reset()
+	drawn = redraw(&screen, "", table{header: []string{"A"}, rows: [][]string{{"3"}}}, drawn)
+	testtext.Equal(t, screen.String(), "\x1b[3A\x1b[J\x1b[?7lA\n3\n\x1b[?7h")
+	if drawn != 2 {
+		t.Errorf("lines drawn: got %d, want 2", drawn)
+	}
+}
+
+// A deployment that is not running reports the reason of the unit that is down, and blames nothing
+// unrelated.
+func TestWaitingNamesWhatIsToBlame(t *testing.T) {
+	t.Parallel()
+	r := &rollout{order: []string{"a", "b"}, applied: map[string]appliedDeployment{"a": {repackaged: true}, "b": {repackaged: true}}}
+	r.reset()
+	running, down := model.Deployment{Key: "a"}, model.Deployment{Key: "b"}
+	running.Condition, down.Condition = model.DeploymentRunning, model.DeploymentDown
+	down.Conditions = []model.Condition{{Type: "Dispatched", Status: model.ConditionFalse, Message: "not yet begun in y"}}
+	r.deployments = map[string]model.Deployment{"a": running, "b": down}
+	r.units = map[string]map[string]model.UnitStatus{"b": {
+		"x/old": {ID: "old", Cluster: "x", Phase: model.UnitRunning, Message: "Available"},
+		"x/new": {ID: "new", Cluster: "x", Phase: model.UnitDown, Message: "no such image"},
+	}}
+	testtext.Equal(t, strings.Join(r.waiting(), "; "), "deployment/b is DOWN: x: no such image")
+	r.behind["a"] = true
+	testtext.Contains(t, strings.Join(r.waiting(), "; "), "deployment/a still runs the previous version of its package")
+	r.deployments, r.order, r.behind = map[string]model.Deployment{"a": running}, []string{"a"}, map[string]bool{}
+	testtext.Equal(t, strings.Join(r.waiting(), "; "), "the servers did not confirm the state")
+}
+
+// A change that cannot be planned fails even if the old units still run, unless clusters have yet
+// to be probed or the package has only just changed.
+func TestWaitingEndsWithoutAPlan(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		reason      string
+		repackaged  bool
+		done, fails bool
+	}{
+		"no class":                         {reason: "ClassNotFound", done: true, fails: true},
+		"clusters have to be looked at":    {reason: "AwaitingProbes", done: true}, // it runs what it asks for
+		"may be from before the new class": {reason: "ClassNotFound", repackaged: true, done: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := model.Deployment{Key: "d"}
+			d.Condition = model.DeploymentRunning
+			d.Conditions = []model.Condition{
+				{Type: "Planned", Status: model.ConditionFalse, Reason: test.reason, Message: "why"},
+				{Type: "Progressing", Status: model.ConditionFalse, Reason: "NotPlanned"},
+			}
+			r := &rollout{order: []string{"d"}, applied: map[string]appliedDeployment{"d": {repackaged: test.repackaged}}}
+			r.reset()
+			r.deployments = map[string]model.Deployment{"d": d}
+			done, err := r.outcome()
+			if done != test.done || (err != nil) != test.fails {
+				t.Fatalf("got %v, %v", done, err)
+			}
+			if err != nil {
+				testtext.Contains(t, err.Error(), "deployment/d cannot be planned (ClassNotFound: why)")
+			}
+		})
+	}
+	// The rollout that is recorded is an earlier one's.
+	var d model.Deployment
+	d.Generation, d.ObservedGeneration = 2, 2
+	d.RolloutStatus = &model.RolloutStatus{Generation: 1, Revision: 1, Phase: model.RolloutComplete}
+	if rolloutOver(d) {
+		t.Error("the rollout of an earlier generation is taken for that of the newest")
+	}
+	testtext.Equal(t, rolloutText(d, ""), "generation 2 cannot be planned; revision 1 stays where it is")
+}
+
+func TestWhyUnhealthy(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]string{
+		"":                                   "no node has probed it yet",
+		"cannot connect: connection refused": "cannot connect to http://crm:1: connection refused",
+		"it speaks gRPC, not HTTP":           "it speaks gRPC, not HTTP",
+	} {
+		if got := whyUnhealthy(model.Cluster{BaseURL: "http://crm:1", Health: &model.ClusterHealth{Message: message}}); got != want {
+			t.Errorf("%q: got %q, want %q", message, got, want)
+		}
+	}
+}
+
+func TestWaitShowsTheCompilation(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	opened := 0
+	r := &rollout{p: &program{err: &out}, order: []string{"D"}, opened: func() { opened++ }}
+	r.reset()
+	r.units["D"] = map[string]model.UnitStatus{}
+	const unit = `{"cluster":"edge","phase":"DEPLOYING","message":"it compiles","modules":{"state":"compiling","shards":1}}`
+	for range 2 {
+		if err := r.take(client.Change{Kind: storage.KindUnit, Key: "D/edge/u", Document: []byte(unit)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.show()
+	testtext.Contains(t, out.String(), "(edge DEPLOYING: it compiles)")
+	if opened != 1 {
+		t.Errorf("the wait was extended %d times, want once for one shard", opened)
+	}
+}
