@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
@@ -22,7 +23,7 @@ type acceptOptions struct {
 	yes                bool
 }
 
-func (p *program) clusterAcceptEtcdCommand() *cobra.Command {
+func (p commands) clusterAcceptEtcdCommand() *cobra.Command {
 	var o acceptOptions
 	cmd := &cobra.Command{
 		Use:   "accept-etcd",
@@ -46,27 +47,27 @@ The command finds etcd as a node does: from the settings file and the environmen
 not accepted.`,
 		Example: `  oprc-pm cluster accept-etcd --config /etc/oprc-pm.yaml
   oprc-pm cluster accept-etcd --config /etc/oprc-pm.yaml --yes`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.acceptEtcd(cmd, o) },
 	}
 	cmd.Flags().StringVar(&o.configFile, "config", "", "`FILE` with the nodes' settings")
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "make the change")
-	p.outputFlag(cmd, &o.output)
+	p.OutputFlag(cmd, &o.output)
 	return cmd
 }
 
-func (p *program) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
-	if err := checkOutput(o.output); err != nil {
+func (p commands) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
+	if err := cli.CheckOutput(o.output); err != nil {
 		return err
 	}
-	cfg, err := p.serverConfig(o.configFile)
+	cfg, err := p.ServerConfig(o.configFile)
 	if err != nil {
 		return err
 	}
 	if cfg.Storage.Type != config.StorageEtcd {
-		return usagef("the settings say storage.type %s: give the nodes' file with --config, or set STORAGE_TYPE=etcd", cfg.Storage.Type)
+		return cli.Usagef("the settings say storage.type %s: give the nodes' file with --config, or set STORAGE_TYPE=etcd", cfg.Storage.Type)
 	}
-	ec, err := node.EtcdConfig(cfg, "", version(), slog.New(slog.DiscardHandler))
+	ec, err := node.EtcdConfig(cfg, "", cli.Version(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
@@ -74,24 +75,24 @@ func (p *program) acceptEtcd(cmd *cobra.Command, o acceptOptions) error {
 	if err != nil {
 		return fmt.Errorf("cluster accept-etcd: %w", err)
 	}
-	if o.output == outputJSON || o.output == outputYAML {
-		if err := p.printStructured(o.output, report); err != nil {
+	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
+		if err := p.PrintStructured(o.output, report); err != nil {
 			return err
 		}
 	} else {
 		p.printAcceptance(report)
 	}
 	if !report.Fits && !report.Done {
-		return &exitError{exitConflict, errSilent}
+		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
 	}
 	return nil
 }
 
 // accept maps the errors that a user can act on to their exit codes.
-func (p *program) accept(ctx context.Context, ec etcd.Config, do bool) (etcd.Acceptance, error) {
+func (p commands) accept(ctx context.Context, ec etcd.Config, do bool) (etcd.Acceptance, error) {
 	report, err := etcd.Accept(ctx, ec, etcd.Deps{Machine: fsm.NewMachine()}, do)
 	if errors.Is(err, etcd.ErrNodesRun) {
-		return report, &exitError{exitConflict, err}
+		return report, cli.ExitWith(cli.ExitConflict, err)
 	}
 	return report, err
 }
@@ -99,43 +100,43 @@ func (p *program) accept(ctx context.Context, ec etcd.Config, do bool) (etcd.Acc
 // maxShownChanges is how many changes are shown as text; -o json has all.
 const maxShownChanges = 100
 
-func (p *program) printAcceptance(r etcd.Acceptance) {
-	p.printf("etcd %s, prefix %s, index %d\n", strings.Join(r.Endpoints, ","), r.Prefix, r.Index)
+func (p commands) printAcceptance(r etcd.Acceptance) {
+	p.Printf("etcd %s, prefix %s, index %d\n", strings.Join(r.Endpoints, ","), r.Prefix, r.Index)
 	if r.Fits {
-		p.printf("the keys match what the control plane wrote; there is nothing to accept\n")
+		p.Printf("the keys match what the control plane wrote; there is nothing to accept\n")
 		return
 	}
-	p.printf("%s\n", r.Problem)
+	p.Printf("%s\n", r.Problem)
 	for _, d := range shown(p, r.Differences) {
-		p.printf("differs: %s\n", d)
+		p.Printf("differs: %s\n", d)
 	}
 	if !r.Complete {
-		p.printf("more keys may differ: etcd no longer has the full history\n")
+		p.Printf("more keys may differ: etcd no longer has the full history\n")
 	}
 	for _, c := range shown(p, r.Changes) {
 		text := c.Do + " " + c.Key
 		if c.Why != "" {
 			text += ": " + c.Why
 		}
-		p.printf("follows: %s\n", text)
+		p.Printf("follows: %s\n", text)
 	}
 	if r.IndexKeys > 0 {
-		p.printf("as a result: %s created or removed\n", model.Counted(r.IndexKeys, "index key"))
+		p.Printf("as a result: %s created or removed\n", model.Counted(r.IndexKeys, "index key"))
 	}
 	switch {
 	case r.Done:
-		p.printf("done; nodes can be started\n")
+		p.Printf("done; nodes can be started\n")
 	case r.ByThemselves:
-		p.printf("nothing was changed; nodes take this over by themselves when they start\n")
+		p.Printf("nothing was changed; nodes take this over by themselves when they start\n")
 	default:
-		p.printf("nothing was changed; use --yes to make the change\n")
+		p.Printf("nothing was changed; use --yes to make the change\n")
 	}
 }
 
 // shown returns the part of a list that is printed as text.
-func shown[T any](p *program, list []T) []T {
+func shown[T any](p commands, list []T) []T {
 	if len(list) > maxShownChanges {
-		_, _ = fmt.Fprintf(p.err, "showing %d of %d, -o json shows all\n", maxShownChanges, len(list))
+		_, _ = fmt.Fprintf(p.Err, "showing %d of %d, -o json shows all\n", maxShownChanges, len(list))
 		return list[:maxShownChanges]
 	}
 	return list

@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) accessCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) accessCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "access",
 		Short: "Manage roles and who has them",
 		Long: `Manage roles and who has them. A grant gives a role to a user, a group or a token:
@@ -34,7 +35,7 @@ Roles are enforced only if auth.mode is enforce.`,
 	return cmd
 }
 
-func (p *program) accessInitCommand() *cobra.Command {
+func (p commands) accessInitCommand() *cobra.Command {
 	name := "first admin"
 	cmd := &cobra.Command{
 		Use:   "init",
@@ -45,18 +46,18 @@ supports tokens. Nothing changes for clients until auth.mode is observe or enfor
 To recover tokens from a backup, restore it before you run this command.`,
 		Example: `  oprc-pm access init --data-dir /var/lib/oprc-pm > admin.token
   OPRC_TOKEN_FILE=admin.token oprc-pm access list --server https://pm.example.com`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		p.ownNode(cmd)
+		p.OwnNode(cmd)
 		return p.issueToken(cmd.Context(), "access init", client.Resource("access", "tokens"), map[string]any{"name": name, "role": model.RoleAdmin, "first": true})
 	}
-	p.ownerFlags(cmd)
+	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&name, "name", name, "display name of the token")
 	return cmd
 }
 
-func (p *program) accessGrantCommand() *cobra.Command {
+func (p commands) accessGrantCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "grant ROLE WHO",
 		Short: "Grant a role",
@@ -66,40 +67,40 @@ rights than your own. With --project the role applies only in that project.`,
 		Example: `  oprc-pm access grant developer token:k3v9x2m8q1za
   oprc-pm access grant developer token:k3v9x2m8q1za --project shop
   oprc-pm access grant viewer group/corp:staff`,
-		Args: usageArgs(cobra.ExactArgs(2)),
+		Args: cli.UsageArgs(cobra.ExactArgs(2)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.access(cmd.Context(), http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.project}, &g); err != nil {
+		if err := p.Access(cmd.Context(), http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": p.Project}, &g); err != nil {
 			return fmt.Errorf("access grant: %w", err)
 		}
-		p.printf("%s is %s%s\n", g.Subject(), g.Role, where(g))
+		p.Printf("%s is %s%s\n", g.Subject(), g.Role, where(g))
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
-func (p *program) accessRevokeCommand() *cobra.Command {
+func (p commands) accessRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke ROLE WHO",
 		Short: "Revoke a role",
 		Long: `Revoke a role. Give ROLE and WHO as access list shows them. When the command returns,
 the change is in effect on all nodes. To revoke the token itself, use token revoke.`,
 		Example: `  oprc-pm access revoke developer token:k3v9x2m8q1za`,
-		Args:    usageArgs(cobra.ExactArgs(2)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(2)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		g := p.grantOf(args[0], args[1])
-		if err := p.access(cmd.Context(), http.MethodDelete, []string{"grants", g.ID()}, nil, nil); err != nil {
+		if err := p.Access(cmd.Context(), http.MethodDelete, []string{"grants", g.ID()}, nil, nil); err != nil {
 			if client.NotFound(err) {
-				return &exitError{exitNotFound, fmt.Errorf("access revoke: %s is not %s%s", g.Subject(), g.Role, where(g))}
+				return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("access revoke: %s is not %s%s", g.Subject(), g.Role, where(g)))
 			}
 			return fmt.Errorf("access revoke: %w", err)
 		}
-		p.printf("%s is not %s%s any more\n", g.Subject(), g.Role, where(g))
+		p.Printf("%s is not %s%s any more\n", g.Subject(), g.Role, where(g))
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
 // groupPrefix marks a group name in places that also accept principals.
@@ -114,35 +115,35 @@ func where(g model.Grant) string {
 	return " in project " + g.Project
 }
 
-func (p *program) grantOf(role, who string) model.Grant {
-	g := model.Grant{Role: model.Role(strings.ToLower(role)), Project: cmp.Or(p.project, model.AllProjects), Principal: who}
+func (p commands) grantOf(role, who string) model.Grant {
+	g := model.Grant{Role: model.Role(strings.ToLower(role)), Project: cmp.Or(p.Project, model.AllProjects), Principal: who}
 	if name, isGroup := strings.CutPrefix(who, groupPrefix); isGroup {
 		g.Principal, g.Group = "", name
 	}
 	return g
 }
 
-func (p *program) accessListCommand() *cobra.Command {
+func (p commands) accessListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List who has which role",
 		Example: `  oprc-pm access list
   oprc-pm access list -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkOutput(output); err != nil {
+		if err := cli.CheckOutput(output); err != nil {
 			return err
 		}
-		var grants []grant
-		if err := p.access(cmd.Context(), http.MethodGet, []string{"grants"}, nil, &grants); err != nil {
+		var grants []cli.Grant
+		if err := p.Access(cmd.Context(), http.MethodGet, []string{"grants"}, nil, &grants); err != nil {
 			return fmt.Errorf("access list: %w", err)
 		}
-		if output == outputJSON || output == outputYAML {
-			return p.printStructured(output, grants)
+		if output == cli.OutputJSON || output == cli.OutputYAML {
+			return p.PrintStructured(output, grants)
 		}
-		t := table{header: []string{"WHO", "ROLE", "AGE", "BY"}}
+		t := cli.Table{Header: []string{"WHO", "ROLE", "AGE", "BY"}}
 		for _, g := range grants {
 			by := g.CreatedBy
 			if g.ManagedBy == model.ManagedByConfig {
@@ -156,13 +157,13 @@ func (p *program) accessListCommand() *cobra.Command {
 			if g.Project != model.AllProjects {
 				role += where(g.Grant)
 			}
-			t.rows = append(t.rows, []string{who, role, age(p.now(), &g.CreatedAt), by})
+			t.Rows = append(t.Rows, []string{who, role, cli.Age(p.Now(), &g.CreatedAt), by})
 		}
-		t.write(p.out)
+		t.Write(p.Out)
 		return nil
 	}
-	p.ownerFlags(cmd)
-	p.outputFlag(cmd, &output)
+	p.OwnerFlags(cmd)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
@@ -183,9 +184,9 @@ type issuedToken struct {
 }
 
 // issueToken requests a new secret and prints it.
-func (p *program) issueToken(ctx context.Context, verb, path string, body any) error {
+func (p commands) issueToken(ctx context.Context, verb, path string, body any) error {
 	var t issuedToken
-	if err := p.ask(ctx, http.MethodPost, path, body, &t); err != nil {
+	if err := p.Ask(ctx, http.MethodPost, path, body, &t); err != nil {
 		return fmt.Errorf("%s: %w", verb, err)
 	}
 	p.printToken(t)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
 )
@@ -21,7 +22,7 @@ func TestSecuringANode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
-	nowhere := oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitUnavailable).err
+	nowhere := oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitUnavailable).err
 	if strings.Contains(nowhere, "may or may not") {
 		t.Errorf("without a node nothing was changed: %s", nowhere)
 	}
@@ -36,29 +37,29 @@ func TestSecuringANode(t *testing.T) {
 	with := func(token string, args ...string) result {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, "name: shop\n", args...)
 	}
-	contains(t, with("", "get", "packages").want(t, exitFailure).err, "this needs a token", "access init --data-dir")
-	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out)
-	contains(t, oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitConflict).err, "token create --role admin")
+	contains(t, with("", "get", "packages").want(t, cli.ExitFailure).err, "this needs a token", "access init --data-dir")
+	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitOK).out)
+	contains(t, oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitConflict).err, "token create --role admin")
 	file := filepath.Join(dir, "ci.token")
-	ci := with(admin, "token", "create", "ci", "--role", "viewer").want(t, exitOK).out
+	ci := with(admin, "token", "create", "ci", "--role", "viewer").want(t, cli.ExitOK).out
 	if err := os.WriteFile(file, []byte("\ufeff"+ci+"\r\n"), 0o600); err != nil { // as editors save it
 		t.Fatal(err)
 	}
-	runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN_FILE=" + file}, "", "get", "packages").want(t, exitOK)
+	runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN_FILE=" + file}, "", "get", "packages").want(t, cli.ExitOK)
 	ci = strings.TrimSpace(ci)
-	refused := with(ci, "apply", "-f", "-").want(t, exitFailure)
+	refused := with(ci, "apply", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, refused.err, "this needs the role developer")
 	principal := "token:" + strings.Split(ci, "_")[1]
-	with(admin, "access", "grant", "developer", principal).want(t, exitOK)
-	with(ci, "apply", "-f", "-").want(t, exitOK)
-	contains(t, with(admin, "access", "list").want(t, exitOK).out, principal, "developer")
-	with(admin, "access", "revoke", "developer", principal).want(t, exitOK)
-	with(admin, "access", "revoke", "developer", principal).want(t, exitNotFound)
-	with(ci, "apply", "-f", "-").want(t, exitFailure)
-	list := with(admin, "token", "list").want(t, exitOK).out
+	with(admin, "access", "grant", "developer", principal).want(t, cli.ExitOK)
+	with(ci, "apply", "-f", "-").want(t, cli.ExitOK)
+	contains(t, with(admin, "access", "list").want(t, cli.ExitOK).out, principal, "developer")
+	with(admin, "access", "revoke", "developer", principal).want(t, cli.ExitOK)
+	with(admin, "access", "revoke", "developer", principal).want(t, cli.ExitNotFound)
+	with(ci, "apply", "-f", "-").want(t, cli.ExitFailure)
+	list := with(admin, "token", "list").want(t, cli.ExitOK).out
 	contains(t, list, "first admin", "viewer")
-	with(admin, "token", "revoke", principal).want(t, exitOK)
-	said := with(ci, "get", "packages").want(t, exitFailure).err
+	with(admin, "token", "revoke", principal).want(t, cli.ExitOK)
+	said := with(ci, "get", "packages").want(t, cli.ExitFailure).err
 	contains(t, said, "revoked")
 	for _, text := range []string{refused.err, list, said} {
 		if strings.Contains(text, ci) || strings.Contains(text, admin) {
@@ -66,7 +67,7 @@ func TestSecuringANode(t *testing.T) {
 		}
 	}
 	// A locked-out user can run every verb through the socket.
-	oprc(t, "unix://"+filepath.Join(data, "admin.sock"), "", "get", "packages").want(t, exitOK)
+	oprc(t, "unix://"+filepath.Join(data, "admin.sock"), "", "get", "packages").want(t, cli.ExitOK)
 }
 
 // TestConfiguredAdmin: an installation has an admin from its first start.
@@ -74,14 +75,14 @@ func TestConfiguredAdmin(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "grants.yaml")
-	token := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", file).want(t, exitOK).out)
-	oprc(t, "", "", "token", "create", "admin", "--grants-file", file).want(t, exitUsage)
+	token := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", file).want(t, cli.ExitOK).out)
+	oprc(t, "", "", "token", "create", "admin", "--grants-file", file).want(t, cli.ExitUsage)
 	inBackground(t, []string{"OPRC_AUTH_GRANTS_FILE=" + file, "OPRC_AUTH_MODE=enforce"}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	waitFor(t, "the configured admin is known", func() error {
 		r := runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, "", "access", "list")
-		if r.code != exitOK || !strings.Contains(r.out, "auth.grants_file") {
-			return &exitError{r.code, os.ErrNotExist}
+		if r.code != cli.ExitOK || !strings.Contains(r.out, "auth.grants_file") {
+			return cli.ExitWith(r.code, os.ErrNotExist)
 		}
 		return nil
 	})
@@ -91,7 +92,7 @@ func TestConfiguredAdmin(t *testing.T) {
 // while the port between nodes is open.
 func TestEnforceBesideAnOpenPort(t *testing.T) {
 	t.Parallel()
-	r := oprc(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, exitUsage)
+	r := oprc(t, "", "", serverArgs(t.TempDir(), "--auth-mode", "enforce", "--cluster-addr", "0.0.0.0:0", "--print-config")...).want(t, cli.ExitUsage)
 	contains(t, r.err, "auth.mode", "0.0.0.0:0")
 	for address, guarded := range map[string]bool{"127.0.0.1:7000": true, "[::1]:7000": true, "localhost:7000": true, ":7000": false, "10.0.0.1:7000": false} {
 		if config.Guarded("off", address) != guarded || !config.Guarded("require", address) {
@@ -153,12 +154,12 @@ func TestCVE202015113FilesAreForTheirOwner(t *testing.T) {
 	inBackground(t, []string{"OPRC_AUDIT_DIR=" + filepath.Join(dir, "audit"), "OPRC_BACKUP_DIRECTORY=" + filepath.Join(dir, "backups")}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
 	socket := "unix://" + filepath.Join(dir, "data", "admin.sock")
-	oprc(t, server, "name: shop\n", "apply", "-f", "-").want(t, exitOK)
-	oprc(t, socket, "", "cluster", "compact").want(t, exitOK)
-	oprc(t, socket, "", "cluster", "snapshot", "run").want(t, exitOK)
-	oprc(t, socket, "", "cluster", "snapshot", "save", filepath.Join(dir, "saved.backup")).want(t, exitOK)
-	oprc(t, "", "", "tls", "init", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
-	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", filepath.Join(dir, "pki")).want(t, exitOK)
+	oprc(t, server, "name: shop\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, socket, "", "cluster", "compact").want(t, cli.ExitOK)
+	oprc(t, socket, "", "cluster", "snapshot", "run").want(t, cli.ExitOK)
+	oprc(t, socket, "", "cluster", "snapshot", "save", filepath.Join(dir, "saved.backup")).want(t, cli.ExitOK)
+	oprc(t, "", "", "tls", "init", "--dir", filepath.Join(dir, "pki")).want(t, cli.ExitOK)
+	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", filepath.Join(dir, "pki")).want(t, cli.ExitOK)
 	seen := 0
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || strings.HasSuffix(path, ".crt") || entry.Name() == "ready.json" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -21,9 +22,9 @@ type applyOptions struct {
 	wait   time.Duration
 }
 
-func (p *program) applyCommand() *cobra.Command {
+func (p commands) applyCommand() *cobra.Command {
 	var o applyOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "apply -f FILE|DIR|URL|-",
 		Short: "Create or update clusters, packages and deployments from files",
 		Long: `Create or update the resources in YAML or JSON files: first clusters, then packages in
@@ -66,7 +67,7 @@ missing, it prints the command that creates it, and keeps waiting.`,
   oprc-pm apply --strict -f shop.yml --image ghcr.io/me/shop:1.4
   oprc-pm apply --strict -f shop.yml --image Cart.add=ghcr.io/me/cart:1.4 --image Cart.total=ghcr.io/me/sums:2.0
   python -m app gen | oprc-pm apply --strict -f - --image ghcr.io/me/app:1`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.apply(cmd.Context(), o) },
 	})
 	sourceFlags(cmd, &o.source)
@@ -75,16 +76,16 @@ missing, it prints the command that creates it, and keeps waiting.`,
 	takeOverFlag(cmd, &o.take)
 	loseObjectsFlag(cmd, &o.lose)
 	pruneFlags(cmd, &o.prune)
-	waitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
-	fixedCompletion(cmd, "dry-run", "none", "client", "server")
+	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
+	cli.FixedCompletion(cmd, "dry-run", "none", "client", "server")
 	return cmd
 }
 
-func (p *program) apply(ctx context.Context, o applyOptions) error {
+func (p commands) apply(ctx context.Context, o applyOptions) error {
 	switch o.dryRun {
 	case "none", "client", "server":
 	default:
-		return usagef("--dry-run must be none, client or server, is %q", o.dryRun)
+		return cli.Usagef("--dry-run must be none, client or server, is %q", o.dryRun)
 	}
 	set, err := p.loadSource(ctx, o.source, o.force || o.dryRun != "client")
 	if err != nil {
@@ -93,14 +94,14 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 	if o.dryRun != "none" {
 		p.warnIneffective(set)
 	}
-	p.endWarnings()
+	p.EndWarnings()
 	p.hintAtSecrets(set)
 	set.force, set.takeOver = o.force, o.take
 	if o.dryRun == "client" {
-		set.Each(func(kind, name string) { p.printf("%s/%s valid (dry run)\n", kind, name) })
+		set.Each(func(kind, name string) { p.Printf("%s/%s valid (dry run)\n", kind, name) })
 		return nil
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -128,7 +129,7 @@ func (p *program) apply(ctx context.Context, o applyOptions) error {
 		return p.dryRunManifests(ctx, c, set)
 	}
 	applied, err := p.applyManifests(ctx, c, set)
-	p.endWarnings()
+	p.EndWarnings()
 	if err != nil {
 		return err
 	}
@@ -158,7 +159,7 @@ type sent struct {
 
 // applyManifests sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
-func (p *program) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
+func (p commands) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
 	if err := p.uploadModules(ctx, c, set.modules); err != nil {
 		return done, err
 	}
@@ -167,7 +168,7 @@ func (p *program) applyManifests(ctx context.Context, c *client.Client, set mani
 		if err != nil {
 			return done, fmt.Errorf("apply cluster/%s: %w", cluster.Name, err)
 		}
-		p.printWritten("cluster", cluster.Name, result)
+		p.PrintWritten("cluster", cluster.Name, result)
 		if result.Status != "unchanged" {
 			done.clusters = append(done.clusters, cluster.Name)
 		}
@@ -193,7 +194,7 @@ func (p *program) applyManifests(ctx context.Context, c *client.Client, set mani
 		if err != nil {
 			return done, fmt.Errorf("apply runtime-state/%s: %w", state.Key, err)
 		}
-		p.printWritten("runtime-state", state.Key, result)
+		p.PrintWritten("runtime-state", state.Key, result)
 	}
 	return done, nil
 }

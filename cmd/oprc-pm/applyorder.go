@@ -14,7 +14,7 @@ import (
 // application stores each package and deployment of a set once, in an order that avoids conflicts
 // between them.
 type application struct {
-	p   *program
+	p   commands
 	c   *client.Client
 	set manifests
 	// begun holds the packages that are stored or about to be; changed holds those whose content
@@ -24,7 +24,7 @@ type application struct {
 	stored map[string]client.WriteResult
 }
 
-func newApplication(p *program, c *client.Client, set manifests) *application {
+func newApplication(p commands, c *client.Client, set manifests) *application {
 	return &application{p: p, c: c, set: set, begun: map[string]bool{}, changed: map[string]bool{}, stored: map[string]client.WriteResult{}}
 }
 
@@ -64,7 +64,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 		return fmt.Errorf("apply package/%s: %w%s", pkg.Name, err, forceHint(err, a.set.force))
 	}
 	a.changed[pkg.Name] = result.Status != "unchanged"
-	a.p.printWritten("package", pkg.Name, result)
+	a.p.PrintWritten("package", pkg.Name, result)
 	for _, d := range result.Deployments {
 		a.stored[d.ID] = d
 	}
@@ -101,7 +101,7 @@ func (a *application) applyDeployment(ctx context.Context, d model.Deployment) (
 	if before, stored := a.stored[d.Key]; stored && result.Status == "unchanged" {
 		result.Status = before.Status
 	}
-	a.p.printWritten("deployment", d.Key, result)
+	a.p.PrintWritten("deployment", d.Key, result)
 	return result, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -23,19 +24,19 @@ func TestDeploymentStaysWithItsPackage(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	a, b := teamPackage("team-a"), teamPackage("team-b")
-	oprc(t, server, a, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, a, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	for _, verb := range [][]string{{"apply"}, {"apply", "--dry-run=server"}, {"plan"}, {"diff"}, {"import"}} {
-		r := oprc(t, server, b, append(verb, "-f", "-")...).want(t, exitConflict)
+		r := oprc(t, server, b, append(verb, "-f", "-")...).want(t, cli.ExitConflict)
 		contains(t, r.err, "deployment/Record belongs to package team-a, not to team-b", "--take-over")
 	}
-	oprc(t, server, "", "delete", "package", "team-b").want(t, exitOK) // import had stored it
-	r := oprc(t, server, b, "apply", "-f", "-", "--take-over", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "delete", "package", "team-b").want(t, cli.ExitOK) // import had stored it
+	r := oprc(t, server, b, "apply", "-f", "-", "--take-over", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "package/team-b created\ndeployment/Record updated\n")
-	r = oprc(t, server, a, "delete", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, a, "delete", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out+r.err, "package/team-a deleted\ndeployment/Record stays: it belongs to package team-b\n")
-	r = oprc(t, server, "", "get", "deployment", "Record", "-o", "yaml").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployment", "Record", "-o", "yaml").want(t, cli.ExitOK)
 	contains(t, r.out, "package_name: team-b\n", "condition: RUNNING\n")
-	r = oprc(t, server, b, "delete", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, b, "delete", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/Record deleted\npackage/team-b deleted\n")
 }
 
@@ -56,17 +57,17 @@ func TestFilesAreJudgedAsAWhole(t *testing.T) {
 		"packages exchange": {pkg("shop", "Cart") + "---\n" + pkg("stock", "Item") + "---\n" + d("shop", "Cart"), pkg("shop", "Item") + "---\n" + pkg("stock", "Cart") + "---\n" + d("stock", "Cart")},
 	} {
 		for _, verb := range []string{"apply", "import"} {
-			oprc(t, server, c.before, "apply", "-f", "-").want(t, exitOK)
-			oprc(t, server, c.after, "plan", "-f", "-").want(t, exitFailure)
-			if r := oprc(t, server, c.after, "diff", "-f", "-").want(t, exitFailure); r.err != "" {
+			oprc(t, server, c.before, "apply", "-f", "-").want(t, cli.ExitOK)
+			oprc(t, server, c.after, "plan", "-f", "-").want(t, cli.ExitFailure)
+			if r := oprc(t, server, c.after, "diff", "-f", "-").want(t, cli.ExitFailure); r.err != "" {
 				t.Errorf("%s: diff says %s", name, r.err)
 			}
-			r := oprc(t, server, c.after, "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
+			r := oprc(t, server, c.after, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK)
 			contains(t, r.out, "deployment/main: would be updated (dry run)\n")
-			r = oprc(t, server, c.after, verb, "-f", "-").want(t, exitOK)
+			r = oprc(t, server, c.after, verb, "-f", "-").want(t, cli.ExitOK)
 			contains(t, r.out, "package/shop updated\n", "deployment/main updated\n")
-			oprc(t, server, c.after, "diff", "-f", "-").want(t, exitOK)
-			oprc(t, server, c.after, "delete", "-f", "-", "--wait=1m").want(t, exitOK)
+			oprc(t, server, c.after, "diff", "-f", "-").want(t, cli.ExitOK)
+			oprc(t, server, c.after, "delete", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 		}
 	}
 }
@@ -76,17 +77,17 @@ func TestPruneOfApply(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	text := "name: shop\nmetadata: {tags: [web]}\nclasses: [{key: C}, {key: E}]\ndeployments: [{key: one, class_key: C}, {key: two, class_key: E}]\n"
-	oprc(t, server, text+"---\nname: old\nmetadata: {tags: [web]}\nclasses: [{key: C}]\ndeployments: [{key: three, class_key: C}]\n---\n"+teamPackage("team-a"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, text+"---\nname: old\nmetadata: {tags: [web]}\nclasses: [{key: C}]\ndeployments: [{key: three, class_key: C}]\n---\n"+teamPackage("team-a"), "apply", "-f", "-").want(t, cli.ExitOK)
 	less := "name: shop\nmetadata: {tags: [web]}\nclasses: [{key: C}]\ndeployments: [{key: one, class_key: C}]\n"
-	oprc(t, server, less, "apply", "-f", "-", "--yes").want(t, exitUsage)
+	oprc(t, server, less, "apply", "-f", "-", "--yes").want(t, cli.ExitUsage)
 	same := strings.Replace(text, ", {key: two, class_key: E}", "", 1)
-	r := oprc(t, server, same, "apply", "-f", "-", "--prune").want(t, exitOK)
+	r := oprc(t, server, same, "apply", "-f", "-", "--prune").want(t, cli.ExitOK)
 	equal(t, r.out+r.err, "deployment/two would be deleted\npackage/shop unchanged\ndeployment/one unchanged\nnothing is deleted without --yes\n")
-	r = oprc(t, server, less, "apply", "-f", "-", "--prune", "--prune-tag=web", "--dry-run=server").want(t, exitOK)
+	r = oprc(t, server, less, "apply", "-f", "-", "--prune", "--prune-tag=web", "--dry-run=server").want(t, cli.ExitOK)
 	contains(t, r.out, "deployment/three would be deleted\n", "deployment/two would be deleted\n", "package/old would be deleted\n", "package/shop: would be updated (dry run)\n")
-	r = oprc(t, server, less, "apply", "-f", "-", "--prune", "--prune-tag=web", "--yes").want(t, exitOK)
+	r = oprc(t, server, less, "apply", "-f", "-", "--prune", "--prune-tag=web", "--yes").want(t, cli.ExitOK)
 	contains(t, r.out, "deployment/three deleted\n", "deployment/two deleted\n", "package/old deleted\n", "package/shop updated\n")
-	r = oprc(t, server, "", "get", "deployments", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployments", "-o", "json").want(t, cli.ExitOK)
 	contains(t, r.out, `"one"`, `"Record"`)
 }
 
@@ -95,8 +96,8 @@ func TestDisabledPackage(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	text := shopWith("target_envs: [oaas-1], replicas: {min: 2, max: 5, target: 3}")
-	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "plan", "D", "-o", "json").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "plan", "D", "-o", "json").want(t, cli.ExitOK)
 	var planned struct{ Deployments []client.Plan }
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)
@@ -105,14 +106,14 @@ func TestDisabledPackage(t *testing.T) {
 		t.Errorf("replicas: %+v", p)
 	}
 	disabled := "disabled: true\n" + strings.Replace(text, "img:1", "img:2", 1) + "  - {key: E, class_key: C, target_envs: [oaas-2]}\n"
-	r = oprc(t, server, disabled, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r = oprc(t, server, disabled, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "package shop is disabled")
-	r = oprc(t, server, "", "get", "units", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units", "-o", "json").want(t, cli.ExitOK)
 	var units []model.UnitStatus
 	if err := json.Unmarshal([]byte(r.out), &units); err != nil || len(units) != 1 || units[0].DeploymentKey != "D" || units[0].Phase != model.UnitRunning {
 		t.Errorf("units of a disabled package: %+v, %v", units, err)
 	}
-	oprc(t, server, strings.Replace(disabled, "disabled: true\n", "", 1), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, strings.Replace(disabled, "disabled: true\n", "", 1), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 }
 
 // Each undo goes back further, and none leads to a cluster that is gone.
@@ -125,16 +126,16 @@ func TestUndoGoesBackFurther(t *testing.T) {
 		if i == 0 {
 			where = "target_envs: [edge-1]"
 		}
-		oprc(t, server, strings.Replace(shopWith(where), "img:1", image, 1), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+		oprc(t, server, strings.Replace(shopWith(where), "img:1", image, 1), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	}
 	for _, revision := range []string{"3", "2"} {
-		r := oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
 		equal(t, r.out, "deployment/D rolled back to revision "+revision+"\n")
 	}
-	oprc(t, server, "", "delete", "cluster", "edge-1", "--force").want(t, exitOK)
-	r := oprc(t, server, "", "rollout", "undo", "D").want(t, exitConflict)
+	oprc(t, server, "", "delete", "cluster", "edge-1", "--force").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitConflict)
 	contains(t, r.err, "revision 1 ", "edge-1")
-	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, cli.ExitOK)
 }
 
 // Changing a cluster's address warns about the units left at the old address.
@@ -142,13 +143,13 @@ func TestMovedClusterLeavesUnits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	addSim(t, server, "edge-1")
-	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	other := sim.StartFor(t, sim.Config{Name: "edge-1"})
 	file := filepath.Join(t.TempDir(), "cluster.yml")
 	if err := writeFile(file, "name: edge-1\nbase_url: "+other.URL()+"\n"); err != nil {
 		t.Fatal(err)
 	}
-	r := oprc(t, server, "", "apply", "-f", file).want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitOK)
 	contains(t, r.err, "warning: cluster/edge-1: 1 units were created at the former address")
-	equal(t, oprc(t, server, "", "apply", "-f", file).want(t, exitOK).err, "")
+	equal(t, oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitOK).err, "")
 }

@@ -7,14 +7,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/observe/audit"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p *program) auditCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) auditCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:     "audit",
 		Short:   "Work with the audit log",
 		Example: `  oprc-pm audit check /var/log/oprc-pm`,
@@ -23,7 +24,7 @@ func (p *program) auditCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) auditCheckCommand() *cobra.Command {
+func (p commands) auditCheckCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "check DIR",
@@ -38,25 +39,25 @@ The command exits with 1 if it finds such a line.`,
 		Example: `  oprc-pm audit check /var/log/oprc-pm
   oprc-pm audit check /var/log/oprc-pm --server https://n2.example.com:8443
   oprc-pm audit check /var/log/oprc-pm -o json`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ask := p.ownDir != "" || cmd.Flags().Changed("server")
+		ask := p.OwnDir != "" || cmd.Flags().Changed("server")
 		return p.auditCheck(cmd.Context(), args[0], output, ask)
 	}
-	p.ownerFlags(cmd)
-	p.outputFlag(cmd, &output)
+	p.OwnerFlags(cmd)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
 // knownHeads returns the hashes that the control plane keeps for the audit log in dir.
-func (p *program) knownHeads(ctx context.Context, dir string) (heads []audit.Head, err error) {
+func (p commands) knownHeads(ctx context.Context, dir string) (heads []audit.Head, err error) {
 	node, err := audit.NodeOf(dir)
 	if err != nil {
 		return nil, err
 	}
 	var hashes []storage.AuditHash
-	if err := p.ask(ctx, http.MethodGet, client.Resource("audit", "hashes"), nil, &hashes); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.Resource("audit", "hashes"), nil, &hashes); err != nil {
 		return nil, err
 	}
 	for _, h := range hashes {
@@ -65,13 +66,13 @@ func (p *program) knownHeads(ctx context.Context, dir string) (heads []audit.Hea
 		}
 	}
 	if len(heads) == 0 {
-		_, _ = fmt.Fprintf(p.err, "The control plane has no hash of the audit log of node %q yet; it gets one every hour.\n", node)
+		_, _ = fmt.Fprintf(p.Err, "The control plane has no hash of the audit log of node %q yet; it gets one every hour.\n", node)
 	}
 	return heads, nil
 }
 
-func (p *program) auditCheck(ctx context.Context, dir, output string, ask bool) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) auditCheck(ctx context.Context, dir, output string, ask bool) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
 	var known []audit.Head
@@ -85,25 +86,25 @@ func (p *program) auditCheck(ctx context.Context, dir, output string, ask bool) 
 	if err != nil {
 		return fmt.Errorf("check audit record: %w", err)
 	}
-	if output == outputJSON || output == outputYAML {
-		err = p.printStructured(output, report)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		err = p.PrintStructured(output, report)
 	} else {
 		p.printAudit(report)
 	}
 	if err == nil && report.Finding != nil {
-		err = &exitError{exitFailure, errSilent}
+		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return err
 }
 
-func (p *program) printAudit(r audit.Report) {
+func (p commands) printAudit(r audit.Report) {
 	if f := r.Finding; f != nil {
-		p.printf("%s:%d: %s: %s\n", f.File, f.Line, f.What, f.Text)
+		p.Printf("%s:%d: %s: %s\n", f.File, f.Line, f.What, f.Text)
 		return
 	}
-	p.printf("%s in %s of node %s are as they were written: number %d to %d\n",
+	p.Printf("%s in %s of node %s are as they were written: number %d to %d\n",
 		model.Counted(r.Lines, "line"), model.Counted(r.Files, "file"), r.Node, r.First.Sequence, r.Last.Sequence)
 	if r.Lost > 0 {
-		p.printf("the node itself could not write %s\n", model.Counted(int(r.Lost), "record")) //nolint:gosec // a count
+		p.Printf("the node itself could not write %s\n", model.Counted(int(r.Lost), "record")) //nolint:gosec // a count
 	}
 }

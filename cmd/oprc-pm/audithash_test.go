@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // forged rewrites the files of an audit record with a different name and valid hashes.
@@ -43,8 +45,8 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 	data, record := filepath.Join(dir, "data"), filepath.Join(dir, "audit")
 	node := inBackground(t, []string{"OPRC_AUDIT_DIR=" + record, "OPRC_AUDIT_READS=true", "OPRC_AUDIT_FILE_BYTES=65536"}, serverArgs(dir)...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK)
-	contains(t, oprc(t, "", "", "audit", "check", record, "--data-dir", data).want(t, exitOK).err, "has no hash")
+	oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitOK)
+	contains(t, oprc(t, "", "", "audit", "check", record, "--data-dir", data).want(t, cli.ExitOK).err, "has no hash")
 	asker := newAsker(t)
 	asked := 0
 	waitFor(t, "the cluster knows the end of a file", func() error {
@@ -56,7 +58,7 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 			_ = response.Body.Close()
 			asked++
 		}
-		if r := oprc(t, "", "", "audit", "check", record, "--server", server); r.code != exitOK || r.err != "" {
+		if r := oprc(t, "", "", "audit", "check", record, "--server", server); r.code != cli.ExitOK || r.err != "" {
 			return fmt.Errorf("%d: %s%s", r.code, r.out, r.err)
 		}
 		return nil
@@ -67,8 +69,8 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 	}
 	anew, short := t.TempDir(), t.TempDir()
 	forged(t, files, anew)
-	oprc(t, "", "", "audit", "check", anew).want(t, exitOK)
-	contains(t, oprc(t, "", "", "audit", "check", anew, "--server", server).want(t, exitFailure).out, filepath.Base(files[0]), "altered", "was rewritten")
+	oprc(t, "", "", "audit", "check", anew).want(t, cli.ExitOK)
+	contains(t, oprc(t, "", "", "audit", "check", anew, "--server", server).want(t, cli.ExitFailure).out, filepath.Base(files[0]), "altered", "was rewritten")
 
 	first, err := os.ReadFile(files[0])
 	if err != nil {
@@ -78,7 +80,7 @@ func TestAuditRecordWrittenAnew(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(short, filepath.Base(files[0])), first[:end], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	oprc(t, "", "", "audit", "check", short).want(t, exitOK)
-	contains(t, oprc(t, "", "", "audit", "check", short, "--data-dir", data).want(t, exitFailure).out, "missing", "the control plane knows of number")
+	oprc(t, "", "", "audit", "check", short).want(t, cli.ExitOK)
+	contains(t, oprc(t, "", "", "audit", "check", short, "--data-dir", data).want(t, cli.ExitFailure).out, "missing", "the control plane knows of number")
 	node.end(t)
 }

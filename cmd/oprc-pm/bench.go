@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 )
 
@@ -38,7 +39,7 @@ or starts its own nodes with --local.
 A run fails if it completes no operation or gets a wrong response. The documents that
 bench stores are named bench-… and are removed at the end.`
 
-func (p *program) benchCommand() *cobra.Command {
+func (p commands) benchCommand() *cobra.Command {
 	var flags benchFlags
 	o := bench.DefaultOptions()
 	cmd := &cobra.Command{
@@ -52,22 +53,22 @@ func (p *program) benchCommand() *cobra.Command {
   oprc-pm bench --target etcd --server http://10.0.0.1:2379 --workload put
   oprc-pm bench --server http://10.0.0.1:8080,http://10.0.0.2:8080 --workload mixed
   oprc-pm bench compare before.json after.json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Local == 0 && len(o.Servers) == 0 && o.Target != bench.FsyncName {
 				if o.Target != bench.OprcName {
-					return usagef("--target %s: say which to load with --server, or how many to start with --local", o.Target)
+					return cli.Usagef("--target %s: say which to load with --server, or how many to start with --local", o.Target)
 				}
 				o.Servers = strings.Split(p.benchServer(), ",")
 			}
 			if err := o.Validate(); err != nil {
-				return usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			if err := p.prepareBench(&flags); err != nil {
 				return err
 			}
 			if o.Local == 0 && o.Target == bench.OprcName {
-				token, err := p.token()
+				token, err := p.Token()
 				if err != nil {
 					return err
 				}
@@ -80,7 +81,7 @@ func (p *program) benchCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Target, "target", bench.OprcName, "what to load: "+strings.Join(bench.Targets, ", "))
 	f.StringSliceVar(&o.Servers, "server", nil, "`URL` of the node to load, or several (OPRC_SERVER)")
-	f.StringVar(&p.tokenFile, "token-file", "", "`FILE` with the token to send to the node (OPRC_TOKEN, OPRC_TOKEN_FILE)")
+	f.StringVar(&p.TokenFile, "token-file", "", "`FILE` with the token to send to the node (OPRC_TOKEN, OPRC_TOKEN_FILE)")
 	f.IntVar(&o.Local, "local", 0, "start this many nodes on loopback and load them")
 	f.StringSliceVar(&o.Vs, "vs", nil, "baselines to measure in turns with the target: "+strings.Join(bench.Others, ", ")+"; ratios refer to the first")
 	f.StringVar(&o.Workload, "workload", o.Workload, strings.Join(bench.Workloads, ", "))
@@ -107,29 +108,29 @@ func (p *program) benchCommand() *cobra.Command {
 }
 
 // benchOutputFlags adds the flags that all measuring commands share.
-func (p *program) benchOutputFlags(cmd *cobra.Command, flags *benchFlags, out string) {
+func (p commands) benchOutputFlags(cmd *cobra.Command, flags *benchFlags, out string) {
 	f := cmd.Flags()
-	f.StringVarP(&flags.output, "output", "o", outputTable, "table or json")
+	f.StringVarP(&flags.output, "output", "o", cli.OutputTable, "table or json")
 	f.StringVar(&flags.out, "out", out, "also write the report as JSON to this `FILE`, with an HTML page next to it (.html)")
 	f.StringVar(&flags.host.Dir, "dir", "", "where local nodes keep their data while they run (default: the system's temporary folder)")
-	f.StringVar(&flags.host.EtcdBinary, "etcd-binary", p.getenv("OPRC_ETCD_BINARY"), "`FILE` with the etcd binary to start (OPRC_ETCD_BINARY; default: etcd in PATH, or the one built by make bench-etcd)")
+	f.StringVar(&flags.host.EtcdBinary, "etcd-binary", p.Getenv("OPRC_ETCD_BINARY"), "`FILE` with the etcd binary to start (OPRC_ETCD_BINARY; default: etcd in PATH, or the one built by make bench-etcd)")
 	f.StringArrayVar(&flags.host.ServerArgs, "server-arg", nil, "argument for local nodes, may be repeated")
 	f.StringVar(&flags.host.CPUProfileDir, "cpuprofile", "", "write a CPU profile of each local node to this `DIR`")
 	_ = f.MarkHidden("cpuprofile")
 }
 
 // benchServer returns the server to load if none is given.
-func (p *program) benchServer() string {
-	if value := p.getenv("OPRC_SERVER"); value != "" {
+func (p commands) benchServer() string {
+	if value := p.Getenv("OPRC_SERVER"); value != "" {
 		return value
 	}
-	return defaultServer
+	return cli.DefaultServer
 }
 
 // prepareBench validates the flags and sets how child processes are started.
-func (p *program) prepareBench(flags *benchFlags) error {
-	if flags.output != outputTable && flags.output != outputJSON {
-		return usagef("--output %q is neither %s nor %s", flags.output, outputTable, outputJSON)
+func (p commands) prepareBench(flags *benchFlags) error {
+	if flags.output != cli.OutputTable && flags.output != cli.OutputJSON {
+		return cli.Usagef("--output %q is neither %s nor %s", flags.output, cli.OutputTable, cli.OutputJSON)
 	}
 	if flags.out != "" {
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(flags.out), 0o755), namedfile.Check(flags.out)); err != nil {
@@ -140,23 +141,23 @@ func (p *program) prepareBench(flags *benchFlags) error {
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	flags.host.Version = version()
+	flags.host.Version = cli.Version()
 	flags.host.Executable = executable
 	flags.host.PlainVerb = []string{"bench", "plain-server"}
 	flags.host.ProfileVerb = []string{"bench", "profile"}
 	flags.host.SimVerb = []string{"crm-sim"}
 	flags.host.Env = p.benchEnv()
 	flags.host.Progress = func(format string, args ...any) {
-		_, _ = fmt.Fprintf(p.err, format+"\n", args...)
+		_, _ = fmt.Fprintf(p.Err, format+"\n", args...)
 	}
 	return nil
 }
 
 // benchEnv returns the environment of child processes. It omits node settings, so that measured
 // nodes use the defaults.
-func (p *program) benchEnv() []string {
+func (p commands) benchEnv() []string {
 	env := []string{}
-	for _, entry := range p.environ {
+	for _, entry := range p.Environ {
 		name, _, _ := strings.Cut(entry, "=")
 		switch name {
 		case "PATH", "HOME", "TMPDIR", "GOMAXPROCS", "GOGC", "GOMEMLIMIT", "GODEBUG":
@@ -166,7 +167,7 @@ func (p *program) benchEnv() []string {
 	return env
 }
 
-func (p *program) benchOrchestrateCommand() *cobra.Command {
+func (p commands) benchOrchestrateCommand() *cobra.Command {
 	var flags benchFlags
 	var smoke bool
 	o := bench.DefaultOrchestrateOptions()
@@ -182,7 +183,7 @@ It fails if the units in the clusters differ from the recorded units.`,
 		Example: `  oprc-pm bench orchestrate --out bench/results/orchestrate.json
   oprc-pm bench orchestrate --nodes 3 --clusters 100 --deployments 1000
   oprc-pm bench orchestrate --smoke`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if smoke {
 				chosen := o
@@ -190,7 +191,7 @@ It fails if the units in the clusters differ from the recorded units.`,
 				o.Nodes = chosen.Nodes
 			}
 			if err := o.Validate(); err != nil {
-				return usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			if err := p.prepareBench(&flags); err != nil {
 				return err
@@ -214,7 +215,7 @@ It fails if the units in the clusters differ from the recorded units.`,
 
 // benchPlainServerCommand is the server that bench starts as a baseline. It can also be loaded with
 // --target plain.
-func (p *program) benchPlainServerCommand() *cobra.Command {
+func (p commands) benchPlainServerCommand() *cobra.Command {
 	var listen, answers, readyFile string
 	cmd := &cobra.Command{
 		Use:   "plain-server",
@@ -223,7 +224,7 @@ func (p *program) benchPlainServerCommand() *cobra.Command {
 headers that a node would send. It validates nothing and loses all data when it stops.
 Load it with: oprc-pm bench --target plain --server URL.`,
 		Example: `  oprc-pm bench plain-server --listen :9000`,
-		Args:    usageArgs(cobra.NoArgs),
+		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return bench.ServePlain(cmd.Context(), listen, answers, readyFile)
 		},
@@ -237,20 +238,20 @@ Load it with: oprc-pm bench --target plain --server URL.`,
 
 // benchProfileCommand runs another command of this program and writes a profile of the whole
 // process when it exits.
-func (p *program) benchProfileCommand() *cobra.Command {
+func (p commands) benchProfileCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:    "profile --out FILE -- VERB ...",
 		Short:  "Run a command and write its CPU profile",
 		Hidden: true,
-		Args:   usageArgs(cobra.MinimumNArgs(1)),
+		Args:   cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			written := namedfile.Write(file, 0o666, func(profile io.Writer) error {
 				if err := pprof.StartCPUProfile(profile); err != nil {
 					return fmt.Errorf("start profile: %w", err)
 				}
 				defer pprof.StopCPUProfile()
-				err = p.runAnother(cmd.Context(), args)
+				err = p.RunAnother(cmd.Context(), args)
 				return nil // the profile is still useful
 			})
 			return errors.Join(err, written)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // runBench runs the program with the arguments given.
@@ -37,8 +38,8 @@ func TestBenchUsage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if code, _, errOut := runBench(t, args...); code != exitUsage {
-				t.Errorf("got exit code %d and %q, want %d", code, errOut, exitUsage)
+			if code, _, errOut := runBench(t, args...); code != cli.ExitUsage {
+				t.Errorf("got exit code %d and %q, want %d", code, errOut, cli.ExitUsage)
 			}
 		})
 	}
@@ -55,15 +56,15 @@ func TestBenchCompare(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, errOut := runBench(t, "compare", path, path)
-	if code != exitOK || !strings.Contains(out, "get, 1 node: stale") {
+	if code != cli.ExitOK || !strings.Contains(out, "get, 1 node: stale") {
 		t.Errorf("got exit code %d, %q, %q", code, out, errOut)
 	}
 	code, out, _ = runBench(t, "compare", "-o", "json", path, path)
 	var comparison bench.Comparison
-	if err := json.Unmarshal([]byte(out), &comparison); code != exitOK || err != nil || comparison.Rows[0].Ops != 1 {
+	if err := json.Unmarshal([]byte(out), &comparison); code != cli.ExitOK || err != nil || comparison.Rows[0].Ops != 1 {
 		t.Errorf("got exit code %d and %q", code, out)
 	}
-	if code, _, errOut := runBench(t, "compare", path, path+".absent"); code != exitFailure || errOut == "" {
+	if code, _, errOut := runBench(t, "compare", path, path+".absent"); code != cli.ExitFailure || errOut == "" {
 		t.Errorf("absent: got exit code %d and %q", code, errOut)
 	}
 }

@@ -4,13 +4,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestBenchEnv: what configures a node must not reach the nodes that are
 // measured.
 func TestBenchEnv(t *testing.T) {
 	t.Parallel()
-	p := &program{environ: []string{"PATH=/bin", "OPRC_JOIN=n1", "GOGC=200", "SERVER_PORT=1", "STORAGE_TYPE=memory", "GODEBUG=x=1"}}
+	p := commands{&cli.Env{Environ: []string{"PATH=/bin", "OPRC_JOIN=n1", "GOGC=200", "SERVER_PORT=1", "STORAGE_TYPE=memory", "GODEBUG=x=1"}}}
 	if got, want := p.benchEnv(), []string{"PATH=/bin", "GOGC=200", "GODEBUG=x=1"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -3,6 +3,6 @@ package main
 import "github.com/spf13/cobra"
 
 // benchcmdCommands returns the top-level commands of this package.
-func (p *program) benchcmdCommands() []*cobra.Command {
+func (p commands) benchcmdCommands() []*cobra.Command {
 	return []*cobra.Command{p.benchCommand()}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchDeployCommand() *cobra.Command {
+func (p commands) benchDeployCommand() *cobra.Command {
 	return benchExperiment[bench.DeployOptions]{
 		use:   "deploy",
 		short: "Measure how fast deployments start in simulated clusters",

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // benchExperiment is a bench subcommand that runs one experiment. T is the type of its options.
@@ -15,15 +16,15 @@ type benchExperiment[T bench.Experiment] struct {
 }
 
 // command builds the subcommand.
-func (e benchExperiment[T]) command(p *program) *cobra.Command {
+func (e benchExperiment[T]) command(p commands) *cobra.Command {
 	var flags benchFlags
 	o := e.options
 	cmd := &cobra.Command{
 		Use: e.use, Short: e.short, Long: e.long, Example: e.example,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.Validate(); err != nil {
-				return usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			if err := p.prepareBench(&flags); err != nil {
 				return err
@@ -45,6 +46,6 @@ func (e benchExperiment[T]) command(p *program) *cobra.Command {
 
 // benchExperimentCommands returns the bench subcommands that run experiments rather than a plain
 // load.
-func (p *program) benchExperimentCommands() []*cobra.Command {
+func (p commands) benchExperimentCommands() []*cobra.Command {
 	return []*cobra.Command{p.benchFailoverCommand(), p.benchWatchCommand(), p.benchIdleCommand(), p.benchMemoryCommand(), p.benchBinaryCommand(), p.benchScaleCommand(), p.benchReadsCommand(), p.benchMixedCommand(), p.benchTokensCommand(), p.benchSnapshotCommand(), p.benchDeployCommand()}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchFailoverCommand() *cobra.Command {
+func (p commands) benchFailoverCommand() *cobra.Command {
 	return benchExperiment[bench.FailoverOptions]{
 		use:   "failover",
 		short: "Measure how long writes pause when the leader is lost",

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchIdleCommand() *cobra.Command {
+func (p commands) benchIdleCommand() *cobra.Command {
 	return benchExperiment[bench.IdleOptions]{
 		use:   "idle",
 		short: "Measure the resource use of idle nodes",
@@ -26,7 +26,7 @@ each. It fails if anything is written through Raft in that time.`,
 	}.command(p)
 }
 
-func (p *program) benchMemoryCommand() *cobra.Command {
+func (p commands) benchMemoryCommand() *cobra.Command {
 	return benchExperiment[bench.MemoryOptions]{
 		use:   "memory",
 		short: "Measure the memory of nodes that hold many packages",
@@ -50,7 +50,7 @@ memory-mapped files. It fails if a package is missing.`,
 	}.command(p)
 }
 
-func (p *program) benchBinaryCommand() *cobra.Command {
+func (p commands) benchBinaryCommand() *cobra.Command {
 	return benchExperiment[bench.BinaryOptions]{
 		use:     "binary",
 		short:   "Report the size of this binary and whether it is statically linked",

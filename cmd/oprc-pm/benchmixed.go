@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchMixedCommand() *cobra.Command {
+func (p commands) benchMixedCommand() *cobra.Command {
 	return benchExperiment[bench.MixedOptions]{
 		use:   "mixed",
 		short: "Measure reads, writes, watchers and rollouts together, compared with etcd",

@@ -6,15 +6,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
 // finishBench prints and writes the results, even if the run ended with an error.
-func (p *program) finishBench(flags *benchFlags, report *bench.Report, err error) error {
+func (p commands) finishBench(flags *benchFlags, report *bench.Report, err error) error {
 	if report == nil || len(report.Runs)+len(report.Failures) == 0 {
 		return err
 	}
-	report.Command = benchCommandLine(p.args)
+	report.Command = benchCommandLine(p.Args)
 	writeErr := p.printReport(flags.output, report)
 	if flags.out != "" && writeErr == nil {
 		if writeErr = report.WriteFile(flags.out); writeErr == nil {
@@ -28,11 +29,11 @@ func (p *program) finishBench(flags *benchFlags, report *bench.Report, err error
 }
 
 // printReport prints a report in the requested format.
-func (p *program) printReport(output string, report *bench.Report) error {
-	if output == outputJSON {
-		return report.WriteJSON(p.out)
+func (p commands) printReport(output string, report *bench.Report) error {
+	if output == cli.OutputJSON {
+		return report.WriteJSON(p.Out)
 	}
-	return report.WriteTable(p.out)
+	return report.WriteTable(p.Out)
 }
 
 // benchCommandLine returns the command line without the arguments that only give file locations.
@@ -52,7 +53,7 @@ func benchCommandLine(args []string) string {
 	return config.MaskURLs(line)
 }
 
-func (p *program) benchReportCommand() *cobra.Command {
+func (p commands) benchReportCommand() *cobra.Command {
 	var output, page string
 	cmd := &cobra.Command{
 		Use:   "report FILE.json",
@@ -61,10 +62,10 @@ func (p *program) benchReportCommand() *cobra.Command {
 file with tables and plots, which works offline.`,
 		Example: `  oprc-pm bench report bench/results/latest.json
   oprc-pm bench report bench/results/latest.json --html latest.html`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if output != outputTable && output != outputJSON {
-				return usagef("--output %q is neither %s nor %s", output, outputTable, outputJSON)
+			if output != cli.OutputTable && output != cli.OutputJSON {
+				return cli.Usagef("--output %q is neither %s nor %s", output, cli.OutputTable, cli.OutputJSON)
 			}
 			report, err := bench.ReadReport(args[0])
 			if err != nil {
@@ -76,12 +77,12 @@ file with tables and plots, which works offline.`,
 			return p.printReport(output, report)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", outputTable, "table or json")
+	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputTable, "table or json")
 	cmd.Flags().StringVar(&page, "html", "", "write an HTML page to this `FILE` instead")
 	return cmd
 }
 
-func (p *program) benchCompareCommand() *cobra.Command {
+func (p commands) benchCompareCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "compare A.json B.json",
@@ -90,10 +91,10 @@ func (p *program) benchCompareCommand() *cobra.Command {
 second and latencies of every load, the results of every experiment, and the promises.
 If the turns of A and B overlap, the difference is not significant, and compare says so.`,
 		Example: `  oprc-pm bench compare before.json after.json`,
-		Args:    usageArgs(cobra.ExactArgs(2)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(2)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if output != outputTable && output != outputJSON {
-				return usagef("--output %q is neither %s nor %s", output, outputTable, outputJSON)
+			if output != cli.OutputTable && output != cli.OutputJSON {
+				return cli.Usagef("--output %q is neither %s nor %s", output, cli.OutputTable, cli.OutputJSON)
 			}
 			a, err := bench.ReadReport(args[0])
 			if err != nil {
@@ -107,12 +108,12 @@ If the turns of A and B overlap, the difference is not significant, and compare 
 			if err != nil {
 				return err
 			}
-			if output == outputJSON {
-				return comparison.WriteJSON(p.out)
+			if output == cli.OutputJSON {
+				return comparison.WriteJSON(p.Out)
 			}
-			return comparison.WriteTable(p.out)
+			return comparison.WriteTable(p.Out)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", outputTable, "table or json")
+	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputTable, "table or json")
 	return cmd
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 func TestBenchReport(t *testing.T) {
@@ -19,16 +20,16 @@ func TestBenchReport(t *testing.T) {
 	if err := report.WriteFile(path); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errOut := runBench(t, "report", path); code != exitOK || !strings.Contains(out, "gap: 0.5 s") {
+	if code, out, errOut := runBench(t, "report", path); code != cli.ExitOK || !strings.Contains(out, "gap: 0.5 s") {
 		t.Errorf("table: got exit code %d, %q, %q", code, out, errOut)
 	}
-	if code, out, errOut := runBench(t, "report", path, "--html", page); code != exitOK || out != "" {
+	if code, out, errOut := runBench(t, "report", path, "--html", page); code != cli.ExitOK || out != "" {
 		t.Errorf("page: got exit code %d, %q, %q", code, out, errOut)
 	}
 	if text, err := os.ReadFile(page); err != nil || !strings.Contains(string(text), "500 ms") {
 		t.Errorf("page: got %d bytes and error %v", len(text), err)
 	}
-	if code, _, errOut := runBench(t, "report", path+".absent"); code != exitFailure || errOut == "" {
+	if code, _, errOut := runBench(t, "report", path+".absent"); code != cli.ExitFailure || errOut == "" {
 		t.Errorf("absent: got exit code %d and %q", code, errOut)
 	}
 }
@@ -39,7 +40,7 @@ func TestBenchSuite(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "latest.json")
 	code, out, errOut := runBench(t, "suite", "--smoke", "--only", "binary", "--out", path, "--dir", dir)
-	if code != exitOK || !strings.Contains(out, "SMOKE: ") || !strings.Contains(errOut, "step 1 of 1: binary") {
+	if code != cli.ExitOK || !strings.Contains(out, "SMOKE: ") || !strings.Contains(errOut, "step 1 of 1: binary") {
 		t.Fatalf("got exit code %d, %q, %q", code, out, errOut)
 	}
 	report, err := bench.ReadReport(path)
@@ -57,13 +58,13 @@ func TestBenchSuite(t *testing.T) {
 	}
 	// A step that does not work: what was measured is there all the same.
 	code, _, errOut = runBench(t, "suite", "--smoke", "--only", "put,binary", "--out", path, "--dir", dir, "--etcd-binary", filepath.Join(dir, "absent"))
-	if code != exitFailure || !strings.Contains(errOut, "step put") {
+	if code != cli.ExitFailure || !strings.Contains(errOut, "step put") {
 		t.Errorf("without etcd: got exit code %d and %q", code, errOut)
 	}
 	if report, err = bench.ReadReport(path); err != nil || len(report.Runs) != 1 || len(report.Failures) != 1 {
 		t.Errorf("without etcd: got %+v and error %v", report, err)
 	}
-	if code, _, _ := runBench(t, "suite", "--only", "dance"); code != exitUsage {
-		t.Errorf("unknown step: got exit code %d, want %d", code, exitUsage)
+	if code, _, _ := runBench(t, "suite", "--only", "dance"); code != cli.ExitUsage {
+		t.Errorf("unknown step: got exit code %d, want %d", code, cli.ExitUsage)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchRestartCommand() *cobra.Command {
+func (p commands) benchRestartCommand() *cobra.Command {
 	return benchExperiment[bench.RestartOptions]{
 		use:   "restart",
 		short: "Measure how fast a node with many packages restarts, and a new node joins",

@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchScaleCommand() *cobra.Command {
+func (p commands) benchScaleCommand() *cobra.Command {
 	return benchExperiment[bench.ScaleOptions]{
 		use:   "scale",
 		short: "Compare the performance with many packages and with few",
@@ -34,7 +34,7 @@ wrong or a package is missing.`,
 	}.command(p)
 }
 
-func (p *program) benchReadsCommand() *cobra.Command {
+func (p commands) benchReadsCommand() *cobra.Command {
 	return benchExperiment[bench.ReadsOptions]{
 		use:   "reads",
 		short: "Measure the latency of reads while packages are written",
@@ -60,7 +60,7 @@ a read misses a write that was acknowledged before the read began.`,
 	}.command(p)
 }
 
-func (p *program) benchTokensCommand() *cobra.Command {
+func (p commands) benchTokensCommand() *cobra.Command {
 	return benchExperiment[bench.TokensOptions]{
 		use:   "tokens",
 		short: "Measure how much token authentication slows down reads",
@@ -83,7 +83,7 @@ token, and measures linearizable reads on both in turns.`,
 	}.command(p)
 }
 
-func (p *program) benchSnapshotCommand() *cobra.Command {
+func (p commands) benchSnapshotCommand() *cobra.Command {
 	return benchExperiment[bench.SnapshotOptions]{
 		use:   "snapshot",
 		short: "Measure how much backups slow down puts",

@@ -6,9 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/bench"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
-func (p *program) benchSuiteCommand() *cobra.Command {
+func (p commands) benchSuiteCommand() *cobra.Command {
 	var flags benchFlags
 	var smoke bool
 	var only []string
@@ -28,7 +29,7 @@ Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 		Example: `  oprc-pm bench suite --out bench/results/latest.json
   oprc-pm bench suite --only put,get
   oprc-pm bench suite --smoke`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := bench.DefaultSuiteOptions()
 			if smoke {
@@ -36,7 +37,7 @@ Steps: ` + strings.Join(bench.SuiteSteps(), ", ") + `.`,
 			}
 			o.Only = only
 			if err := o.Validate(); err != nil {
-				return usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			if err := p.prepareBench(&flags); err != nil {
 				return err

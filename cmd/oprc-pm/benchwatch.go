@@ -6,7 +6,7 @@ import (
 	"github.com/oprc/oprc-pm/bench"
 )
 
-func (p *program) benchWatchCommand() *cobra.Command {
+func (p commands) benchWatchCommand() *cobra.Command {
 	return benchExperiment[bench.WatchOptions]{
 		use:   "watch",
 		short: "Measure how long changes take to reach many watchers",

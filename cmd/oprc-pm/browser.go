@@ -22,7 +22,7 @@ const (
 
 // browserLogin signs in through the browser. The issuer redirects it back to a port on this
 // machine.
-func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens issuers.Tokens, err error) {
+func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens issuers.Tokens, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, loginPatience, errors.New("nobody signed in"))
 	defer cancel()
 	var config net.ListenConfig
@@ -77,7 +77,7 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 		}
 	}()
 	address := flow.URL(attempt)
-	_, _ = fmt.Fprintf(p.err, "Sign in at\n  %s\n", address)
+	_, _ = fmt.Fprintf(p.Err, "Sign in at\n  %s\n", address)
 	p.openBrowser(ctx, address)
 	select {
 	case got := <-results:
@@ -89,15 +89,15 @@ func (p *program) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens 
 
 // openBrowser opens a page in the user's browser. A missing browser is not an error, because the
 // terminal shows the address.
-func (p *program) openBrowser(ctx context.Context, address string) {
-	command := []string{p.getenv("BROWSER")}
+func (p commands) openBrowser(ctx context.Context, address string) {
+	command := []string{p.Getenv("BROWSER")}
 	switch {
 	case command[0] != "":
 	case runtime.GOOS == "darwin":
 		command = []string{"open"}
 	case runtime.GOOS == "windows":
 		command = []string{"rundll32", "url.dll,FileProtocolHandler"}
-	case p.getenv("DISPLAY") != "" || p.getenv("WAYLAND_DISPLAY") != "":
+	case p.Getenv("DISPLAY") != "" || p.Getenv("WAYLAND_DISPLAY") != "":
 		command = []string{"xdg-open"}
 	default:
 		return

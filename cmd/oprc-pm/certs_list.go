@@ -3,6 +3,6 @@ package main
 import "github.com/spf13/cobra"
 
 // certsCommands returns the top-level commands of this package.
-func (p *program) certsCommands() []*cobra.Command {
+func (p commands) certsCommands() []*cobra.Command {
 	return []*cobra.Command{p.tlsCommand()}
 }

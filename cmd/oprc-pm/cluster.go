@@ -4,10 +4,12 @@ import (
 	"net/url"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
-func (p *program) clusterCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) clusterCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "cluster",
 		Short: "Manage the control plane's own nodes",
 		Example: `  oprc-pm cluster members
@@ -18,9 +20,9 @@ func (p *program) clusterCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) clusterMembersCommand() *cobra.Command {
+func (p commands) clusterMembersCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "members",
 		Short: "List the nodes with their roles, positions and digests",
 		Long: `List the nodes of the control plane, as seen by the node that responds: the role of each,
@@ -28,11 +30,11 @@ whether it votes and is alive, the log index it has applied, and the digest of i
 state. Nodes at the same index have the same digest.`,
 		Example: `  oprc-pm cluster members
   oprc-pm cluster members -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.printList(cmd.Context(), "members", url.Values{}, output)
 		},
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }

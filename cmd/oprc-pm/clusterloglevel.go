@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
 	"github.com/oprc/oprc-pm/storage"
@@ -19,10 +20,10 @@ import (
 // logLevels are the levels that the command accepts.
 var logLevels = []string{"debug", "info", "warn", "error", "default"}
 
-func (p *program) clusterLogLevelCommand() *cobra.Command {
+func (p commands) clusterLogLevelCommand() *cobra.Command {
 	var node string
 	span := 10 * time.Minute
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "log-level LEVEL",
 		Short: "Change the nodes' log level temporarily",
 		Long: `Set the log level of all nodes, or of the node NODE, to debug, info, warn or error. The
@@ -31,12 +32,12 @@ at once.`,
 		Example: `  oprc-pm cluster log-level debug --for 10m
   oprc-pm cluster log-level debug --node n2
   oprc-pm cluster log-level default`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: cobra.FixedCompletions(logLevels, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			level := strings.ToLower(args[0])
 			if !slices.Contains(logLevels, level) {
-				return usagef("the level is one of %s, not %q", strings.Join(logLevels, ", "), args[0])
+				return cli.Usagef("the level is one of %s, not %q", strings.Join(logLevels, ", "), args[0])
 			}
 			return p.changeLogLevels(cmd.Context(), level, node, span)
 		},
@@ -46,13 +47,13 @@ at once.`,
 	return cmd
 }
 
-func (p *program) changeLogLevels(ctx context.Context, level, node string, span time.Duration) error {
-	c, err := p.client()
+func (p commands) changeLogLevels(ctx context.Context, level, node string, span time.Duration) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	nodes, err := membersNamed(ctx, c, node)
+	nodes, err := cli.MembersNamed(ctx, c, node)
 	if err != nil {
 		return fmt.Errorf("cluster log-level: %w", err)
 	}
@@ -61,7 +62,7 @@ func (p *program) changeLogLevels(ctx context.Context, level, node string, span 
 		return client.Request{Method: http.MethodPost, Path: client.Resource("cluster", "log-level"), Body: body, Once: true}
 	}
 	var failed error
-	p.askNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
+	p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
 		var now diagnosis.LogLevel
 		if err == nil {
 			err = json.Unmarshal(body, &now)
@@ -69,15 +70,15 @@ func (p *program) changeLogLevels(ctx context.Context, level, node string, span 
 		switch {
 		case err != nil:
 			failed = err
-			_, _ = fmt.Fprint(p.err, message(fmt.Sprintf("node/%s keeps its log level: %v", m.Name, err))+"\n")
+			_, _ = fmt.Fprint(p.Err, cli.Message(fmt.Sprintf("node/%s keeps its log level: %v", m.Name, err))+"\n")
 		case now.Until == nil:
-			p.printf("node/%s logs at level %s, as its settings say\n", m.Name, now.Level)
+			p.Printf("node/%s logs at level %s, as its settings say\n", m.Name, now.Level)
 		default:
-			p.printf("node/%s logs at level %s until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
+			p.Printf("node/%s logs at level %s until %s\n", m.Name, now.Level, now.Until.Local().Format(time.TimeOnly))
 		}
 	})
 	if failed != nil {
-		return &exitError{exitCode(ctx, failed), errSilent}
+		return cli.ExitWith(cli.ExitCode(ctx, failed), cli.ErrSilent)
 	}
 	return nil
 }

@@ -6,14 +6,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) clustersCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) clustersCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:     "clusters",
 		Short:   "Print the Kubernetes rights for a cluster",
 		Example: `  oprc-pm clusters access oaas-1`,
@@ -22,9 +23,9 @@ func (p *program) clustersCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) clustersAccessCommand() *cobra.Command {
+func (p commands) clustersAccessCommand() *cobra.Command {
 	var namespace, account string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "access CLUSTER",
 		Short: "Print the Kubernetes rights needed to change a cluster's units in place",
 		Long: `Print a Role and a RoleBinding for kubectl apply -f -. They grant only the rights that the
@@ -36,10 +37,10 @@ The command changes nothing. On standard error it explains how to create a kubec
 nodes that run outside that Kubernetes.`,
 		Example: `  oprc-pm clusters access oaas-1 | kubectl --context oaas-1 apply -f -
   oprc-pm clusters access oaas-1 --namespace oaas --service-account control/oprc-pm`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := p.client()
+			c, err := p.Client()
 			if err != nil {
 				return err
 			}
@@ -59,7 +60,7 @@ nodes that run outside that Kubernetes.`,
 
 // printAccess prints the Kubernetes objects to standard output, which is often piped to kubectl,
 // and the instructions to standard error.
-func (p *program) printAccess(cluster model.Cluster, namespace, account string) {
+func (p commands) printAccess(cluster model.Cluster, namespace, account string) {
 	if namespace == "" && cluster.Kubernetes != nil {
 		namespace = cluster.Kubernetes.Namespace
 	}
@@ -73,8 +74,8 @@ func (p *program) printAccess(cluster model.Cluster, namespace, account string) 
 	if !elsewhere {
 		home, name = namespace, account
 	}
-	p.printf("# What oprc-pm needs in the Kubernetes of cluster %s\n%s", cluster.Name, kube.RoleYAML(namespace, account))
-	_, _ = fmt.Fprintf(p.err, `
+	p.Printf("# What oprc-pm needs in the Kubernetes of cluster %s\n%s", cluster.Name, kube.RoleYAML(namespace, account))
+	_, _ = fmt.Fprintf(p.Err, `
 Give these rights to kubectl apply -f - in the Kubernetes of %[1]s. Service account %[2]s/%[3]s
 can then change units in namespace %[4]s.
 

@@ -6,21 +6,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 var packageColumns = []column[model.Package]{
 	{"NAME", false, func(p model.Package, _ time.Time) string { return p.Name }},
-	{"VERSION", false, func(p model.Package, _ time.Time) string { return optional(p.Version) }},
+	{"VERSION", false, func(p model.Package, _ time.Time) string { return cli.Optional(p.Version) }},
 	{"CLASSES", false, func(p model.Package, _ time.Time) string { return strconv.Itoa(len(p.Classes)) }},
 	{"FUNCTIONS", false, func(p model.Package, _ time.Time) string { return strconv.Itoa(len(p.Functions)) }},
 	{"TAGS", false, func(p model.Package, _ time.Time) string { return strings.Join(p.Metadata.Tags, ",") }},
-	{"AGE", false, func(p model.Package, now time.Time) string { return age(now, p.CreatedAt) }},
+	{"AGE", false, func(p model.Package, now time.Time) string { return cli.Age(now, p.CreatedAt) }},
 	{"DEPENDENCIES", true, func(p model.Package, _ time.Time) string { return strings.Join(p.Dependencies, ",") }},
-	{"GENERATION", true, func(p model.Package, _ time.Time) string { return uintText(p.Generation) }},
-	{"RESOURCE VERSION", true, func(p model.Package, _ time.Time) string { return uintText(p.ResourceVersion) }},
-	{"DESCRIPTION", true, func(p model.Package, _ time.Time) string { return shorten(optional(p.Metadata.Description), 60) }},
+	{"GENERATION", true, func(p model.Package, _ time.Time) string { return cli.UintText(p.Generation) }},
+	{"RESOURCE VERSION", true, func(p model.Package, _ time.Time) string { return cli.UintText(p.ResourceVersion) }},
+	{"DESCRIPTION", true, func(p model.Package, _ time.Time) string {
+		return cli.Shorten(cli.Optional(p.Metadata.Description), 60)
+	}},
 	{"CHANGED BY", true, func(p model.Package, _ time.Time) string { return senderName(p.ChangedBy) }},
 }
 
@@ -30,11 +33,11 @@ var deploymentColumns = []column[model.Deployment]{
 	{"CLASS", false, func(d model.Deployment, _ time.Time) string { return d.ClassKey }},
 	{"CONDITION", false, func(d model.Deployment, _ time.Time) string { return conditionText(d) }},
 	{"ENVIRONMENTS", false, func(d model.Deployment, _ time.Time) string { return strings.Join(environmentsOf(d), ",") }},
-	{"AGE", false, func(d model.Deployment, now time.Time) string { return age(now, d.CreatedAt) }},
+	{"AGE", false, func(d model.Deployment, now time.Time) string { return cli.Age(now, d.CreatedAt) }},
 	{"OBJECTS IN", false, objectPlaces},
-	{"GENERATION", true, func(d model.Deployment, _ time.Time) string { return uintText(d.Generation) }},
-	{"OBSERVED", true, func(d model.Deployment, _ time.Time) string { return uintText(d.ObservedGeneration) }},
-	{"RESOURCE VERSION", true, func(d model.Deployment, _ time.Time) string { return uintText(d.ResourceVersion) }},
+	{"GENERATION", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.Generation) }},
+	{"OBSERVED", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.ObservedGeneration) }},
+	{"RESOURCE VERSION", true, func(d model.Deployment, _ time.Time) string { return cli.UintText(d.ResourceVersion) }},
 	{"LAST ERROR", true, func(d model.Deployment, _ time.Time) string {
 		if d.Status == nil {
 			return ""
@@ -47,7 +50,7 @@ var deploymentColumns = []column[model.Deployment]{
 		if d.PinnedTo() == 0 {
 			return ""
 		}
-		return "revision " + uintText(d.PinnedTo())
+		return "revision " + cli.UintText(d.PinnedTo())
 	}},
 }
 
@@ -96,7 +99,7 @@ var classColumns = []column[model.Class]{
 		for i, binding := range c.FunctionBindings {
 			names[i] = binding.Name
 		}
-		return shorten(strings.Join(names, ","), 60)
+		return cli.Shorten(strings.Join(names, ","), 60)
 	}},
 	{"CONSISTENCY", false, func(c model.Class, _ time.Time) string {
 		if c.StateSpec == nil {
@@ -104,7 +107,7 @@ var classColumns = []column[model.Class]{
 		}
 		return string(c.StateSpec.ConsistencyModel)
 	}},
-	{"DESCRIPTION", true, func(c model.Class, _ time.Time) string { return shorten(optional(c.Description), 60) }},
+	{"DESCRIPTION", true, func(c model.Class, _ time.Time) string { return cli.Shorten(cli.Optional(c.Description), 60) }},
 }
 
 var functionColumns = []column[model.Function]{
@@ -114,12 +117,12 @@ var functionColumns = []column[model.Function]{
 		if f.ProvisionConfig == nil {
 			return ""
 		}
-		if image := optional(f.ProvisionConfig.ContainerImage); image != "" {
+		if image := cli.Optional(f.ProvisionConfig.ContainerImage); image != "" {
 			return image
 		}
-		return optional(f.ProvisionConfig.WasmModuleURL)
+		return cli.Optional(f.ProvisionConfig.WasmModuleURL)
 	}},
-	{"DESCRIPTION", true, func(f model.Function, _ time.Time) string { return shorten(optional(f.Description), 60) }},
+	{"DESCRIPTION", true, func(f model.Function, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
 }
 
 var memberColumns = []column[storage.Member]{
@@ -135,8 +138,8 @@ var memberColumns = []column[storage.Member]{
 		}
 		return string(m.Role)
 	}},
-	{"VOTER", false, func(m storage.Member, _ time.Time) string { return yesNo(m.Voter) }},
-	{"ALIVE", false, func(m storage.Member, _ time.Time) string { return yesNo(m.Alive) }},
+	{"VOTER", false, func(m storage.Member, _ time.Time) string { return cli.YesNo(m.Voter) }},
+	{"ALIVE", false, func(m storage.Member, _ time.Time) string { return cli.YesNo(m.Alive) }},
 	{"HTTP", false, func(m storage.Member, _ time.Time) string { return m.HTTPAddr }},
 	{"CONTACT", false, func(m storage.Member, _ time.Time) string {
 		if !m.Alive || m.LastContactMS < 0 {
@@ -144,18 +147,18 @@ var memberColumns = []column[storage.Member]{
 		}
 		return (time.Duration(m.LastContactMS) * time.Millisecond).String()
 	}},
-	{"APPLIED", false, func(m storage.Member, _ time.Time) string { return uintText(m.AppliedIndex) }},
+	{"APPLIED", false, func(m storage.Member, _ time.Time) string { return cli.UintText(m.AppliedIndex) }},
 	{"DIGEST", false, func(m storage.Member, _ time.Time) string {
 		if m.Digest == "" {
 			return ""
 		}
-		return m.Digest[:min(len(m.Digest), 12)] + "@" + uintText(m.DigestIndex)
+		return m.Digest[:min(len(m.Digest), 12)] + "@" + cli.UintText(m.DigestIndex)
 	}},
 	{"ERROR", false, func(m storage.Member, _ time.Time) string { return m.Error }},
 	{"ID", true, func(m storage.Member, _ time.Time) string { return m.ID }},
 	{"CLUSTER", true, func(m storage.Member, _ time.Time) string { return m.ClusterAddr }},
-	{"TERM", true, func(m storage.Member, _ time.Time) string { return uintText(m.Term) }},
-	{"COMMIT", true, func(m storage.Member, _ time.Time) string { return uintText(m.CommitIndex) }},
+	{"TERM", true, func(m storage.Member, _ time.Time) string { return cli.UintText(m.Term) }},
+	{"COMMIT", true, func(m storage.Member, _ time.Time) string { return cli.UintText(m.CommitIndex) }},
 	{"VERSION", true, func(m storage.Member, _ time.Time) string { return m.Version }},
 }
 
@@ -166,7 +169,7 @@ var runtimeStateColumns = []column[model.RuntimeState]{
 	{"STATUS", false, func(s model.RuntimeState, _ time.Time) string { return s.Status }},
 	{"HEALTH", false, func(s model.RuntimeState, _ time.Time) string { return s.Health }},
 	{"UPDATED", false, func(s model.RuntimeState, now time.Time) string {
-		if text := age(now, s.LastUpdated); text != "" {
+		if text := cli.Age(now, s.LastUpdated); text != "" {
 			return text + " ago"
 		}
 		return ""
@@ -176,7 +179,7 @@ var runtimeStateColumns = []column[model.RuntimeState]{
 	{"MEMORY", true, func(s model.RuntimeState, _ time.Time) string {
 		return fmt.Sprintf("%.0fMi", s.Metrics.MemoryUsage/(1<<20))
 	}},
-	{"REQUESTS", true, func(s model.RuntimeState, _ time.Time) string { return uintText(s.Metrics.RequestCount) }},
-	{"ERRORS", true, func(s model.RuntimeState, _ time.Time) string { return uintText(s.Metrics.ErrorCount) }},
+	{"REQUESTS", true, func(s model.RuntimeState, _ time.Time) string { return cli.UintText(s.Metrics.RequestCount) }},
+	{"ERRORS", true, func(s model.RuntimeState, _ time.Time) string { return cli.UintText(s.Metrics.ErrorCount) }},
 	{"LATENCY", true, func(s model.RuntimeState, _ time.Time) string { return fmt.Sprintf("%.4gms", s.Metrics.AverageLatency) }},
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -36,15 +37,15 @@ var clusterColumns = []column[clusterRow]{
 		return strconv.Itoa(c.Units)
 	}},
 	{"CIRCUIT", false, func(c clusterRow, _ time.Time) string { return c.Health.Circuit }},
-	{"SINCE", false, func(c clusterRow, now time.Time) string { return age(now, c.Health.Since) }},
+	{"SINCE", false, func(c clusterRow, now time.Time) string { return cli.Age(now, c.Health.Since) }},
 	{"LAST SEEN", false, func(c clusterRow, now time.Time) string {
 		if c.Health.LastSeen.IsZero() || c.Health.Status == model.ClusterUnknown {
 			return ""
 		}
 		if c.Health.Stale {
-			return humanDuration(now.Sub(c.Health.LastSeen)) + " ago, stale"
+			return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago, stale"
 		}
-		return humanDuration(now.Sub(c.Health.LastSeen)) + " ago"
+		return cli.HumanDuration(now.Sub(c.Health.LastSeen)) + " ago"
 	}},
 	{"REASON", false, func(c clusterRow, _ time.Time) string {
 		return strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
@@ -55,7 +56,7 @@ var clusterColumns = []column[clusterRow]{
 	{"ENVIRONMENTS", true, func(c clusterRow, _ time.Time) string { return strings.Join(c.Environments, ",") }},
 	{"WEIGHT", true, func(c clusterRow, _ time.Time) string { return weightText(c) }},
 	{"MANAGED BY", true, func(c clusterRow, _ time.Time) string { return string(c.ManagedBy) }},
-	{"CRM VERSION", true, func(c clusterRow, _ time.Time) string { return optional(c.Health.CRMVersion) }},
+	{"CRM VERSION", true, func(c clusterRow, _ time.Time) string { return cli.Optional(c.Health.CRMVersion) }},
 	{"CALLS ITSELF", true, func(c clusterRow, _ time.Time) string { return c.Health.ClusterName }},
 }
 
@@ -84,9 +85,9 @@ func nodesText(h model.ClusterHealth) string {
 	}
 	ready := "?"
 	if h.ReadyNodes != nil {
-		ready = uintText(uint64(*h.ReadyNodes))
+		ready = cli.UintText(uint64(*h.ReadyNodes))
 	}
-	return ready + "/" + uintText(uint64(*h.NodeCount))
+	return ready + "/" + cli.UintText(uint64(*h.NodeCount))
 }
 
 // usualWeight is the default weight of a cluster.
@@ -96,7 +97,7 @@ func weightText(c clusterRow) string {
 	if c.Weight == nil {
 		return strconv.Itoa(usualWeight)
 	}
-	return uintText(uint64(*c.Weight))
+	return cli.UintText(uint64(*c.Weight))
 }
 
 func labelsText(labels map[string]string) string {

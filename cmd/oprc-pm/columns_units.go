@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -18,11 +19,11 @@ var unitColumns = []column[model.UnitStatus]{
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
 	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
-	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return age(now, &u.LastTransitionTime) }},
+	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
 	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
-	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return uintText(u.Generation) }},
+	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(u.Generation) }},
 	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return unitRevision(u) }},
-	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
+	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", true, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
 	{"CRM ID", true, func(u model.UnitStatus, _ time.Time) string { return u.CRMID }},
 }
@@ -32,14 +33,14 @@ var unitDetailColumns = []column[model.UnitStatus]{
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
 	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
-	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return age(now, &u.LastTransitionTime) }},
+	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
 	{"REVISION", false, func(u model.UnitStatus, _ time.Time) string {
 		if u.Revision == 0 {
 			return ""
 		}
 		return unitRevision(u)
 	}},
-	{"ATTEMPTS", false, func(u model.UnitStatus, _ time.Time) string { return uintText(uint64(u.Attempts)) }},
+	{"ATTEMPTS", false, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", false, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
 	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
 }
@@ -48,9 +49,9 @@ var unitDetailColumns = []column[model.UnitStatus]{
 // change.
 func unitRevision(u model.UnitStatus) string {
 	if u.Runs != "" {
-		return uintText(u.Revision) + " (pending)"
+		return cli.UintText(u.Revision) + " (pending)"
 	}
-	return uintText(u.Revision)
+	return cli.UintText(u.Revision)
 }
 
 // until formats the time left until t.
@@ -59,18 +60,18 @@ func until(now time.Time, t *time.Time) string {
 	case t == nil || t.IsZero():
 		return ""
 	case t.After(now):
-		return "in " + humanDuration(t.Sub(now))
+		return "in " + cli.HumanDuration(t.Sub(now))
 	}
 	return "now"
 }
 
 var revisionColumns = []column[model.Revision]{
 	{"DEPLOYMENT", false, func(r model.Revision, _ time.Time) string { return r.DeploymentKey }},
-	{"REVISION", false, func(r model.Revision, _ time.Time) string { return uintText(r.Revision) }},
-	{"GENERATION", false, func(r model.Revision, _ time.Time) string { return uintText(r.Generation) }},
-	{"AGE", false, func(r model.Revision, now time.Time) string { return age(now, &r.CreatedAt) }},
+	{"REVISION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Revision) }},
+	{"GENERATION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Generation) }},
+	{"AGE", false, func(r model.Revision, now time.Time) string { return cli.Age(now, &r.CreatedAt) }},
 	{"GOOD SINCE", false, func(r model.Revision, now time.Time) string {
-		if text := age(now, r.GoodSince); text != "" {
+		if text := cli.Age(now, r.GoodSince); text != "" {
 			return text + " ago"
 		}
 		return ""
@@ -78,18 +79,18 @@ var revisionColumns = []column[model.Revision]{
 	{"CHANGED", false, func(r model.Revision, _ time.Time) string { return r.Changed }},
 	{"CAUSE", false, func(r model.Revision, _ time.Time) string { return r.Cause }},
 	{"TEMPLATE", true, func(r model.Revision, _ time.Time) string { return r.Template }},
-	{"PACKAGE VERSION", true, func(r model.Revision, _ time.Time) string { return uintText(r.PackageResourceVersion) }},
+	{"PACKAGE VERSION", true, func(r model.Revision, _ time.Time) string { return cli.UintText(r.PackageResourceVersion) }},
 	{senderTitle, true, func(r model.Revision, _ time.Time) string { return senderName(r.ChangedBy) }},
 }
 
 var eventColumns = []column[model.Event]{
-	{"AGE", false, func(e model.Event, now time.Time) string { return age(now, &e.At) }},
+	{"AGE", false, func(e model.Event, now time.Time) string { return cli.Age(now, &e.At) }},
 	{"TYPE", false, func(e model.Event, _ time.Time) string { return string(e.Type) }},
 	{"ABOUT", false, func(e model.Event, _ time.Time) string { return e.Kind + "/" + e.Name }},
 	{"REASON", false, func(e model.Event, _ time.Time) string { return e.Reason }},
 	{"CLUSTER", false, func(e model.Event, _ time.Time) string { return e.Cluster }},
 	{"MESSAGE", false, func(e model.Event, _ time.Time) string { return e.Message }},
-	{"SEQUENCE", true, func(e model.Event, _ time.Time) string { return uintText(e.Sequence) }},
+	{"SEQUENCE", true, func(e model.Event, _ time.Time) string { return cli.UintText(e.Sequence) }},
 	{"AT", true, func(e model.Event, _ time.Time) string { return e.At.UTC().Format(time.RFC3339) }},
 	{"UNIT", true, func(e model.Event, _ time.Time) string { return e.Unit }},
 	{senderTitle, true, func(e model.Event, _ time.Time) string { return senderName(e.ChangedBy) }},
@@ -105,16 +106,16 @@ func qualifiedClass(r model.DeploymentRecord) string {
 }
 
 var recordColumns = []column[model.DeploymentRecord]{
-	{"CLUSTER", false, func(r model.DeploymentRecord, _ time.Time) string { return optional(r.ClusterName) }},
+	{"CLUSTER", false, func(r model.DeploymentRecord, _ time.Time) string { return cli.Optional(r.ClusterName) }},
 	{"ID", false, func(r model.DeploymentRecord, _ time.Time) string { return r.ID }},
 	{"CLASS", false, func(r model.DeploymentRecord, _ time.Time) string { return qualifiedClass(r) }},
 	{"CONDITION", false, func(r model.DeploymentRecord, _ time.Time) string { return r.Status.Condition }},
 	{"PHASE", false, func(r model.DeploymentRecord, _ time.Time) string { return r.Status.Phase }},
 	{"FUNCTIONS READY", false, func(r model.DeploymentRecord, _ time.Time) string { return readyFunctions(r) }},
-	{"MESSAGE", false, func(r model.DeploymentRecord, _ time.Time) string { return optional(r.Status.Message) }},
+	{"MESSAGE", false, func(r model.DeploymentRecord, _ time.Time) string { return cli.Optional(r.Status.Message) }},
 	{"PACKAGE", true, func(r model.DeploymentRecord, _ time.Time) string { return r.PackageName }},
 	{"ENVIRONMENT", true, func(r model.DeploymentRecord, _ time.Time) string { return r.TargetEnvironment }},
-	{"PARTITIONS", true, func(r model.DeploymentRecord, _ time.Time) string { return uintText(uint64(r.PartitionCount)) }},
+	{"PARTITIONS", true, func(r model.DeploymentRecord, _ time.Time) string { return cli.UintText(uint64(r.PartitionCount)) }},
 	{"UPDATED", true, func(r model.DeploymentRecord, _ time.Time) string { return r.UpdatedAt }},
 }
 
@@ -162,7 +163,7 @@ func eventKey(raw json.RawMessage) string {
 	if json.Unmarshal(raw, &e) != nil {
 		return ""
 	}
-	return uintText(e.Sequence)
+	return cli.UintText(e.Sequence)
 }
 
 func eventChangeKey(raw json.RawMessage) string {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // everyCommand calls fn for each command that help shows.
@@ -19,7 +21,7 @@ func everyCommand(cmd *cobra.Command, fn func(*cobra.Command)) {
 	}
 }
 
-func newRoot() *cobra.Command { return rootCommand(&program{}) }
+func newRoot() *cobra.Command { return rootCommand(&cli.Env{}) }
 
 // Every command says in one line what it does, and shows how, with examples
 // whose verbs and flags exist.
@@ -81,7 +83,7 @@ func TestHelp(t *testing.T) {
 	t.Parallel()
 	everyCommand(newRoot(), func(cmd *cobra.Command) {
 		args := append(strings.Fields(cmd.CommandPath())[1:], "--help")
-		r := oprc(t, "", "", args...).want(t, exitOK)
+		r := oprc(t, "", "", args...).want(t, cli.ExitOK)
 		contains(t, r.out, "Usage:", "Examples:")
 	})
 }
@@ -89,7 +91,7 @@ func TestHelp(t *testing.T) {
 func TestCompletionScripts(t *testing.T) {
 	t.Parallel()
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
-		r := oprc(t, "", "", "completion", shell).want(t, exitOK)
+		r := oprc(t, "", "", "completion", shell).want(t, cli.ExitOK)
 		contains(t, r.out, "oprc-pm", "__complete")
 		if shell != "bash" {
 			continue
@@ -106,7 +108,7 @@ func TestCompletionScripts(t *testing.T) {
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "", "apply", "-f", example).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example).want(t, cli.ExitOK)
 	for line, want := range map[string]string{
 		"get |":             "packages\ndeployments\nclasses\n",
 		"get packages |":    "example\n",
@@ -122,7 +124,7 @@ func TestCompletion(t *testing.T) {
 		if strings.HasSuffix(line, " |") {
 			args = append(args, "")
 		}
-		r := oprc(t, server, "", args...).want(t, exitOK)
+		r := oprc(t, server, "", args...).want(t, cli.ExitOK)
 		if !strings.HasPrefix(r.out, want) {
 			t.Errorf("%s: got %q, want %q first", line, r.out, want)
 		}

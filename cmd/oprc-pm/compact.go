@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -17,9 +18,9 @@ import (
 // compactPatience is the timeout of a compaction if --timeout is not given.
 const compactPatience = 10 * time.Minute
 
-func (p *program) clusterCompactCommand() *cobra.Command {
+func (p commands) clusterCompactCommand() *cobra.Command {
 	var node, dir string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "compact",
 		Short: "Shrink a node's data files",
 		Long: `Compact the node at --server, or the node NODE. The node takes a snapshot, so that it can
@@ -31,13 +32,13 @@ the node with server --compact.`,
 		Example: `  oprc-pm cluster compact
   oprc-pm cluster compact --node n2
   oprc-pm cluster compact --data-dir /var/lib/oprc-pm`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir != "" {
 				return p.compactLog(dir)
 			}
 			if !cmd.Flags().Changed("timeout") {
-				p.timeout = compactPatience
+				p.Timeout = compactPatience
 			}
 			return p.compact(cmd.Context(), node)
 		},
@@ -47,24 +48,24 @@ the node with server --compact.`,
 	return cmd
 }
 
-func (p *program) compactLog(dir string) error {
+func (p commands) compactLog(dir string) error {
 	before, after, err := datadir.CompactLog(dir)
 	if err != nil {
-		return damaged(fmt.Errorf("cluster compact: %w", err))
+		return cli.Damaged(fmt.Errorf("cluster compact: %w", err))
 	}
-	p.printf("log: %d bytes became %d\n", before, after)
+	p.Printf("log: %d bytes became %d\n", before, after)
 	return nil
 }
 
-func (p *program) compact(ctx context.Context, node string) error {
+func (p commands) compact(ctx context.Context, node string) error {
 	if node != "" {
 		server, err := p.serverOf(ctx, node)
 		if err != nil {
 			return err
 		}
-		p.servers = []string{server}
+		p.Servers = []string{server}
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -81,18 +82,18 @@ func (p *program) compact(ctx context.Context, node string) error {
 	if !result.Snapshot {
 		snapshot = "nothing changed since the last snapshot"
 	}
-	p.printf("%s: %s; state: %d bytes became %d\n", result.Node, snapshot, result.Before, result.After)
+	p.Printf("%s: %s; state: %d bytes became %d\n", result.Node, snapshot, result.Before, result.After)
 	return nil
 }
 
 // serverOf returns the API URL of the node with the given name or id.
-func (p *program) serverOf(ctx context.Context, node string) (string, error) {
-	c, err := p.client()
+func (p commands) serverOf(ctx context.Context, node string) (string, error) {
+	c, err := p.Client()
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
-	members, err := membersNamed(ctx, c, node)
+	members, err := cli.MembersNamed(ctx, c, node)
 	if err != nil {
 		return "", err
 	}

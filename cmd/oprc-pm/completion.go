@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -15,7 +16,7 @@ const completionTimeout = time.Second
 
 var shells = []string{"bash", "zsh", "fish", "powershell"}
 
-func (p *program) completionCommand() *cobra.Command {
+func (p commands) completionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
 		Short: "Print the completion script of a shell",
@@ -25,24 +26,24 @@ from the server (OPRC_SERVER), with a timeout of one second.`,
   oprc-pm completion zsh > "${fpath[1]}/_oprc-pm"
   oprc-pm completion fish > ~/.config/fish/completions/oprc-pm.fish`,
 		ValidArgs: shells,
-		Args:      usageArgs(cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs)),
+		Args:      cli.UsageArgs(cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			root := cmd.Root()
 			switch args[0] {
 			case "bash":
-				return root.GenBashCompletionV2(p.out, true)
+				return root.GenBashCompletionV2(p.Out, true)
 			case "zsh":
-				return root.GenZshCompletion(p.out)
+				return root.GenZshCompletion(p.Out)
 			case "fish":
-				return root.GenFishCompletion(p.out, true)
+				return root.GenFishCompletion(p.Out, true)
 			}
-			return root.GenPowerShellCompletionWithDesc(p.out)
+			return root.GenPowerShellCompletionWithDesc(p.Out)
 		},
 	}
 }
 
 // completeTargets completes KIND, then the names of that kind.
-func (p *program) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
+func (p commands) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) == 0 && !strings.Contains(toComplete, "/") {
 			return kindNames(pass), cobra.ShellCompDirectiveNoFileComp
@@ -62,19 +63,19 @@ func (p *program) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 }
 
 // resourceNames fetches names from the server. On error it returns no completions.
-func (p *program) resourceNames(ctx context.Context, k *kind, prefix string) []cobra.Completion {
+func (p commands) resourceNames(ctx context.Context, k *kind, prefix string) []cobra.Completion {
 	if ctx == nil {
 		ctx = context.Background()
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	cfg := client.DefaultConfig()
-	cfg.Servers, cfg.Timeout, cfg.RefusedRounds = p.servers, completionTimeout, 1
+	cfg.Servers, cfg.Timeout, cfg.RefusedRounds = p.Servers, completionTimeout, 1
 	var err error
-	if cfg.TLS, err = p.clientTLS(); err != nil {
+	if cfg.TLS, err = p.ClientTLS(); err != nil {
 		return nil
 	}
-	if cfg.Token, err = p.token(); err != nil {
+	if cfg.Token, err = p.Token(); err != nil {
 		return nil
 	}
 	c, err := client.New(cfg)
@@ -96,7 +97,7 @@ func (p *program) resourceNames(ctx context.Context, k *kind, prefix string) []c
 }
 
 // completeNames completes the names of one kind.
-func (p *program) completeNames(collection string) cobra.CompletionFunc {
+func (p commands) completeNames(collection string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		k, err := kindByName(collection)
 		if err != nil {
@@ -107,7 +108,7 @@ func (p *program) completeNames(collection string) cobra.CompletionFunc {
 }
 
 // completeFirst completes the first n arguments with the names of one kind.
-func (p *program) completeFirst(n int, collection string) cobra.CompletionFunc {
+func (p commands) completeFirst(n int, collection string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) >= n {
 			return nil, cobra.ShellCompDirectiveNoFileComp

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"sync"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
 )
@@ -25,18 +26,18 @@ func TestConnectCluster(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
 	create := []string{"create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m"}
-	r := oprc(t, server, "", create...).want(t, exitOK)
+	r := oprc(t, server, "", create...).want(t, cli.ExitOK)
 	contains(t, r.err, "cluster/edge Healthy", "edge/kubeconfig", "oprc-pm clusters access edge")
-	contains(t, oprc(t, server, "", "get", "cluster", "edge", "-o", "yaml").want(t, exitOK).out, "protocol: grpc\n")
-	contains(t, oprc(t, server, "", create...).want(t, exitConflict).err, "already exists", "oprc-pm apply -f")
+	contains(t, oprc(t, server, "", "get", "cluster", "edge", "-o", "yaml").want(t, cli.ExitOK).out, "protocol: grpc\n")
+	contains(t, oprc(t, server, "", create...).want(t, cli.ExitConflict).err, "already exists", "oprc-pm apply -f")
 
 	// A file that names no protocol changes nothing.
 	file := "clusters: [{name: edge, base_url: '" + crm.GRPCURL() + "'}]"
-	oprc(t, server, file, "diff", "-f", "-").want(t, exitOK)
-	contains(t, oprc(t, server, file, "apply", "-f", "-").want(t, exitOK).out, "cluster/edge unchanged")
+	oprc(t, server, file, "diff", "-f", "-").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK).out, "cluster/edge unchanged")
 
-	oprc(t, server, "", "create", "cluster", "beside", "--url", "http://crm.oaas.svc:8088").want(t, exitOK)
-	r = oprc(t, server, "", "clusters", "access", "beside", "--service-account", "control/pm").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "beside", "--url", "http://crm.oaas.svc:8088").want(t, cli.ExitOK)
+	r = oprc(t, server, "", "clusters", "access", "beside", "--service-account", "control/pm").want(t, cli.ExitOK)
 	contains(t, r.out, `namespace: "oaas"`, `subjects: [{kind: ServiceAccount, name: "pm", namespace: "control"}]`)
 	contains(t, r.err, "kubectl -n control create serviceaccount pm\n", "--user pm --namespace oaas\n")
 	if strings.Contains(r.out, "kubectl") {
@@ -50,9 +51,9 @@ func startShopOnEdge(t *testing.T) (server, file string) {
 	t.Helper()
 	server = startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "edge", Platform: sim.NewPlatform(sim.PlatformConfig{Second: time.Millisecond})})
-	oprc(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", crm.GRPCURL(), "--wait=1m").want(t, cli.ExitOK)
 	file = shopWith("target_envs: [edge]")
-	oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	return server, file
 }
 
@@ -62,7 +63,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 	t.Parallel()
 	server, former := startShopOnEdge(t)
 	unit := func() string {
-		return regexp.MustCompile(`"id": ".*"`).FindString(oprc(t, server, "", "get", "units", "-o", "json").want(t, exitOK).out)
+		return regexp.MustCompile(`"id": ".*"`).FindString(oprc(t, server, "", "get", "units", "-o", "json").want(t, cli.ExitOK).out)
 	}
 	before := unit()
 
@@ -71,31 +72,31 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 		"wait for the rollout, then run oprc-pm objects import D -f D.jsonl\n"
 	const byApply, byResume = "lose the objects: oprc-pm apply -f FILE --lose-objects\n", "lose the objects: oprc-pm rollout resume D --lose-objects\n"
 	changed := strings.Replace(former, "name: f,", "name: g,", 1)
-	contains(t, oprc(t, server, changed, "plan", "-f", "-").want(t, exitFailure).out, carry, byApply)
-	contains(t, oprc(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, carry, byApply)
-	contains(t, oprc(t, server, strings.Split(changed, "deployments:")[0], "plan", "-f", "-").want(t, exitFailure).out,
+	contains(t, oprc(t, server, changed, "plan", "-f", "-").want(t, cli.ExitFailure).out, carry, byApply)
+	contains(t, oprc(t, server, changed, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK).err, carry, byApply)
+	contains(t, oprc(t, server, strings.Split(changed, "deployments:")[0], "plan", "-f", "-").want(t, cli.ExitFailure).out,
 		"lose the objects: make the change, then oprc-pm rollout resume D --lose-objects\n")
-	contains(t, oprc(t, server, changed, "apply", "-f", "-").want(t, exitOK).err, drop, byResume)
+	contains(t, oprc(t, server, changed, "apply", "-f", "-").want(t, cli.ExitOK).err, drop, byResume)
 	waitFor(t, "describe names the ways on", func() error {
-		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "Next:          "+drop+"               "+carry+"               "+byResume) {
 			return errors.New(r.out)
 		}
 		return nil
 	})
-	r := oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK)
+	r := oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D unchanged\n")
 	equal(t, r.err, "warning: deployment/D waits: it would lose the objects of shop.C in edge\n  "+drop+"  "+carry+"  "+byResume)
 
-	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, unit(), before)
-	moved := oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-").want(t, exitOK)
+	moved := oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-").want(t, cli.ExitOK)
 	contains(t, moved.err, "drop the change: apply the previous file again, with edge in target_envs\n")
-	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, former, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, unit(), before)
-	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK).err, "")
 
-	oprc(t, server, changed, "apply", "-f", "-").want(t, exitOK)
-	equal(t, oprc(t, server, "", "rollout", "resume", "D", "--lose-objects").want(t, exitOK).out, "deployment/D may lose objects by this change\n")
+	oprc(t, server, changed, "apply", "-f", "-").want(t, cli.ExitOK)
+	equal(t, oprc(t, server, "", "rollout", "resume", "D", "--lose-objects").want(t, cli.ExitOK).out, "deployment/D may lose objects by this change\n")
 }
 
 // Applying the previous file changes only the package, so the deployment says that it is on hold
@@ -103,7 +104,7 @@ func TestWaysOfAChangeThatWaits(t *testing.T) {
 func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	t.Parallel()
 	server, former := startShopOnEdge(t)
-	held := oprc(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	held := oprc(t, server, strings.Replace(former, "name: f,", "name: g,", 1), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, held.err, "error: the rollout of deployment/D is paused: objects would be lost")
 
 	// The hold ends after the wait has read it, and before the wait asks for the plan.
@@ -125,9 +126,9 @@ func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	p := &program{err: io.Discard}
+	p := commands{&cli.Env{Err: io.Discard}}
 	if err := p.waitRunning(t.Context(), c, []appliedDeployment{{key: "D", repackaged: true}}, patience); err != nil {
 		t.Fatalf("the wait ended with %q, want that the deployment runs", err)
 	}
-	(<-lifted).want(t, exitOK)
+	(<-lifted).want(t, cli.ExitOK)
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
-func (p *program) cordonCommand() *cobra.Command {
+func (p commands) cordonCommand() *cobra.Command {
 	return p.clusterActionCommand(client.Cordon, &cobra.Command{
 		Use:   "cordon CLUSTER...",
 		Short: "Stop placing new units in clusters",
@@ -21,7 +22,7 @@ restarts. Use uncordon to lift it.`,
 	}, nil)
 }
 
-func (p *program) uncordonCommand() *cobra.Command {
+func (p commands) uncordonCommand() *cobra.Command {
 	return p.clusterActionCommand(client.Uncordon, &cobra.Command{
 		Use:   "uncordon CLUSTER...",
 		Short: "Use clusters again after cordon or drain",
@@ -31,7 +32,7 @@ deployments stay where they were moved to.`,
 	}, nil)
 }
 
-func (p *program) drainCommand() *cobra.Command {
+func (p commands) drainCommand() *cobra.Command {
 	var wait time.Duration
 	cmd := p.clusterActionCommand(client.Drain, &cobra.Command{
 		Use:   "drain CLUSTER...",
@@ -45,22 +46,22 @@ and with 5 when the remaining units can't move or the time is up.`,
 		Example: `  oprc-pm drain edge-1 --wait=10m
   oprc-pm drain edge-1 edge-2`,
 	}, &wait)
-	waitFlag(cmd, &wait, "wait up to this long until no unit is left in the clusters")
+	cli.WaitFlag(cmd, &wait, "wait up to this long until no unit is left in the clusters")
 	return cmd
 }
 
 // clusterActionCommand fills in a command that applies the same action to each cluster.
-func (p *program) clusterActionCommand(action string, cmd *cobra.Command, wait *time.Duration) *cobra.Command {
-	cmd.Args = usageArgs(cobra.MinimumNArgs(1))
+func (p commands) clusterActionCommand(action string, cmd *cobra.Command, wait *time.Duration) *cobra.Command {
+	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = p.completeNames(client.Clusters)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return p.actOnClusters(cmd.Context(), action, args, wait)
 	}
-	return p.clientFlags(cmd)
+	return p.ClientFlags(cmd)
 }
 
-func (p *program) actOnClusters(ctx context.Context, action string, names []string, wait *time.Duration) error {
-	c, err := p.client()
+func (p commands) actOnClusters(ctx context.Context, action string, names []string, wait *time.Duration) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (p *program) actOnClusters(ctx context.Context, action string, names []stri
 		if err != nil {
 			return fmt.Errorf("%s cluster/%s: %w", action, name, err)
 		}
-		p.printWritten("cluster", name, result)
+		p.PrintWritten("cluster", name, result)
 		since = max(since, result.Index)
 	}
 	if wait == nil || *wait == 0 {

@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) createCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) createCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:     "create",
 		Short:   "Create a resource from flags, without a file",
 		Example: `  oprc-pm create cluster edge-1 --url http://crm.edge-1:8088`,
@@ -47,9 +48,9 @@ type clusterOptions struct {
 	waitUntilHealthy time.Duration
 }
 
-func (p *program) createClusterCommand() *cobra.Command {
+func (p commands) createClusterCommand() *cobra.Command {
 	var o clusterOptions
-	cmd := p.serverFlags(&cobra.Command{ // here --ca-file is for the CRM
+	cmd := p.ServerFlags(&cobra.Command{ // here --ca-file is for the CRM
 		Use:   "cluster NAME --url URL",
 		Short: "Add a cluster that deployments can run in",
 		Long: `Add a cluster: the address of its CRM, how to connect to it, and its settings for
@@ -68,7 +69,7 @@ crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
   oprc-pm create cluster edge-2 --url http://crm.edge-2:8088 --label zone=eu-1 --label tier=edge
   oprc-pm create cluster core --url https://crm.core:8088 --auth bearer --ca-file core-ca.pem --environment production
   oprc-pm create cluster lab --url http://10.0.0.7:8088 --capacity 20 --weight 50 --wait=30s`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.given = cmd.Flags().Changed
 			return p.createCluster(cmd.Context(), args[0], o)
@@ -94,9 +95,9 @@ crm.secrets_dir/NAME, or in CRM_NAME_TOKEN.`,
 	f.StringVar(&o.kubeNamespace, "kube-namespace", "", "namespace of the CRM, if neither the URL nor the kubeconfig gives it; implies --kubernetes")
 	f.StringVar(&o.kubeContext, "kube-context", "", "context of the kubeconfig, if not its current one; implies --kubernetes")
 	f.BoolVar(&o.ignoreIfThere, "ignore-existing", false, "if the cluster already exists, succeed and leave it unchanged")
-	waitFlag(cmd, &o.waitUntilHealthy, "wait up to this long until the cluster is healthy")
-	fixedCompletion(cmd, "protocol", string(model.ProtocolHTTP), string(model.ProtocolGRPC))
-	fixedCompletion(cmd, "auth", "none", "bearer", "basic", "certificate")
+	cli.WaitFlag(cmd, &o.waitUntilHealthy, "wait up to this long until the cluster is healthy")
+	cli.FixedCompletion(cmd, "protocol", string(model.ProtocolHTTP), string(model.ProtocolGRPC))
+	cli.FixedCompletion(cmd, "auth", "none", "bearer", "basic", "certificate")
 	return cmd
 }
 
@@ -129,7 +130,7 @@ func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 	if o.caFile != "" {
 		pem, err := os.ReadFile(o.caFile)
 		if err != nil {
-			return c, usagef("--ca-file: %v", err)
+			return c, cli.Usagef("--ca-file: %v", err)
 		}
 		tls.CAPEM = string(secretfile.PEM(pem))
 	}
@@ -142,15 +143,15 @@ func (o clusterOptions) cluster(name string) (model.Cluster, error) {
 	return c, nil
 }
 
-func (p *program) createCluster(ctx context.Context, name string, o clusterOptions) error {
+func (p commands) createCluster(ctx context.Context, name string, o clusterOptions) error {
 	if o.url == "" {
-		return usagef("--url URL is missing: give the address of the CRM")
+		return cli.Usagef("--url URL is missing: give the address of the CRM")
 	}
 	cluster, err := o.cluster(name)
 	if err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -158,13 +159,13 @@ func (p *program) createCluster(ctx context.Context, name string, o clusterOptio
 	result, err := c.CreateCluster(ctx, cluster, client.WriteOptions{})
 	switch {
 	case model.CodeOf(err) == model.CodeConflict && o.ignoreIfThere:
-		p.printf("cluster/%s unchanged\n", name)
+		p.Printf("cluster/%s unchanged\n", name)
 	case model.CodeOf(err) == model.CodeConflict:
 		return fmt.Errorf("create cluster/%s: %w: change it with oprc-pm apply -f FILE (oprc-pm get cluster %[1]s -o yaml prints the file)", name, err)
 	case err != nil:
 		return fmt.Errorf("create cluster/%s: %w", name, err)
 	default:
-		p.printWritten("cluster", name, result)
+		p.PrintWritten("cluster", name, result)
 	}
 	if o.waitUntilHealthy == 0 {
 		return nil

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -40,8 +41,8 @@ type simOptions struct {
 // isPlatform reports whether a value of --as simulates the real platform. "field" is its older name.
 func isPlatform(as string) bool { return as == "platform" || as == "field" }
 
-func (p *program) crmSimCommand() *cobra.Command {
-	o := simOptions{cfg: sim.Config{Version: version()}}
+func (p commands) crmSimCommand() *cobra.Command {
+	o := simOptions{cfg: sim.Config{Version: cli.Version()}}
 	cmd := &cobra.Command{
 		Use:   "crm-sim --name NAME --listen HOST:PORT",
 		Short: "Run a simulated cluster: a CRM that runs nothing",
@@ -67,7 +68,7 @@ no-default-class, never-binds, lost-machine, no-growth, openshift.`,
   curl -X PUT 127.0.0.1:8081/sim/faults -d '{"calls":["deploy"],"hang_reply":true}'
   oprc-pm crm-sim --as platform --name edge --count 2 --grpc-listen 127.0.0.1:9001 --kubeconfig kubeconfig
   curl -X PUT 127.0.0.1:8081/c/edge-0001/sim/objects/shop.Cart/o1 -d red`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.crmSim(cmd.Context(), o) },
 	}
 	flags := cmd.Flags()
@@ -101,7 +102,7 @@ no-default-class, never-binds, lost-machine, no-growth, openshift.`,
 	return cmd
 }
 
-func (p *program) crmSim(ctx context.Context, o simOptions) (err error) {
+func (p commands) crmSim(ctx context.Context, o simOptions) (err error) {
 	if err := o.secure(); err != nil {
 		return err
 	}
@@ -113,12 +114,12 @@ func (p *program) crmSim(ctx context.Context, o simOptions) (err error) {
 		platformDir, o.cfg.StateDir = o.cfg.StateDir, ""
 	}
 	if err := o.cfg.Validate(); err != nil {
-		return usagef("%v", err)
+		return cli.Usagef("%v", err)
 	}
 	if o.count > 0 && !isPlatform(o.as) && (o.grpcListen != "" || o.controlAt != "" || o.cfg.StateDir != "") {
-		return usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
+		return cli.Usagef("--count can't be combined with --grpc-listen, --control-listen or --state-dir")
 	}
-	logger, err := node.NewLog(p.err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
+	logger, err := node.NewLog(p.Err, config.Observability{LogLevel: config.LogLevel(o.logLevel), LogFormat: config.LogText})
 	if err != nil {
 		return err
 	}
@@ -167,16 +168,16 @@ func (o *simOptions) choose() error {
 	case o.as == "" && o.kubeconfig == "":
 		return nil
 	case o.as == "":
-		return usagef("--kubeconfig needs --as platform")
+		return cli.Usagef("--kubeconfig needs --as platform")
 	case !isPlatform(o.as):
-		return usagef("--as must be platform, or left out")
+		return cli.Usagef("--as must be platform, or left out")
 	case o.grpcListen == "" || o.listen == "":
-		return usagef("--as platform needs --grpc-listen, for its CRM, and --listen")
+		return cli.Usagef("--as platform needs --grpc-listen, for its CRM, and --listen")
 	case o.count > 0 && o.controlAt != "":
-		return usagef("--count can't be combined with --control-listen")
+		return cli.Usagef("--count can't be combined with --control-listen")
 	}
 	if err := o.platform.Validate(); err != nil {
-		return usagef("%v", err)
+		return cli.Usagef("%v", err)
 	}
 	o.cfg.Platform = sim.NewPlatform(o.platform)
 	return nil
@@ -193,11 +194,11 @@ func (o *simOptions) scheme() string {
 func (o *simOptions) runPlatform(ctx context.Context) error {
 	host, text, err := net.SplitHostPort(o.grpcListen)
 	if err != nil {
-		return usagef("--grpc-listen: %v", err)
+		return cli.Usagef("--grpc-listen: %v", err)
 	}
 	first, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return usagef("--grpc-listen: %v", err)
+		return cli.Usagef("--grpc-listen: %v", err)
 	}
 	listener, err := node.ListenTCP(ctx, o.listen)
 	if err != nil {
@@ -251,14 +252,14 @@ func (o *simOptions) secure() error {
 	o.cfg.Auth.Username, o.cfg.Auth.Password, _ = strings.Cut(basic, ":")
 	if o.tlsCert == "" && o.tlsKey == "" {
 		if o.clientCA != "" {
-			return usagef("--client-ca needs --tls-cert and --tls-key")
+			return cli.Usagef("--client-ca needs --tls-cert and --tls-key")
 		}
 		return nil
 	}
 	files := secretfile.TLSConfig{CertFile: o.tlsCert, KeyFile: o.tlsKey, MustIdentify: true}
 	state, err := secretfile.NewTLS(files, slog.New(slog.DiscardHandler)).State()
 	if err != nil {
-		return usagef("--tls-cert, --tls-key: %v", err)
+		return cli.Usagef("--tls-cert, --tls-key: %v", err)
 	}
 	o.cfg.TLS = state.Config.Clone()
 	if o.clientCA == "" {
@@ -266,11 +267,11 @@ func (o *simOptions) secure() error {
 	}
 	authorities, err := os.ReadFile(o.clientCA)
 	if err != nil {
-		return usagef("--client-ca: %v", err)
+		return cli.Usagef("--client-ca: %v", err)
 	}
 	o.cfg.TLS.ClientCAs = x509.NewCertPool()
 	if !o.cfg.TLS.ClientCAs.AppendCertsFromPEM(secretfile.PEM(authorities)) {
-		return usagef("--client-ca: %s holds no certificate", o.clientCA)
+		return cli.Usagef("--client-ca: %s holds no certificate", o.clientCA)
 	}
 	o.cfg.TLS.ClientAuth = tls.VerifyClientCertIfGiven
 	o.cfg.Auth.Certificate = true
@@ -283,7 +284,7 @@ func secretFile(path string) (string, error) {
 	}
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return "", usagef("%v", err)
+		return "", cli.Usagef("%v", err)
 	}
 	return secretfile.Text(content), nil
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/crmpb"
 	"github.com/oprc/oprc-pm/internal/dev/testtls"
 )
@@ -108,8 +109,8 @@ func TestCRMSimSecured(t *testing.T) {
 	if err != nil || health.GetEnvName() != "edge" {
 		t.Errorf("gRPC: got %v, %v, want the health of edge", health, err)
 	}
-	if code := b.end(t); code != exitOK {
-		t.Errorf("got exit code %d, want %d\n%s", code, exitOK, b.err.String())
+	if code := b.end(t); code != cli.ExitOK {
+		t.Errorf("got exit code %d, want %d\n%s", code, cli.ExitOK, b.err.String())
 	}
 }
 
@@ -123,8 +124,8 @@ func TestCRMSimCount(t *testing.T) {
 			t.Errorf("%s: got %d, want %d", name, got, want)
 		}
 	}
-	if code := b.end(t); code != exitOK {
-		t.Errorf("got exit code %d, want %d\n%s", code, exitOK, b.err.String())
+	if code := b.end(t); code != cli.ExitOK {
+		t.Errorf("got exit code %d, want %d\n%s", code, cli.ExitOK, b.err.String())
 	}
 }
 
@@ -139,7 +140,7 @@ func TestCRMSimUsage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			oprc(t, "http://127.0.0.1:1", "", append([]string{"crm-sim", "--name", "x"}, args...)...).want(t, exitUsage)
+			oprc(t, "http://127.0.0.1:1", "", append([]string{"crm-sim", "--name", "x"}, args...)...).want(t, cli.ExitUsage)
 		})
 	}
 }

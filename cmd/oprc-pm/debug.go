@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/observe/diagnosis"
@@ -28,7 +29,7 @@ type debugOptions struct {
 	span      time.Duration
 }
 
-func (p *program) debugCommand() *cobra.Command {
+func (p commands) debugCommand() *cobra.Command {
 	o := debugOptions{span: 5 * time.Second}
 	cmd := &cobra.Command{
 		Use:   "debug",
@@ -43,32 +44,32 @@ of a node on this machine (--data-dir).`,
 		Example: `  oprc-pm debug --data-dir /var/lib/oprc-pm
   oprc-pm debug --server https://pm.example.com --out fault.tar.gz
   kubectl exec oprc-pm-0 -- oprc-pm debug --data-dir /data --out - > fault.tar.gz`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.span < 0 || o.span > diagnosis.MostProfiled {
-			return usagef("--for must be at most %v", diagnosis.MostProfiled)
+			return cli.Usagef("--for must be at most %v", diagnosis.MostProfiled)
 		}
 		return p.debug(cmd.Context(), o)
 	}
-	p.ownerFlags(cmd)
+	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&o.out, "out", "", "`FILE` for the archive, - for standard output; default: oprc-pm-debug-TIME.tar.gz")
 	cmd.Flags().StringVar(&o.node, "node", "", "collect only from the `NODE` with this name or id; default: all")
 	cmd.Flags().DurationVar(&o.span, "for", o.span, "how long to observe each node")
 	return cmd
 }
 
-func (p *program) debug(ctx context.Context, o debugOptions) error {
-	c, err := p.client()
+func (p commands) debug(ctx context.Context, o debugOptions) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	nodes, err := membersNamed(ctx, c, o.node)
+	nodes, err := cli.MembersNamed(ctx, c, o.node)
 	if err != nil {
 		return fmt.Errorf("debug: %w", err)
 	}
-	a := newDebugArchive(p.now())
+	a := newDebugArchive(p.Now())
 	if o.out == "" {
 		o.out = a.root + ".tar.gz"
 	}
@@ -86,26 +87,26 @@ func (p *program) debug(ctx context.Context, o debugOptions) error {
 		return fmt.Errorf("debug: %w", err)
 	}
 	if o.out == "-" {
-		_, err := p.out.Write(data)
+		_, err := p.Out.Write(data)
 		return err
 	}
 	if err := namedfile.Write(o.out, 0o600, func(w io.Writer) error { _, err := w.Write(data); return err }); err != nil {
 		return fmt.Errorf("write the archive: %w", err)
 	}
-	p.printf("%s\n", o.out)
+	p.Printf("%s\n", o.out)
 	return nil
 }
 
 // collectReports adds the nodes' reports to the archive, and returns how many nodes sent none.
-func (p *program) collectReports(ctx context.Context, c *client.Client, nodes []storage.Member, span time.Duration, a *debugArchive) (failed int) {
+func (p commands) collectReports(ctx context.Context, c *client.Client, nodes []storage.Member, span time.Duration, a *debugArchive) (failed int) {
 	p.progress("observing %d nodes for %v", len(nodes), span)
 	request := func(id string) client.Request {
-		r := aboutNode(client.Resource("cluster", "report"), id, url.Values{"seconds": {strconv.Itoa(int(span.Seconds()))}})
+		r := cli.AboutNode(client.Resource("cluster", "report"), id, url.Values{"seconds": {strconv.Itoa(int(span.Seconds()))}})
 		r.Wait = span + reportPatience
 		r.Once = true
 		return r
 	}
-	p.askNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
+	p.AskNodes(ctx, c, nodes, request, func(m storage.Member, body []byte, err error) {
 		if err == nil {
 			err = a.merge(m.Name, body)
 		}
@@ -125,8 +126,8 @@ func (p *program) collectReports(ctx context.Context, c *client.Client, nodes []
 // reportPatience is the time that a node gets for its report, on top of the observation time.
 const reportPatience = 30 * time.Second
 
-func (p *program) progress(format string, args ...any) {
-	_, _ = fmt.Fprintf(p.err, "%s\n", message(fmt.Sprintf(format, args...)))
+func (p commands) progress(format string, args ...any) {
+	_, _ = fmt.Fprintf(p.Err, "%s\n", cli.Message(fmt.Sprintf(format, args...)))
 }
 
 // debugArchive is a compressed tar. It is built in memory, because its content is small.
@@ -146,13 +147,13 @@ func newDebugArchive(now time.Time) *debugArchive {
 	a := &debugArchive{root: "oprc-pm-debug-" + now.UTC().Format("20060102T150405Z"), now: now}
 	a.zip = gzip.NewWriter(&a.data)
 	a.files = tar.NewWriter(a.zip)
-	a.note("made at %s by oprc-pm %s", now.UTC().Format(time.RFC3339), version())
+	a.note("made at %s by oprc-pm %s", now.UTC().Format(time.RFC3339), cli.Version())
 	return a
 }
 
 // note adds a line to the index.
 func (a *debugArchive) note(format string, args ...any) {
-	a.index.WriteString(message(strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")) + "\n")
+	a.index.WriteString(cli.Message(strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", " ")) + "\n")
 }
 
 func (a *debugArchive) write(name string, data []byte) {

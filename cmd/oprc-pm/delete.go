@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -26,9 +27,9 @@ type deleteOptions struct {
 	wait           time.Duration
 }
 
-func (p *program) deleteCommand() *cobra.Command {
+func (p commands) deleteCommand() *cobra.Command {
 	var o deleteOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "delete KIND NAME... | KIND/NAME... | -f FILE|DIR|-",
 		Short: "Delete packages, deployments and clusters",
 		Long: `Delete packages, deployments and clusters, by name or from files. With files, the
@@ -50,18 +51,18 @@ there are then forgotten, not stopped.`,
   oprc-pm delete package example --cascade
   oprc-pm delete cluster edge-7
   oprc-pm delete -f deploy/examples/echo.yml --ignore-not-found`,
-		Args:              usageArgs(cobra.ArbitraryArgs),
+		Args:              cli.UsageArgs(cobra.ArbitraryArgs),
 		ValidArgsFunction: p.completeTargets(func(k *kind) bool { return deletable(k) }),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.delete(cmd.Context(), args, o)
 		},
 	})
-	fileFlag(cmd, &o.files)
+	cli.FileFlag(cmd, &o.files)
 	cmd.Flags().BoolVar(&o.cascade, "cascade", false, "delete the deployments of a package with it")
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "delete deployments from this cluster only")
 	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster even if it has recorded units or deployments name it")
 	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "do not fail if a resource does not exist")
-	waitFlag(cmd, &o.wait, "wait up to this long until the deployments are gone from every cluster")
+	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the deployments are gone from every cluster")
 	return cmd
 }
 
@@ -69,12 +70,12 @@ func deletable(k *kind) bool {
 	return k.collection == client.Packages || k.collection == client.Deployments || k.collection == client.Clusters
 }
 
-func (p *program) delete(ctx context.Context, args []string, o deleteOptions) error {
+func (p commands) delete(ctx context.Context, args []string, o deleteOptions) error {
 	targets, owners, err := p.deleteTargets(ctx, args, o)
 	if err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -99,42 +100,42 @@ func (p *program) delete(ctx context.Context, args []string, o deleteOptions) er
 
 // deleteTargets returns what to delete, in order. For deployments from files, owners holds the
 // package that each must belong to.
-func (p *program) deleteTargets(ctx context.Context, args []string, o deleteOptions) (targets []target, owners map[string]string, err error) {
+func (p commands) deleteTargets(ctx context.Context, args []string, o deleteOptions) (targets []target, owners map[string]string, err error) {
 	if len(o.files) > 0 {
 		if len(args) > 0 {
-			return nil, nil, usagef("give names or -f, not both")
+			return nil, nil, cli.Usagef("give names or -f, not both")
 		}
 		targets, owners, err = p.targetsOfFiles(ctx, o.files)
 		if o.cluster != "" && len(targets) > len(owners) {
-			p.errorf("note: --cluster applies to deployments only, so the packages and clusters in the files stay\n")
+			p.Errorf("note: --cluster applies to deployments only, so the packages and clusters in the files stay\n")
 			targets = slices.DeleteFunc(targets, func(t target) bool { return t.kind.collection != client.Deployments })
 		}
 		return targets, owners, err
 	}
 	if len(args) == 0 {
-		return nil, nil, usagef("say what to delete: KIND NAME, or -f FILE")
+		return nil, nil, cli.Usagef("say what to delete: KIND NAME, or -f FILE")
 	}
 	targets, err = parseTargets(args)
 	if err != nil {
-		return nil, nil, orFile(err, args[0])
+		return nil, nil, cli.OrFile(err, args[0])
 	}
 	for _, t := range targets {
 		switch {
 		case !deletable(t.kind):
-			return nil, nil, usagef("%s cannot be deleted; %s can", t.kind.name, strings.Join(kindNames(deletable), ", "))
+			return nil, nil, cli.Usagef("%s cannot be deleted; %s can", t.kind.name, strings.Join(kindNames(deletable), ", "))
 		case o.cluster != "" && t.kind.collection != client.Deployments:
-			return nil, nil, usagef("--cluster applies to deployments only")
+			return nil, nil, cli.Usagef("--cluster applies to deployments only")
 		case o.force && t.kind.collection != client.Clusters:
-			return nil, nil, usagef("--force applies to clusters only")
+			return nil, nil, cli.Usagef("--force applies to clusters only")
 		case t.name == "":
-			return nil, nil, usagef("say which of the %s to delete", t.kind.name)
+			return nil, nil, cli.Usagef("say which of the %s to delete", t.kind.name)
 		}
 	}
 	return targets, nil, nil
 }
 
 // targetsOfFiles orders deployments first, then each package before its dependencies.
-func (p *program) targetsOfFiles(ctx context.Context, files []string) (targets []target, owners map[string]string, err error) {
+func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets []target, owners map[string]string, err error) {
 	set, err := p.loadManifests(ctx, files, loadOptions{stored: true})
 	if err != nil {
 		return nil, nil, err
@@ -166,7 +167,7 @@ func (p *program) targetsOfFiles(ctx context.Context, files []string) (targets [
 
 // deletion is one run of delete.
 type deletion struct {
-	p *program
+	p commands
 	c *client.Client
 	o deleteOptions
 	// owners maps a deployment to the package that it must belong to. A deployment without an entry
@@ -195,13 +196,13 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 	var foreign *foreignError
 	switch {
 	case errors.As(err, &foreign):
-		_, _ = fmt.Fprintf(d.p.err, "%s stays: it belongs to package %s\n", name, foreign.owner)
+		_, _ = fmt.Fprintf(d.p.Err, "%s stays: it belongs to package %s\n", name, foreign.owner)
 		return nil
 	case client.NotFound(err) && d.o.ignoreNotFound:
 		if strings.Contains(err.Error(), fmt.Sprintf("cluster %q", d.o.cluster)) {
 			name = "cluster/" + d.o.cluster // the deployment exists
 		}
-		d.p.printf("%s not found\n", name)
+		d.p.Printf("%s not found\n", name)
 		return nil
 	case err != nil && strings.HasSuffix(err.Error(), "or cascade"):
 		return fmt.Errorf("delete %s: %w (--cascade)", name, err)
@@ -212,24 +213,24 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 	waits := d.o.wait > 0 && len(ending) > 0
 	switch {
 	case waits:
-		d.p.errorf("deleting %s\n", name)
+		d.p.Errorf("deleting %s\n", name)
 	case d.o.cluster == "":
-		d.p.printf("%s deleted\n", name)
+		d.p.Printf("%s deleted\n", name)
 	case strings.Contains(result.Message, "is being deleted"): // the server's wait is over
-		return timeoutf("after %v %s still has a unit in %s; its deletion continues", d.o.wait, name, d.o.cluster)
+		return cli.Timeoutf("after %v %s still has a unit in %s; its deletion continues", d.o.wait, name, d.o.cluster)
 	default:
-		d.p.printf("%s deleted from cluster %s\n", name, d.o.cluster)
+		d.p.Printf("%s deleted from cluster %s\n", name, d.o.cluster)
 	}
 	for _, deployment := range ending {
 		d.leaving = append(d.leaving, departure{key: deployment.Key})
-		d.p.errorf("%s", endText(deployment, t.kind.collection == client.Packages))
+		d.p.Errorf("%s", endText(deployment, t.kind.collection == client.Packages))
 	}
 	if waits {
 		d.leaving[len(d.leaving)-1].target = name
 	}
 	if t.kind.collection == client.Clusters && result.Message != "" {
 		// Without a warning there is no message.
-		_, _ = fmt.Fprintf(d.p.err, "warning: %s: %s\n", name, cell(result.Message))
+		_, _ = fmt.Fprintf(d.p.Err, "warning: %s: %s\n", name, cli.Cell(result.Message))
 	}
 	return nil
 }
@@ -293,7 +294,7 @@ func (d *deletion) deleteDeployment(ctx context.Context, key string, o client.Wr
 func (d *deletion) waitGone(ctx context.Context) error {
 	wait := d.o.wait
 	if wait == 0 {
-		wait = defaultWait
+		wait = cli.DefaultWait
 	}
 	waiting, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
@@ -304,12 +305,12 @@ func (d *deletion) waitGone(ctx context.Context) error {
 		case err == nil:
 			d.leaving = d.leaving[1:]
 			if back {
-				d.p.errorf("deployment/%s stays: it was applied again\n", next.key)
+				d.p.Errorf("deployment/%s stays: it was applied again\n", next.key)
 			} else if next.target != "" {
-				d.p.printf("%s deleted\n", next.target)
+				d.p.Printf("%s deleted\n", next.target)
 			}
 		case errors.Is(context.Cause(waiting), errWaitOver):
-			return timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, next.key, d.left(ctx, next.key))
+			return cli.Timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, next.key, d.left(ctx, next.key))
 		case model.CodeOf(err) != model.CodeGone:
 			return fmt.Errorf("wait for the deletion of deployment/%s: %w", next.key, err)
 		}
@@ -329,14 +330,14 @@ func (d *deletion) left(ctx context.Context, key string) string {
 	for i, u := range units {
 		places[i] = u.Cluster
 		if text := unitText(u); text != "" {
-			places[i] += " (" + cell(text) + ")"
+			places[i] += " (" + cli.Cell(text) + ")"
 		}
 	}
 	text := " in " + model.NameList(places)
 	if deployment, err := d.c.GetDeployment(ctx, key); err == nil {
 		for _, c := range deployment.Conditions {
 			if c.Type == model.ConditionReachable && c.Status == model.ConditionFalse {
-				text += ", " + cell(c.Message)
+				text += ", " + cli.Cell(c.Message)
 			}
 		}
 	}
@@ -345,7 +346,7 @@ func (d *deletion) left(ctx context.Context, key string) string {
 
 // waitOne waits until a deployment is gone, or is back because it was applied again.
 func (d *deletion) waitOne(ctx context.Context, key string) (back bool, err error) {
-	raw, meta, err := d.c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {uintText(d.since)}})
+	raw, meta, err := d.c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {cli.UintText(d.since)}})
 	if client.NotFound(err) || err == nil && d.backAgain(raw) {
 		return err == nil, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
@@ -14,7 +15,7 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	server := startNode(t)
 	edge := addSim(t, server, "edge")
 	apply := func() {
-		oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+		oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	}
 	const lost = "  this deletes 2 units in edge, oaas-1, with the objects held there\n"
 	for line, want := range map[string]string{
@@ -23,7 +24,7 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	} {
 		apply()
 		var screen buffer
-		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &screen, &screen, []string{"OPRC_SERVER=" + server}); code != exitOK {
+		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &screen, &screen, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
 			t.Errorf("%s: exit code %d", line, code)
 		}
 		equal(t, screen.String(), want)
@@ -32,13 +33,13 @@ func TestDeletedIsSaidLast(t *testing.T) {
 	apply()
 	edge.SetFaults(sim.Faults{Refuse: true})
 	for _, line := range []string{"delete deployment D --cluster edge --wait=100ms", "delete deployment D --wait=100ms"} {
-		if r := oprc(t, server, "", strings.Fields(line)...); r.code != exitUnavailable || r.out != "" {
+		if r := oprc(t, server, "", strings.Fields(line)...); r.code != cli.ExitUnavailable || r.out != "" {
 			t.Errorf("%s, while the unit stays: got %+v", line, r)
 		}
 	}
 	waiting := inBackground(t, []string{"OPRC_SERVER=" + server}, "delete", "deployment", "D", "--wait")
 	waitForText(t, &waiting.err, "deleting deployment/D")
-	oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge, oaas-1]"), "apply", "-f", "-").want(t, cli.ExitOK)
 	<-waiting.code
 	equal(t, waiting.out.String(), "")
 	contains(t, waiting.err.String(), "deployment/D stays: it was applied again")
@@ -51,8 +52,8 @@ func TestDeleteFilesFromOneCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := shopWith("target_envs: [oaas-1, oaas-2]")
-	oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
-	r := oprc(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK)
+	r := oprc(t, server, file, "delete", "-f", "-", "--cluster", "oaas-1", "--cascade").want(t, cli.ExitOK)
 	contains(t, r.err+r.out, "--cluster applies to deployments only", "deleted from cluster oaas-1")
-	oprc(t, server, "", "get", "package", "shop").want(t, exitOK)
+	oprc(t, server, "", "get", "package", "shop").want(t, cli.ExitOK)
 }

@@ -45,7 +45,7 @@ func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.De
 }
 
 // putDeployment stores a deployment of a set, if the ownership check allows it.
-func (p *program) putDeployment(ctx context.Context, c *client.Client, d model.Deployment, set manifests) (client.WriteResult, error) {
+func (p commands) putDeployment(ctx context.Context, c *client.Client, d model.Deployment, set manifests) (client.WriteResult, error) {
 	return p.putSwitched(ctx, c, manifest.Set{Deployments: []model.Deployment{d}}, set, "deployment/"+d.Key, func(now manifest.Set, version uint64) (client.WriteResult, error) {
 		return putOwned(ctx, c, now.Deployments[0], set, version)
 	})

@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) describeCommand() *cobra.Command {
-	return p.clientFlags(&cobra.Command{
+func (p commands) describeCommand() *cobra.Command {
+	return p.ClientFlags(&cobra.Command{
 		Use:   "describe KIND NAME... | KIND/NAME...",
 		Short: "Show the details of a resource",
 		Long: `Show a resource and everything that belongs to it:
@@ -28,25 +29,25 @@ The output is meant for people. In scripts, use get -o json.`,
 		Example: `  oprc-pm describe deployment Record
   oprc-pm describe package example
   oprc-pm describe cluster oaas-1`,
-		Args:              usageArgs(cobra.MinimumNArgs(1)),
+		Args:              cli.UsageArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: p.completeTargets(func(*kind) bool { return true }),
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.describe(cmd.Context(), args) },
 	})
 }
 
-func (p *program) describe(ctx context.Context, args []string) error {
+func (p commands) describe(ctx context.Context, args []string) error {
 	targets, err := parseTargets(args)
 	if err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	for i, t := range targets {
 		if t.name == "" {
-			return usagef("say which of the %s to describe", t.kind.name)
+			return cli.Usagef("say which of the %s to describe", t.kind.name)
 		}
 		g := targetGroup{kind: t.kind, names: []string{t.name}}
 		found, err := fetch(ctx, c, g, url.Values{}, 0)
@@ -57,12 +58,12 @@ func (p *program) describe(ctx context.Context, args []string) error {
 			return err
 		}
 		if i > 0 {
-			p.printf("\n")
+			p.Printf("\n")
 		}
-		d := &description{p: p, c: c, now: p.now()}
+		d := &description{p: p, c: c, now: p.Now()}
 		for n, raw := range found.Items {
 			if n > 0 {
-				p.printf("---\n")
+				p.Printf("---\n")
 			}
 			if err := d.describe(ctx, t.kind, raw); err != nil {
 				return err
@@ -74,7 +75,7 @@ func (p *program) describe(ctx context.Context, args []string) error {
 
 // description prints one resource.
 type description struct {
-	p   *program
+	p   commands
 	c   *client.Client
 	now time.Time
 }
@@ -93,7 +94,7 @@ func (d *description) describe(ctx context.Context, k *kind, raw json.RawMessage
 	if err != nil {
 		return err
 	}
-	d.p.printf("%s", text)
+	d.p.Printf("%s", text)
 	return nil
 }
 
@@ -119,22 +120,22 @@ func (d *description) fields(pairs ...string) {
 			if name != "" {
 				name += ":" // without a name, the value continues the previous line
 			}
-			d.p.printf("%-*s  %s\n", width+1, name, cell(pairs[i+1]))
+			d.p.Printf("%-*s  %s\n", width+1, name, cli.Cell(pairs[i+1]))
 		}
 	}
 }
 
 // section prints an indented table with a title, or "none" if it is empty.
-func (d *description) section(title string, t table) {
-	d.p.printf("\n%s:\n", title)
-	if len(t.rows) == 0 {
-		d.p.printf("  none\n")
+func (d *description) section(title string, t cli.Table) {
+	d.p.Printf("\n%s:\n", title)
+	if len(t.Rows) == 0 {
+		d.p.Printf("  none\n")
 		return
 	}
 	var text strings.Builder
-	t.write(&text)
+	t.Write(&text)
 	for line := range strings.Lines(text.String()) {
-		d.p.printf("  %s", line)
+		d.p.Printf("  %s", line)
 	}
 }
 
@@ -143,7 +144,7 @@ func (d *description) when(t *time.Time) string {
 	if t == nil || t.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s ago)", t.UTC().Format(time.RFC3339), age(d.now, t))
+	return fmt.Sprintf("%s (%s ago)", t.UTC().Format(time.RFC3339), cli.Age(d.now, t))
 }
 
 func metaText(m model.Meta) string {
@@ -155,23 +156,23 @@ func (d *description) describePackage(ctx context.Context, pkg model.Package) er
 	if pkg.Disabled {
 		disabled = "yes"
 	}
-	d.fields("Package", pkg.Name, "Version", optional(pkg.Version),
-		"Description", optional(pkg.Metadata.Description), "Author", optional(pkg.Metadata.Author),
+	d.fields("Package", pkg.Name, "Version", cli.Optional(pkg.Version),
+		"Description", cli.Optional(pkg.Metadata.Description), "Author", cli.Optional(pkg.Metadata.Author),
 		"Tags", strings.Join(pkg.Metadata.Tags, ", "), "Depends on", strings.Join(pkg.Dependencies, ", "),
 		"Disabled", disabled, "Generation", metaText(pkg.Meta),
 		"Created", d.when(pkg.CreatedAt), "Updated", d.when(pkg.UpdatedAt), "Changed by", senderText(pkg.ChangedBy))
 
-	classes := table{header: []string{"CLASS", "BINDING", "FUNCTION", "ACCESS", "STATELESS"}}
+	classes := cli.Table{Header: []string{"CLASS", "BINDING", "FUNCTION", "ACCESS", "STATELESS"}}
 	for _, class := range pkg.Classes {
 		if len(class.FunctionBindings) == 0 {
-			classes.rows = append(classes.rows, []string{cell(class.Key), "-", "-", "-", "-"})
+			classes.Rows = append(classes.Rows, []string{cli.Cell(class.Key), "-", "-", "-", "-"})
 		}
 		for i, b := range class.FunctionBindings {
-			row := []string{cell(class.Key), cell(b.Name), cell(b.FunctionKey), cell(string(b.AccessModifier)), yesNo(b.Stateless)}
+			row := []string{cli.Cell(class.Key), cli.Cell(b.Name), cli.Cell(b.FunctionKey), cli.Cell(string(b.AccessModifier)), cli.YesNo(b.Stateless)}
 			if i > 0 {
 				row[0] = ""
 			}
-			classes.rows = append(classes.rows, row)
+			classes.Rows = append(classes.Rows, row)
 		}
 	}
 	d.section("Classes", classes)
@@ -199,12 +200,12 @@ func (d *description) deploymentsSection(ctx context.Context, query url.Values) 
 }
 
 // tableOf builds the table that get would print for these values.
-func tableOf[T any](values []T, columns []column[T], now time.Time) (table, error) {
+func tableOf[T any](values []T, columns []column[T], now time.Time) (cli.Table, error) {
 	raws := make([]json.RawMessage, len(values))
 	for i, v := range values {
 		raw, err := json.Marshal(v)
 		if err != nil {
-			return table{}, fmt.Errorf("encode document: %w", err)
+			return cli.Table{}, fmt.Errorf("encode document: %w", err)
 		}
 		raws[i] = raw
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -14,18 +15,18 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 	h := c.Health
 	capacity := ""
 	if c.Capacity != nil {
-		capacity = uintText(uint64(*c.Capacity)) + " units"
+		capacity = cli.UintText(uint64(*c.Capacity)) + " units"
 	}
 	availability := ""
 	if h.Availability != nil {
-		availability = shareText(*h.Availability)
+		availability = cli.ShareText(*h.Availability)
 	}
 	d.fields("Cluster", c.Name, "Status", clusterStatus(c), "Reason", h.Reason, "Message", h.Message,
 		"Since", d.when(h.Since), "Last seen", d.when(&h.LastSeen), "Circuit", h.Circuit,
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
-		"Managed by", string(c.ManagedBy), "CRM version", optional(h.CRMVersion), "Calls itself", h.ClusterName)
+		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "Calls itself", h.ClusterName)
 
 	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
 	if err != nil && !client.NotFound(err) {
@@ -55,7 +56,7 @@ func loadText(load *model.ClusterLoad) string {
 	}
 	count := func(name string, value *uint32) {
 		if value != nil {
-			parts = append(parts, name+" "+uintText(uint64(*value)))
+			parts = append(parts, name+" "+cli.UintText(uint64(*value)))
 		}
 	}
 	count("units", load.Units)

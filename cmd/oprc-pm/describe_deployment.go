@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -35,10 +36,10 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err := d.troubleSection(ctx, dep, units); err != nil {
 		return err
 	}
-	conditions := table{header: []string{"TYPE", "STATUS", "REASON", "SINCE", "MESSAGE"}}
+	conditions := cli.Table{Header: []string{"TYPE", "STATUS", "REASON", "SINCE", "MESSAGE"}}
 	for _, c := range dep.Conditions {
-		conditions.rows = append(conditions.rows, []string{cell(c.Type), cell(string(c.Status)), cell(c.Reason),
-			cell(age(d.now, &c.LastTransitionTime)), cell(c.Message)})
+		conditions.Rows = append(conditions.Rows, []string{cli.Cell(c.Type), cli.Cell(string(c.Status)), cli.Cell(c.Reason),
+			cli.Cell(cli.Age(d.now, &c.LastTransitionTime)), cli.Cell(c.Message)})
 	}
 	d.section("Conditions", conditions)
 
@@ -60,9 +61,9 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err != nil {
 		return err
 	}
-	d.p.printf("\nSpec:\n")
+	d.p.Printf("\nSpec:\n")
 	for line := range strings.Lines(spec) {
-		d.p.printf("  %s", line)
+		d.p.Printf("  %s", line)
 	}
 	return nil
 }
@@ -123,7 +124,7 @@ func (d *description) placementSection(dep model.Deployment, planned client.Plan
 	for _, v := range planned.Verdicts {
 		why[v.Cluster] = strings.Join(v.Reasons, "; ")
 	}
-	t := table{header: []string{"CLUSTER", "PLACED", "WHY"}}
+	t := cli.Table{Header: []string{"CLUSTER", "PLACED", "WHY"}}
 	placed := map[string]bool{}
 	for _, p := range dep.PlacedOn {
 		placed[p.Cluster] = true
@@ -131,22 +132,22 @@ func (d *description) placementSection(dep model.Deployment, planned client.Plan
 		if says := "stands in for " + p.For; p.For != "" && !strings.Contains(reason, says) {
 			reason = strings.TrimSuffix(says+"; "+reason, "; ")
 		}
-		t.rows = append(t.rows, []string{cell(p.Cluster), "yes", cell(reason)})
+		t.Rows = append(t.Rows, []string{cli.Cell(p.Cluster), "yes", cli.Cell(reason)})
 	}
 	for _, a := range dep.AvoidedClusters {
-		t.rows = append(t.rows, []string{cell(a.Cluster), "avoided", cell(fmt.Sprintf("%s since %s: %s", a.Reason, d.when(&a.Since), a.Message))})
+		t.Rows = append(t.Rows, []string{cli.Cell(a.Cluster), "avoided", cli.Cell(fmt.Sprintf("%s since %s: %s", a.Reason, d.when(&a.Since), a.Message))})
 	}
 	for _, c := range planned.PlacedOn {
 		if !placed[c.Cluster] {
-			t.rows = append(t.rows, []string{cell(c.Cluster), "planned", cell(why[c.Cluster])})
+			t.Rows = append(t.Rows, []string{cli.Cell(c.Cluster), "planned", cli.Cell(why[c.Cluster])})
 		}
 	}
 	d.section("Placement", t)
 	if planned.Message != "" {
-		d.p.printf("  %s\n", cell(planned.Message))
+		d.p.Printf("  %s\n", cli.Cell(planned.Message))
 	}
 	if planned.Shortfall != "" && !strings.Contains(planned.Message, planned.Shortfall) {
-		d.p.printf("  %s\n", cell(planned.Shortfall))
+		d.p.Printf("  %s\n", cli.Cell(planned.Shortfall))
 	}
 }
 
@@ -159,13 +160,13 @@ func (d *description) methodsSection(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	t := table{header: []string{"NAME", "STATELESS", "POST TO THE GATEWAY"}}
+	t := cli.Table{Header: []string{"NAME", "STATELESS", "POST TO THE GATEWAY"}}
 	for _, m := range methods {
 		stateless := "no"
 		if m.Stateless {
 			stateless = "yes"
 		}
-		t.rows = append(t.rows, []string{cell(m.Name), stateless, cell(cmp.Or(m.GatewayURL, m.GatewayPath))})
+		t.Rows = append(t.Rows, []string{cli.Cell(m.Name), stateless, cli.Cell(cmp.Or(m.GatewayURL, m.GatewayPath))})
 	}
 	d.section("Methods", t)
 	return nil
@@ -193,7 +194,7 @@ func (d *description) askClusters(ctx context.Context, units []model.UnitStatus)
 		asked++
 		asking.Go(func() {
 			record, err := client.Get[model.DeploymentRecord](ctx, d.c, client.Resource(client.Records, u.ID), url.Values{"cluster": {u.Cluster}})
-			if err == nil && optional(record.Status.Message) != "" {
+			if err == nil && cli.Optional(record.Status.Message) != "" {
 				u.Message = "the cluster says: " + *record.Status.Message
 			}
 		})
@@ -217,17 +218,17 @@ func (d *description) eventsSection(ctx context.Context, kind, name string) erro
 			break
 		}
 	}
-	t := table{header: []string{"AGE", "TYPE", "REASON", "CLUSTER", "MESSAGE"}}
+	t := cli.Table{Header: []string{"AGE", "TYPE", "REASON", "CLUSTER", "MESSAGE"}}
 	known := slices.ContainsFunc(events, func(e model.Event) bool { return e.By != "" })
 	if known {
-		t.header = append(t.header, senderTitle)
+		t.Header = append(t.Header, senderTitle)
 	}
 	for _, e := range events {
-		row := []string{cell(age(d.now, &e.At)), cell(string(e.Type)), cell(e.Reason), cell(e.Cluster), cell(e.Message)}
+		row := []string{cli.Cell(cli.Age(d.now, &e.At)), cli.Cell(string(e.Type)), cli.Cell(e.Reason), cli.Cell(e.Cluster), cli.Cell(e.Message)}
 		if known {
-			row = append(row, cell(senderName(e.ChangedBy)))
+			row = append(row, cli.Cell(senderName(e.ChangedBy)))
 		}
-		t.rows = append(t.rows, row)
+		t.Rows = append(t.Rows, row)
 	}
 	d.section("Events", t)
 	return nil

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -16,7 +17,7 @@ type secretsTable struct {
 // add adds the Secrets of a function. more holds the cells of further columns.
 func (t *secretsTable) add(function string, secrets, pullSecrets []string, more ...string) {
 	row := func(name, use string) {
-		t.rows = append(t.rows, append([]string{cell(name), cell(model.SecretName(t.project, name)), use, cell(function)}, more...))
+		t.rows = append(t.rows, append([]string{cli.Cell(name), cli.Cell(model.SecretName(t.project, name)), use, cli.Cell(function)}, more...))
 	}
 	for _, name := range secrets {
 		row(name, "variables")
@@ -29,7 +30,7 @@ func (t *secretsTable) add(function string, secrets, pullSecrets []string, more 
 // print prints the section, unless it is empty. more holds the titles of further columns.
 func (t *secretsTable) print(d *description, more ...string) {
 	if len(t.rows) > 0 {
-		d.section("Secrets", table{header: append([]string{"NAME", "IN KUBERNETES", "FOR", "FUNCTION"}, more...), rows: t.rows})
+		d.section("Secrets", cli.Table{Header: append([]string{"NAME", "IN KUBERNETES", "FOR", "FUNCTION"}, more...), Rows: t.rows})
 	}
 }
 
@@ -54,9 +55,9 @@ func (d *description) deploymentSecrets(dep model.Deployment, revision model.Rev
 	}
 	for _, place := range slices.Sorted(maps.Keys(dep.EnvOverrides)) {
 		override := dep.EnvOverrides[place]
-		t.add("(all)", override.Secrets, override.PullSecrets, cell(place))
+		t.add("(all)", override.Secrets, override.PullSecrets, cli.Cell(place))
 		for _, f := range override.Functions {
-			t.add(f.FunctionKey, f.Secrets, f.PullSecrets, cell(place))
+			t.add(f.FunctionKey, f.Secrets, f.PullSecrets, cli.Cell(place))
 		}
 	}
 	t.print(d, "ENVIRONMENT")

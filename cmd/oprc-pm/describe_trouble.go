@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -27,15 +28,15 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 	if err != nil && !client.NotFound(err) {
 		return err
 	}
-	t := table{header: []string{"CLUSTER", "STATUS", "SINCE", "REASON", "WHAT FOLLOWS"}}
+	t := cli.Table{Header: []string{"CLUSTER", "STATUS", "SINCE", "REASON", "WHAT FOLLOWS"}}
 	for _, c := range clusters {
 		if status := orUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
 			reason := strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
-			t.rows = append(t.rows, []string{cell(c.Name), cell(status), cell(age(d.now, c.Health.Since)), cell(reason),
+			t.Rows = append(t.Rows, []string{cli.Cell(c.Name), cli.Cell(status), cli.Cell(cli.Age(d.now, c.Health.Since)), cli.Cell(reason),
 				consequence(dep, units, c.Name, status)})
 		}
 	}
-	if len(t.rows) > 0 {
+	if len(t.Rows) > 0 {
 		d.section("Clusters in trouble (their units are shown as last seen)", t)
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -55,7 +56,7 @@ type devOptions struct {
 	readyFile             string
 }
 
-func (p *program) devCommand() *cobra.Command {
+func (p commands) devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -74,10 +75,10 @@ that you can edit and apply it.`,
   oprc-pm dev --print-example > echo.yml
   oprc-pm dev --apply deploy/examples/echo.yml
   oprc-pm dev --data-dir data/other --http-addr 127.0.0.1:9090`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.printExample {
-				p.printf("%s", examples.Echo)
+				p.Printf("%s", examples.Echo)
 				return nil
 			}
 			if err := o.chooseKind(cmd.Flags().Changed("data-dir")); err != nil {
@@ -98,12 +99,12 @@ that you can edit and apply it.`,
 	return cmd
 }
 
-func (p *program) dev(ctx context.Context, o devOptions) error {
+func (p commands) dev(ctx context.Context, o devOptions) error {
 	if o.example {
 		if slices.Contains(o.apply, "-") {
-			return usagef("--example and --apply - exclude each other")
+			return cli.Usagef("--example and --apply - exclude each other")
 		}
-		p.in, o.apply = strings.NewReader(examples.Echo), append(o.apply, "-")
+		p.In, o.apply = strings.NewReader(examples.Echo), append(o.apply, "-")
 	}
 	var set manifests
 	if len(o.apply) > 0 {
@@ -114,12 +115,12 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	}
 	cfg := devConfig(o)
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
-		p.printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
+		p.Printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
 	}
 	if o.dataDir == platformDataDir && !datadir.Used(cfg.Cluster.DataDir) && hasFolder(idealDataDir, idealFolder) {
-		p.printf("The node starts empty, in %s. Your earlier state stays in %s, and `%s dev` continues with it.\n", o.dataDir, idealDataDir, invoked())
+		p.Printf("The node starts empty, in %s. Your earlier state stays in %s, and `%s dev` continues with it.\n", o.dataDir, idealDataDir, invoked())
 	}
-	logger, err := node.NewLog(p.err, cfg.Observability)
+	logger, err := node.NewLog(p.Err, cfg.Observability)
 	if err != nil {
 		return err
 	}
@@ -138,7 +139,7 @@ func (p *program) dev(ctx context.Context, o devOptions) error {
 	defer sims.stop()
 	sims.configure(&cfg)
 	if err := cfg.Validate(); err != nil {
-		return usagef("the configuration is invalid:\n%w", err)
+		return cli.Usagef("the configuration is invalid:\n%w", err)
 	}
 	s, err := startService(ctx, cfg, logger)
 	if err != nil {
@@ -174,7 +175,7 @@ func devConfig(o devOptions) config.Config {
 }
 
 // devReady applies the requested files and prints the addresses.
-func (p *program) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set manifests) error {
+func (p commands) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set manifests) error {
 	url := "http://" + s.Addresses().HTTPAddr
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{url}
@@ -193,11 +194,11 @@ func (p *program) devReady(ctx context.Context, s *node.Service, sims *simulator
 			return err
 		}
 	}
-	p.printf("\nThe node is up. State is kept in %s.\n", o.dataDir)
-	p.printf("  API      %s/api/v1/packages\n", url)
-	p.printf("  UI       %s/\n", url)
-	p.printf("  metrics  %s/metrics\n", url)
-	p.printf("  stop     ^C\n")
+	p.Printf("\nThe node is up. State is kept in %s.\n", o.dataDir)
+	p.Printf("  API      %s/api/v1/packages\n", url)
+	p.Printf("  UI       %s/\n", url)
+	p.Printf("  metrics  %s/metrics\n", url)
+	p.Printf("  stop     ^C\n")
 	p.devGoOn(url, len(stored.Items)+len(set.Packages) == 0)
 	p.devTry(url, sims)
 	return nil
@@ -221,36 +222,36 @@ func serverFlag(url string) string {
 }
 
 // devGoOn prints the next steps and, if the store is empty, how to apply an example.
-func (p *program) devGoOn(url string, empty bool) {
+func (p commands) devGoOn(url string, empty bool) {
 	flag, name := serverFlag(url), invoked()
 	if empty {
-		p.printf("\nNothing is stored yet. For an example:\n")
-		p.printf("  %s dev --print-example > echo.yml\n", name)
-		p.printf("  %s apply -f echo.yml --wait%s\n", name, flag)
+		p.Printf("\nNothing is stored yet. For an example:\n")
+		p.Printf("  %s dev --print-example > echo.yml\n", name)
+		p.Printf("  %s apply -f echo.yml --wait%s\n", name, flag)
 	}
-	p.printf("\nTo continue, in another terminal:\n")
-	p.printf("  %s get deployments%s\n", name, flag)
-	p.printf("  %s describe deployment NAME%s\n", name, flag)
+	p.Printf("\nTo continue, in another terminal:\n")
+	p.Printf("  %s get deployments%s\n", name, flag)
+	p.Printf("  %s describe deployment NAME%s\n", name, flag)
 }
 
 // devTry prints how to make a cluster fail and watch the control plane react.
-func (p *program) devTry(url string, sims *simulators) {
+func (p commands) devTry(url string, sims *simulators) {
 	flag, name := serverFlag(url), invoked()
 	last := devClusters[len(devClusters)-1]
 	faults := sims.controls[last] + "/sim/faults"
-	p.printf("\nTo see a cluster fail, stop %s:\n", last)
-	p.printf("  curl -X PUT %s -d '{\"refuse\":true}'\n", faults)
-	p.printf("  %s get clusters --watch%s\n", name, flag)
-	p.printf("To start it again:\n")
-	p.printf("  curl -X PUT %s -d '{}'\n", faults)
-	p.printf("  %s get events%s\n", name, flag)
+	p.Printf("\nTo see a cluster fail, stop %s:\n", last)
+	p.Printf("  curl -X PUT %s -d '{\"refuse\":true}'\n", faults)
+	p.Printf("  %s get clusters --watch%s\n", name, flag)
+	p.Printf("To start it again:\n")
+	p.Printf("  curl -X PUT %s -d '{}'\n", faults)
+	p.Printf("  %s get events%s\n", name, flag)
 }
 
 // devApply applies a set and shows its progress. It reports deployments that don't come up, and
 // leaves the node running for inspection.
-func (p *program) devApply(ctx context.Context, c *client.Client, set manifests) error {
+func (p commands) devApply(ctx context.Context, c *client.Client, set manifests) error {
 	done, err := p.applyManifests(ctx, c, set)
-	p.endWarnings()
+	p.EndWarnings()
 	if err != nil {
 		return err
 	}
@@ -260,12 +261,12 @@ func (p *program) devApply(ctx context.Context, c *client.Client, set manifests)
 		return ctx.Err()
 	}
 	if err != nil {
-		_, _ = fmt.Fprint(p.err, errorText(err))
+		_, _ = fmt.Fprint(p.Err, cli.ErrorText(err))
 	}
-	if p.terminal(p.err) && len(applied) <= maxLive {
+	if p.Terminal(p.Err) && len(applied) <= maxLive {
 		return nil // the table was already printed
 	}
-	p.printf("\n")
+	p.Printf("\n")
 	return p.printUnits(ctx, c, applied)
 }
 
@@ -300,7 +301,7 @@ func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logge
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
 		s.urls[name] = "http://" + endpoints.HTTP.Addr().String()
-		simulated := sim.New(sim.Config{Name: name, Version: version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger})
+		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger})
 		s.serve(run, name, simulated, endpoints)
 	}
 	return s, nil

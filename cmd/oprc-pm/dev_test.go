@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
@@ -62,8 +63,8 @@ func TestStoppedClusterShows(t *testing.T) {
 // TestDevHasAnExample covers a user who has the binary but no checkout.
 func TestDevHasAnExample(t *testing.T) {
 	t.Parallel()
-	text := oprc(t, "", "", "dev", "--print-example").want(t, exitOK).out
-	oprc(t, "", text, "apply", "--dry-run=client", "--strict", "-f", "-").want(t, exitOK)
+	text := oprc(t, "", "", "dev", "--print-example").want(t, cli.ExitOK).out
+	oprc(t, "", text, "apply", "--dry-run=client", "--strict", "-f", "-").want(t, cli.ExitOK)
 	dir := t.TempDir()
 	dev := inBackground(t, nil, "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0")
 	waitForText(t, &dev.out, "Nothing is stored yet", "oprc-pm dev --print-example > echo.yml", "oprc-pm apply -f echo.yml --wait --server http://127.0.0.1:")
@@ -74,7 +75,7 @@ func TestDevHasAnExample(t *testing.T) {
 		t.Errorf("got\n%s", dev.out.String())
 	}
 	dev.end(t)
-	oprc(t, "", "", "dev", "--example", "--apply", "-").want(t, exitUsage)
+	oprc(t, "", "", "dev", "--example", "--apply", "-").want(t, cli.ExitUsage)
 }
 
 // within waits for a condition for so long.

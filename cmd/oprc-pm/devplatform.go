@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
@@ -37,10 +38,10 @@ func (o *devOptions) chooseKind(dirNamed bool) error {
 			o.dataDir = platformDataDir
 		}
 	case o.as != "":
-		return usagef("--as must be platform, or left out")
+		return cli.Usagef("--as must be platform, or left out")
 	}
 	if hasFolder(o.dataDir, other) {
-		return usagef("%s %s, or choose another --data-dir", o.dataDir, advice)
+		return cli.Usagef("%s %s, or choose another --data-dir", o.dataDir, advice)
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.L
 			s.stop()
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
-		simulated := sim.New(sim.Config{Name: name, Version: version(), Platform: platform, Logger: logger})
+		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), Platform: platform, Logger: logger})
 		access = append(access, simulated.KubeAccess("http://"+endpoints.HTTP.Addr().String()))
 		s.urls[name] = "http://" + endpoints.GRPC.Addr().String()
 		s.serve(run, name, simulated, endpoints)

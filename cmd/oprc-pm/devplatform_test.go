@@ -3,6 +3,8 @@ package main
 import (
 	"path/filepath"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Fault: a development node starts in a directory of the other kind, or in one that is in use.
@@ -18,11 +20,11 @@ func TestDevKeepsTheKindOfItsDirectory(t *testing.T) {
 			dev := inBackground(t, nil, append(args, kind.own)...)
 			waitForText(t, &dev.out, "The node is up")
 			if kind.own == "--as=platform" {
-				contains(t, oprc(t, "", "", append(args, kind.own)...).want(t, exitFailure).err, "in use by another process")
+				contains(t, oprc(t, "", "", append(args, kind.own)...).want(t, cli.ExitFailure).err, "in use by another process")
 			}
 			dev.end(t)
-			contains(t, oprc(t, "", "", append(args, kind.other)...).want(t, exitUsage).err, kind.advice)
+			contains(t, oprc(t, "", "", append(args, kind.other)...).want(t, cli.ExitUsage).err, kind.advice)
 		}
 	}
-	contains(t, oprc(t, "", "", "dev", "--as", "real").want(t, exitUsage).err, "--as must be platform")
+	contains(t, oprc(t, "", "", "dev", "--as", "real").want(t, cli.ExitUsage).err, "--as must be platform")
 }

@@ -3,13 +3,15 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestDevTellsHowToStopACluster: what the banner says can be typed.
 func TestDevTellsHowToStopACluster(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := &program{out: &out}
+	p := commands{&cli.Env{Out: &out}}
 	sims := &simulators{controls: map[string]string{"oaas-1": "http://127.0.0.1:1", "oaas-2": "http://127.0.0.1:2"}}
 	p.devTry("http://127.0.0.1:8080", sims)
 	for _, want := range []string{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -14,10 +15,10 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p *program) diffCommand() *cobra.Command {
+func (p commands) diffCommand() *cobra.Command {
 	var from source
 	var take bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "diff -f FILE|DIR|-",
 		Short: "Show what apply would change",
 		Long: `Compare the files with what the server stores, as YAML, ignoring the fields that the
@@ -25,7 +26,7 @@ server adds. The command exits with 0 if apply would change nothing, and with 1 
 would change something.`,
 		Example: `  oprc-pm diff -f deploy/examples/echo.yml
   oprc-pm diff -f deploy/examples || oprc-pm apply -f deploy/examples`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.diff(cmd.Context(), from, take) },
 	})
 	sourceFlags(cmd, &from)
@@ -33,8 +34,8 @@ would change something.`,
 	return cmd
 }
 
-func (p *program) diff(ctx context.Context, from source, take bool) (err error) {
-	c, err := p.client()
+func (p commands) diff(ctx context.Context, from source, take bool) (err error) {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 	if err := p.tellMistakes(set.functions.Problems(), from.strict); err != nil {
 		return err
 	}
-	p.endWarnings()
+	p.EndWarnings()
 	if err := p.checkRunnable(ctx, c, manifests{Set: manifest.Set{Doubts: set.doubts}, modules: set.modules}); err != nil {
 		return err
 	}
@@ -80,12 +81,12 @@ func (p *program) diff(ctx context.Context, from source, take bool) (err error) 
 	} else if err := d.stakes(ctx, set.Documents); err != nil {
 		return err
 	}
-	return &exitError{exitFailure, errSilent}
+	return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 }
 
 // difference prints how documents differ from what the server holds.
 type difference struct {
-	p *program
+	p commands
 	c *client.Client
 	// changed holds the KIND/NAME of each document that differs.
 	changed map[string]bool
@@ -131,7 +132,7 @@ func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, p
 		return err
 	}
 	if text := manifest.Diff("server/"+label, "file/"+label, before, after); text != "" {
-		d.p.printf("%s", text)
+		d.p.Printf("%s", text)
 		d.changed[label] = true
 		if kind == storage.KindPackage && before != "" {
 			d.updated = append(d.updated, name)

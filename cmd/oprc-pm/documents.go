@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -44,9 +45,9 @@ type loadedDocuments struct {
 
 // loadDocuments reads and checks what -f names, one document at a time. Unknown fields are
 // warnings, or with --strict problems. The caller closes what it returns.
-func (p *program) loadDocuments(ctx context.Context, from source) (*loadedDocuments, error) {
+func (p commands) loadDocuments(ctx context.Context, from source) (*loadedDocuments, error) {
 	if len(from.files) == 0 {
-		return nil, usagef("-f FILE is missing; - reads standard input")
+		return nil, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
 	set := &loadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
 	if from.locator != nil {
@@ -54,7 +55,7 @@ func (p *program) loadDocuments(ctx context.Context, from source) (*loadedDocume
 	}
 	err := p.readDocuments(ctx, set, from)
 	if err == nil && set.Len() == 0 {
-		err = usagef("%s: there are no documents in it", strings.Join(from.files, ", "))
+		err = cli.Usagef("%s: there are no documents in it", strings.Join(from.files, ", "))
 	}
 	if err == nil {
 		err = set.Order()
@@ -65,7 +66,7 @@ func (p *program) loadDocuments(ctx context.Context, from source) (*loadedDocume
 	return set, nil
 }
 
-func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from source) error {
+func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from source) error {
 	images, err := newImages(from.images)
 	if err != nil {
 		return err
@@ -96,7 +97,7 @@ func (p *program) readDocuments(ctx context.Context, set *loadedDocuments, from 
 }
 
 // readStream reads one file.
-func (p *program) readStream(ctx context.Context, set *loadedDocuments, file string, from source, images *images) ([]model.Problem, error) {
+func (p commands) readStream(ctx context.Context, set *loadedDocuments, file string, from source, images *images) ([]model.Problem, error) {
 	fetching, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
 	defer cancel()
 	source, err := p.openManifest(fetching, file)
@@ -140,7 +141,7 @@ func (p *program) readStream(ctx context.Context, set *loadedDocuments, file str
 	}
 	end := documents.End()
 	if end.Cut {
-		return nil, usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
+		return nil, cli.Usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
 			fileName(file), last)
 	}
 	if end.Doubt != "" && set.doubt == "" {

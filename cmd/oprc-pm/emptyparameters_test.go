@@ -12,6 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -88,8 +89,8 @@ func TestEveryQueryParameterWithAnEmptyValue(t *testing.T) {
 	inBackground(t, []string{"OPRC_COMPILER_URL=http://127.0.0.1:1", "OPRC_ARTIFACT_DIR=" + t.TempDir()}, serverArgs(dir)...)
 	awaitReadyFile(t, filepath.Join(dir, "ready.json"))
 	cfg := client.DefaultConfig()
-	cfg.Servers = []string{socketOf(filepath.Join(dir, "data"))}
-	oprc(t, cfg.Servers[0], "name: P\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n", "apply", "-f", "-").want(t, exitOK)
+	cfg.Servers = []string{cli.SocketOf(filepath.Join(dir, "data"))}
+	oprc(t, cfg.Servers[0], "name: P\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	c, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)

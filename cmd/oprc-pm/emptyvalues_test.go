@@ -10,9 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
-// harmlessWhenEmpty classifies the flags that neverEmpty does not cover, by the reason why an empty
+// harmlessWhenEmpty classifies the flags that NeverEmpty does not cover, by the reason why an empty
 // value can do no harm. An entry is a flag, or a command followed by a flag; the command includes
 // its subcommands.
 var harmlessWhenEmpty = map[string][]string{
@@ -53,7 +55,7 @@ var harmlessWhenEmpty = map[string][]string{
 func harmlessEntry(cmd *cobra.Command, flag string) string {
 	for _, entries := range harmlessWhenEmpty {
 		for _, entry := range entries {
-			if command, name, _ := strings.Cut(entry, "--"); name == flag && (command == "" || isAmong(cmd, []string{strings.TrimSpace(command)})) {
+			if command, name, _ := strings.Cut(entry, "--"); name == flag && (command == "" || cli.IsAmong(cmd, []string{strings.TrimSpace(command)})) {
 				return entry
 			}
 		}
@@ -79,7 +81,7 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 	everyCommand(newRoot(), func(cmd *cobra.Command) {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			name := cmd.CommandPath() + " --" + f.Name
-			refusal := checkEmptyValues(cmd, []string{"--" + f.Name + "="})
+			refusal := cli.CheckEmptyValues(cmd, []string{"--" + f.Name + "="})
 			switch entry := harmlessEntry(cmd, f.Name); {
 			case refusal != nil && entry != "":
 				t.Errorf("%s is in neverEmpty, and in harmlessWhenEmpty as %q", name, entry)
@@ -87,8 +89,8 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 				used[entry] = true
 			case refusal != nil || f.Value.Set("") != nil:
 				used[f.Name] = true
-				if r := runStopped(t, cmd, "--"+f.Name+"="); r.code != exitUsage || !strings.Contains(r.err, "--"+f.Name) {
-					t.Errorf("%s=: got exit code %d and %q, want %d and the flag's name", name, r.code, r.err, exitUsage)
+				if r := runStopped(t, cmd, "--"+f.Name+"="); r.code != cli.ExitUsage || !strings.Contains(r.err, "--"+f.Name) {
+					t.Errorf("%s=: got exit code %d and %q, want %d and the flag's name", name, r.code, r.err, cli.ExitUsage)
 				}
 			default:
 				t.Errorf("%s accepts an empty value. If that can widen a deletion or a right, turn a protection off or select "+
@@ -96,7 +98,7 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 			}
 		})
 	})
-	for name := range neverEmpty {
+	for name := range cli.NeverEmpty {
 		if !used[name] {
 			t.Errorf("neverEmpty: no command has --%s", name)
 		}
@@ -119,7 +121,7 @@ func TestEveryArgumentWithAnEmptyValue(t *testing.T) {
 			return
 		}
 		for _, words := range [][]string{{""}, {"x", ""}} {
-			if r := runStopped(t, cmd, words...); r.code != exitUsage || !strings.Contains(r.err, "argument is empty") {
+			if r := runStopped(t, cmd, words...); r.code != cli.ExitUsage || !strings.Contains(r.err, "argument is empty") {
 				t.Errorf("%s %q: got exit code %d and %q, want a refusal", cmd.CommandPath(), words, r.code, r.err)
 			}
 		}
@@ -133,12 +135,12 @@ func TestEmptyValuesChangeNothing(t *testing.T) {
 	t.Parallel()
 	server := startOwned(t)
 	own := func(args ...string) result { return oprc(t, server, "name: mine\n", args...) }
-	own("project", "create", "shop").want(t, exitOK)
+	own("project", "create", "shop").want(t, cli.ExitOK)
 	oprc(t, server, "name: theirs\nmetadata: {tags: [x]}\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [a, b]}]\n",
-		"apply", "-f", "-", "--project", "shop").want(t, exitOK)
+		"apply", "-f", "-", "--project", "shop").want(t, cli.ExitOK)
 	state := func() string {
-		return own("get", "packages", "--tag", "", "--project", "").want(t, exitOK).out + own("get", "deployments", "--package", "").want(t, exitOK).out +
-			own("access", "list").want(t, exitOK).out
+		return own("get", "packages", "--tag", "", "--project", "").want(t, cli.ExitOK).out + own("get", "deployments", "--package", "").want(t, cli.ExitOK).out +
+			own("access", "list").want(t, cli.ExitOK).out
 	}
 	for _, empty := range []string{"", " ", ",", " , \t"} {
 		for _, command := range []string{
@@ -147,7 +149,7 @@ func TestEmptyValuesChangeNothing(t *testing.T) {
 			"server --print-config --config", "server --print-config --join a --join",
 		} {
 			words := strings.Fields(command)
-			contains(t, own(append(words, empty)...).want(t, exitUsage).err, words[len(words)-1]+" is empty")
+			contains(t, own(append(words, empty)...).want(t, cli.ExitUsage).err, words[len(words)-1]+" is empty")
 		}
 	}
 	got := state()
@@ -164,23 +166,23 @@ func TestGrantsNameTheirScope(t *testing.T) {
 	own := func(command string) result {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_PROJECT="}, "", strings.Fields(command)...)
 	}
-	contains(t, own("access init").want(t, exitOK).err, "is admin in all projects.")
-	own("project create shop").want(t, exitOK)
-	contains(t, own("token create ci --role admin").want(t, exitOK).err, "is admin in all projects.")
-	contains(t, own("token create idle").want(t, exitOK).err, "has no role.")
-	created := own("token create ci --role developer --project shop").want(t, exitOK).err
+	contains(t, own("access init").want(t, cli.ExitOK).err, "is admin in all projects.")
+	own("project create shop").want(t, cli.ExitOK)
+	contains(t, own("token create ci --role admin").want(t, cli.ExitOK).err, "is admin in all projects.")
+	contains(t, own("token create idle").want(t, cli.ExitOK).err, "has no role.")
+	created := own("token create ci --role developer --project shop").want(t, cli.ExitOK).err
 	principal := strings.Fields(created)[0]
 	contains(t, created, "is developer in project shop.")
-	contains(t, own("token rotate "+principal).want(t, exitOK).err, "is developer in project shop.")
-	contains(t, own("token revoke "+principal).want(t, exitOK).out, "is revoked, with its roles in all projects")
-	contains(t, own("access grant admin corp:ann").want(t, exitOK).out, "corp:ann is admin in all projects")
-	contains(t, own("access revoke admin corp:ann").want(t, exitOK).out, "corp:ann is not admin in all projects any more")
+	contains(t, own("token rotate "+principal).want(t, cli.ExitOK).err, "is developer in project shop.")
+	contains(t, own("token revoke "+principal).want(t, cli.ExitOK).out, "is revoked, with its roles in all projects")
+	contains(t, own("access grant admin corp:ann").want(t, cli.ExitOK).out, "corp:ann is admin in all projects")
+	contains(t, own("access revoke admin corp:ann").want(t, cli.ExitOK).out, "corp:ann is not admin in all projects any more")
 
 	// A grants file has no projects: the token would have been an admin of the whole platform.
 	file := filepath.Join(t.TempDir(), "grants.yaml")
-	contains(t, own("token create ci --role admin --project shop --grants-file "+file).want(t, exitUsage).err, "--project", "--grants-file")
+	contains(t, own("token create ci --role admin --project shop --grants-file "+file).want(t, cli.ExitUsage).err, "--project", "--grants-file")
 	if _, err := os.Stat(file); err == nil {
 		t.Error("the refused command wrote its file")
 	}
-	contains(t, own("token create ci --role admin --grants-file "+file).want(t, exitOK).err, "is admin in all projects.")
+	contains(t, own("token create ci --role admin --grants-file "+file).want(t, cli.ExitOK).err, "is admin in all projects.")
 }

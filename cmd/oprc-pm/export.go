@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/namedfile"
@@ -18,10 +19,10 @@ import (
 	"github.com/oprc/oprc-pm/storage/backup"
 )
 
-func (p *program) exportCommand() *cobra.Command {
+func (p commands) exportCommand() *cobra.Command {
 	var file, from string
 	var projects bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "export [-f FILE]",
 		Short: "Write the desired state as one YAML stream",
 		Long: `Write clusters, packages in dependency order, deployments and runtime states as one YAML
@@ -39,7 +40,7 @@ holds the objects of classes: objects export saves them.`,
   oprc-pm export -f all.yaml
   oprc-pm export --projects > all.yaml
   oprc-pm export --from monday.backup`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.export(cmd.Context(), file, from, projects) },
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "-", "`FILE` to write, or - for standard output")
@@ -48,33 +49,33 @@ holds the objects of classes: objects export saves them.`,
 	return cmd
 }
 
-func (p *program) export(ctx context.Context, file, from string, projects bool) error {
+func (p commands) export(ctx context.Context, file, from string, projects bool) error {
 	documents, h, err := p.documents(ctx, from, projects)
 	if err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
-	if p.project != "" {
+	if p.Project != "" {
 		// A smaller export would make a later import --prune delete the rest.
-		p.errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.project)
+		p.Errorf("warning: the export holds all projects, not only %s: --project and OPRC_PROJECT do not narrow it\n", p.Project)
 	}
 	err = p.writeExport(file, h, documents)
 	return errors.Join(err, documents.Close())
 }
 
-func (p *program) writeExport(file string, h backup.Header, documents *export.Documents) error {
+func (p commands) writeExport(file string, h backup.Header, documents *export.Documents) error {
 	write := func(w io.Writer) error { return export.Write(w, h, documents) }
-	if p.isOutput(file) {
-		return write(p.out)
+	if p.IsOutput(file) {
+		return write(p.Out)
 	}
 	if err := namedfile.Write(file, 0o600, write); err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
-	p.printf("exported %s to %s\n", model.Counted(documents.Len(), "document"), file)
+	p.Printf("exported %s to %s\n", model.Counted(documents.Len(), "document"), file)
 	return nil
 }
 
 // documents reads the desired state from a backup or a server. The caller closes the result.
-func (p *program) documents(ctx context.Context, from string, projects bool) (documents *export.Documents, h backup.Header, err error) {
+func (p commands) documents(ctx context.Context, from string, projects bool) (documents *export.Documents, h backup.Header, err error) {
 	err = p.withBackup(ctx, from, func(source io.Reader) error {
 		documents, h, err = export.ReadBackup(source, projects)
 		return err
@@ -83,20 +84,20 @@ func (p *program) documents(ctx context.Context, from string, projects bool) (do
 }
 
 // withBackup opens the backup file from or, if from is "", a new backup from the server.
-func (p *program) withBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
+func (p commands) withBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
 	if from != "" {
 		file, err := os.Open(filepath.Clean(from))
 		if err != nil {
-			return usagef("%v", err)
+			return cli.Usagef("%v", err)
 		}
 		return errors.Join(fn(file), file.Close())
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, snapshotStall)
+	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, cli.SnapshotStall)
 	if err != nil {
 		return err
 	}

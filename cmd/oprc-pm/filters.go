@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -57,7 +58,7 @@ func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 	setBy := map[string]string{}
 	set := func(flag, parameter, value string) error {
 		if other, taken := setBy[parameter]; taken && query.Get(parameter) != value {
-			return usagef("--%s and --%s contradict each other", other, flag)
+			return cli.Usagef("--%s and --%s contradict each other", other, flag)
 		}
 		setBy[parameter] = flag
 		query.Set(parameter, value)
@@ -69,19 +70,19 @@ func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 		}
 		parameter, ok := k.filters[f.name]
 		if !ok {
-			return nil, usagef("--%s does not apply to %s", f.name, k.name)
+			return nil, cli.Usagef("--%s does not apply to %s", f.name, k.name)
 		}
 		value := cmd.Flags().Lookup(f.name).Value.String()
 		if f.name == "tag" {
 			tags, err := cmd.Flags().GetStringSlice(f.name)
 			if err != nil {
-				return nil, usagef("--%s: %v", f.name, err)
+				return nil, cli.Usagef("--%s: %v", f.name, err)
 			}
 			value = strings.Join(tags, ",")
 		}
 		if f.name == "disabled" {
 			if _, err := strconv.ParseBool(value); err != nil {
-				return nil, usagef("--disabled must be true or false, is %q", value)
+				return nil, cli.Usagef("--disabled must be true or false, is %q", value)
 			}
 		}
 		if about, name, qualified := strings.Cut(value, "/"); qualified && f.name == "name" { // as the list prints it

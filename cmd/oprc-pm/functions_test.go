@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Every command reports a misspelled function in a deployment, because the unit would contain
@@ -22,7 +24,7 @@ func TestUnknownFunctionsAreToldEverywhere(t *testing.T) {
 			if line == "import" {
 				continue
 			}
-			r = oprc(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, exitUsage)
+			r = oprc(t, server, text, append(strings.Fields(line), "--strict", "-f", "-")...).want(t, cli.ExitUsage)
 			contains(t, r.err, "is not defined in package shop; known: F")
 		}
 	}

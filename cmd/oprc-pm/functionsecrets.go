@@ -5,25 +5,26 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // hintAtSecrets prints one hint if the files seem to hold credentials in config. It names no value.
-func (p *program) hintAtSecrets(set manifests) {
+func (p commands) hintAtSecrets(set manifests) {
 	keys := set.CredentialKeys()
 	if len(keys) == 0 {
 		return
 	}
-	if len(keys) > namedWarnings {
-		keys = append(keys[:namedWarnings], "…")
+	if len(keys) > cli.NamedWarnings {
+		keys = append(keys[:cli.NamedWarnings], "…")
 	}
-	p.errorf("hint: config seems to hold credentials (%s), which every viewer and backup can read. "+
-		"Put them into a Kubernetes Secret, and name it under secrets: (see docs/secrets.md)\n", cell(strings.Join(keys, ", ")))
+	p.Errorf("hint: config seems to hold credentials (%s), which every viewer and backup can read. "+
+		"Put them into a Kubernetes Secret, and name it under secrets: (see docs/secrets.md)\n", cli.Cell(strings.Join(keys, ", ")))
 }
 
 // printSecrets says which Secrets the units of a plan need, and in which clusters.
-func (p *program) printSecrets(d client.Plan) {
+func (p commands) printSecrets(d client.Plan) {
 	clusters := map[string][]string{}
 	for _, u := range d.Units {
 		for _, f := range u.Functions {
@@ -33,6 +34,6 @@ func (p *program) printSecrets(d client.Plan) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(clusters)) {
-		p.printf("  needs the Secret %s in %s\n", cell(name), cell(model.NameList(slices.Compact(clusters[name]))))
+		p.Printf("  needs the Secret %s in %s\n", cli.Cell(name), cli.Cell(model.NameList(slices.Compact(clusters[name]))))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -33,7 +34,7 @@ func TestHintAtSecrets(t *testing.T) {
 		deployment + overrides + "}":                                                                "B_TOKEN, C_TOKEN",
 		deployment + "functions: [{function_key: f, " + container + ", config: {token: hunter2}}]}": "token",
 	} {
-		r := oprc(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, exitOK)
+		r := oprc(t, "", document, "apply", "--strict", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
 		if got := strings.Count(r.err, "hint:"); got != min(len(want), 1) || strings.Contains(r.err, "hunter2") || strings.Contains(r.out, "hint") {
 			t.Errorf("%s: got\n%s%s", document, r.out, r.err)
 		}
@@ -49,7 +50,7 @@ func TestExamplesHoldNoCredentials(t *testing.T) {
 	err := fs.WalkDir(os.DirFS("../../deploy/examples"), ".", func(path string, _ fs.DirEntry, err error) error {
 		if ext := filepath.Ext(path); ext == ".yml" || ext == ".yaml" {
 			r := oprc(t, "", "", "apply", "--dry-run=client", "-f", "../../deploy/examples/"+path)
-			if r.code == exitOK {
+			if r.code == cli.ExitOK {
 				valid++
 			}
 			if strings.Contains(r.err, "hint:") {
@@ -75,7 +76,7 @@ func startTwoPlatformClusters(t *testing.T) (server string, clusters []*sim.Serv
 		if err := errors.Join(os.Mkdir(filepath.Join(dir, name), 0o700), s.WriteKubeconfig(filepath.Join(dir, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
-		oprc(t, server, "", "create", "cluster", name, "--url", s.GRPCURL(), "--kubernetes").want(t, exitOK)
+		oprc(t, server, "", "create", "cluster", name, "--url", s.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)
 		clusters = append(clusters, s)
 	}
 	return server, clusters
@@ -96,17 +97,17 @@ func TestSecretsAreShown(t *testing.T) {
 	server, _ := startTwoPlatformClusters(t)
 	show := func(args ...string) string {
 		t.Helper()
-		return strings.Join(strings.Fields(oprc(t, server, "", args...).want(t, exitOK).out), " ")
+		return strings.Join(strings.Fields(oprc(t, server, "", args...).want(t, cli.ExitOK).out), " ")
 	}
-	oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	if got := show("describe", "deployment/D", "package/shop") + show("tree", "D") + show("plan", "D"); strings.Contains(strings.ToLower(got), "secret") {
 		t.Errorf("without secrets, got %s", got)
 	}
 	shop := shopInTwo("secrets: [db], pull_secrets: [hub]", "env_overrides: {west: {secrets: [mail], functions: [{function_key: f, pull_secrets: [mirror]}]}}")
-	contains(t, oprc(t, server, shop, "diff", "-f", "-").want(t, exitFailure).out, "secrets:", "db", "hub", "mail", "mirror")
-	contains(t, oprc(t, server, shop, "plan", "-f", "-").want(t, exitFailure).out,
+	contains(t, oprc(t, server, shop, "diff", "-f", "-").want(t, cli.ExitFailure).out, "secrets:", "db", "hub", "mail", "mirror")
+	contains(t, oprc(t, server, shop, "plan", "-f", "-").want(t, cli.ExitFailure).out,
 		"needs the Secret oaas.default.db in east, west\n", "needs the Secret oaas.default.mirror in west\n")
-	oprc(t, server, shop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, show("describe", "package", "shop"), "db oaas.default.db variables f hub oaas.default.hub image pull f")
 	contains(t, show("describe", "function", "f"), "secrets: - db", "pull_secrets: - hub")
 	contains(t, show("describe", "deployment", "D"), "db oaas.default.db variables f (all)",
@@ -155,7 +156,7 @@ func TestWaitForMissingSecret(t *testing.T) {
 				})
 			}
 			if c.runs {
-				oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+				oprc(t, server, shopInTwo("", ""), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 			}
 			lack("oaas.default.db")
 			shop := shopInTwo("secrets: [db]", "")
@@ -166,21 +167,21 @@ func TestWaitForMissingSecret(t *testing.T) {
 			}()
 			waitForText(t, &progress, "in east"+lacks+"  "+command("east"), "in west"+lacks+"  "+command("west"))
 			if c.rollout != "" {
-				oprc(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, exitOK)
-				if got := <-code; got != exitFailure || !strings.HasSuffix(progress.String(), end) {
+				oprc(t, server, shopInTwo("secrets: [db]", c.rollout), "apply", "-f", "-").want(t, cli.ExitOK)
+				if got := <-code; got != cli.ExitFailure || !strings.HasSuffix(progress.String(), end) {
 					t.Errorf("exit code %d:\n%s", got, progress.String())
 				}
 				if c.name == "failed" {
-					ends(exitFailure, "", "rollout status D --wait")
+					ends(cli.ExitFailure, "", "rollout status D --wait")
 				}
 				return
 			}
-			ends(exitUnavailable, shop, "apply -f - --wait=500ms")
-			ends(exitUnavailable, "", "rollout status D --wait=500ms")
-			contains(t, oprc(t, server, "", "tree", "D").want(t, exitOK).out, "! function f", "  "+command("east"))
-			contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, command("west"))
+			ends(cli.ExitUnavailable, shop, "apply -f - --wait=500ms")
+			ends(cli.ExitUnavailable, "", "rollout status D --wait=500ms")
+			contains(t, oprc(t, server, "", "tree", "D").want(t, cli.ExitOK).out, "! function f", "  "+command("east"))
+			contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, command("west"))
 			lack()
-			if got := <-code; got != exitOK {
+			if got := <-code; got != cli.ExitOK {
 				t.Errorf("exit code %d:\n%s", got, progress.String())
 			}
 		})
@@ -209,7 +210,7 @@ func TestOwnFunctionWithoutSecrets(t *testing.T) {
 		{alone + own + "}], rollout: {return_to: 1}}", 0},
 		{alone + "env_overrides: {east: {functions: [{function_key: f, config: {A: b}}]}}}", 0},
 	} {
-		r := oprc(t, server, c.document, "apply", "--strict", "-f", "-").want(t, exitOK)
+		r := oprc(t, server, c.document, "apply", "--strict", "-f", "-").want(t, cli.ExitOK)
 		if got := strings.Count(r.err, "without the secrets"); got != c.warnings {
 			t.Errorf("%s: got %d warnings, want %d:\n%s", c.document, got, c.warnings, r.err)
 		}

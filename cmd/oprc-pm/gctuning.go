@@ -40,13 +40,13 @@ func garbagePercent(live, budget uint64) int {
 
 // tuneGarbage sets the collection frequency and the memory limit until stop is called. It does not
 // override a value that is set in the environment.
-func (p *program) tuneGarbage() (stop func()) { return p.tuneGarbageWithin(memlimit.FromCgroup) }
+func (p commands) tuneGarbage() (stop func()) { return p.tuneGarbageWithin(memlimit.FromCgroup) }
 
 // tuneGarbageWithin is tuneGarbage with a function that returns the memory limit of the process. An
 // error from allowed means that there is no limit, or that it is unknown.
-func (p *program) tuneGarbageWithin(allowed func() (uint64, error)) (stop func()) {
+func (p commands) tuneGarbageWithin(allowed func() (uint64, error)) (stop func()) {
 	given := func(name string) bool {
-		return slices.ContainsFunc(p.environ, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+		return slices.ContainsFunc(p.Environ, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
 	}
 	limitBefore := debug.SetMemoryLimit(-1) // only reads the limit
 	if most, err := allowed(); err == nil && !given("GOMEMLIMIT") {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"runtime/debug"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestGarbagePercent: a small heap is collected rarely, and a heap within the budget stays within
@@ -31,8 +33,8 @@ func TestGarbagePercent(t *testing.T) {
 func TestGarbageSettingOfTheEnvironment(t *testing.T) {
 	before := debug.SetGCPercent(77)
 	defer debug.SetGCPercent(before)
-	(&program{environ: []string{"GOGC=77"}}).tuneGarbage()()
-	stop := (&program{environ: []string{"PATH=/bin"}}).tuneGarbage()
+	(commands{&cli.Env{Environ: []string{"GOGC=77"}}}).tuneGarbage()()
+	stop := (commands{&cli.Env{Environ: []string{"PATH=/bin"}}}).tuneGarbage()
 	if got := debug.SetGCPercent(78); got == 77 {
 		t.Error("without a setting nothing was set")
 	}
@@ -59,7 +61,7 @@ func TestMemoryLimit(t *testing.T) {
 		"more than can be asked": {nil, func() (uint64, error) { return math.MaxUint64, nil }, math.MaxInt64},
 	} {
 		debug.SetMemoryLimit(1234567890) // as the runtime does for GOMEMLIMIT
-		stop := (&program{environ: c.environ}).tuneGarbageWithin(c.allowed)
+		stop := (commands{&cli.Env{Environ: c.environ}}).tuneGarbageWithin(c.allowed)
 		if got := debug.SetMemoryLimit(-1); got != c.want {
 			t.Errorf("%s: the limit is %d, want %d", name, got, c.want)
 		}

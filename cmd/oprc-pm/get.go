@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -22,9 +23,9 @@ type getOptions struct {
 	consistency string
 }
 
-func (p *program) getCommand() *cobra.Command {
+func (p commands) getCommand() *cobra.Command {
 	var o getOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "get KIND [NAME...] | KIND/NAME...",
 		Short: "List resources, or show some by name",
 		Long: `List resources of a kind, or show some by name. The kinds are packages,
@@ -50,33 +51,33 @@ change is one line, in the format of the API.`,
   oprc-pm get revisions --deployment Record
   oprc-pm get records --cluster oaas-1
   oprc-pm get members -o json`,
-		Args:              usageArgs(cobra.MinimumNArgs(1)),
+		Args:              cli.UsageArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: p.completeTargets(func(*kind) bool { return true }),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.get(cmd, args, o)
 		},
 	})
-	p.outputFlag(cmd, &o.output)
+	p.OutputFlag(cmd, &o.output)
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "maximum number of items (0: all; for events, the newest 500)")
 	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
 	addFilterFlags(cmd)
-	fixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
+	cli.FixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
 	return cmd
 }
 
-func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
+func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 	targets, err := parseTargets(args)
 	if err != nil {
 		return err
 	}
-	if err := checkOutput(o.output); err != nil {
+	if err := cli.CheckOutput(o.output); err != nil {
 		return err
 	}
 	if o.limit < 0 {
-		return usagef("--limit must not be negative")
+		return cli.Usagef("--limit must not be negative")
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -96,8 +97,8 @@ func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 		if group.project, err = p.projectFilter(cmd, c, group.kind, query); err != nil {
 			return err
 		}
-		if i > 0 && o.output != outputJSON && o.output != outputYAML {
-			p.printf("\n")
+		if i > 0 && o.output != cli.OutputJSON && o.output != cli.OutputYAML {
+			p.Printf("\n")
 		}
 		more, err := p.getGroup(cmd.Context(), c, group, query, o, len(targets) == 1)
 		if err != nil {
@@ -111,7 +112,7 @@ func (p *program) get(cmd *cobra.Command, args []string, o getOptions) error {
 }
 
 // getGroup prints the documents of a group as they arrive. alone means that it is the only group.
-func (p *program) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
+func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
 	list := &listing{p: p, kind: g.kind, output: o.output, single: alone && len(g.names) == 1}
 	first, count := true, 0
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
@@ -127,34 +128,34 @@ func (p *program) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 	}
 	list.end()
 	if list.single && count > 1 {
-		err = p.warnOfNamesakes(ctx, c, g, count, o.output == outputJSON || o.output == outputYAML)
+		err = p.warnOfNamesakes(ctx, c, g, count, o.output == cli.OutputJSON || o.output == cli.OutputYAML)
 	}
 	return more, err
 }
 
 // warnMore warns that a list is incomplete.
-func (p *program) warnMore(k *kind, limit int) {
+func (p commands) warnMore(k *kind, limit int) {
 	text := "there are more"
 	if k.newest > 0 {
 		text = "there are older ones"
 	}
 	if limit == 0 {
-		_, _ = fmt.Fprintf(p.err, "%s; --limit shows more than %d\n", text, k.newest)
+		_, _ = fmt.Fprintf(p.Err, "%s; --limit shows more than %d\n", text, k.newest)
 		return
 	}
-	_, _ = fmt.Fprintf(p.err, "%s; --limit %d was reached\n", text, limit)
+	_, _ = fmt.Fprintf(p.Err, "%s; --limit %d was reached\n", text, limit)
 }
 
 // warnFailed names the clusters that are missing from a list.
-func (p *program) warnFailed(failed []client.FailedCluster) {
+func (p commands) warnFailed(failed []client.FailedCluster) {
 	for _, f := range failed {
 		switch f.Class {
 		case "": // a count, not a name
-			_, _ = fmt.Fprintf(p.err, "warning: %s clusters did not answer; what they hold is missing here\n", cell(f.Name))
+			_, _ = fmt.Fprintf(p.Err, "warning: %s clusters did not answer; what they hold is missing here\n", cli.Cell(f.Name))
 		case "truncated":
-			_, _ = fmt.Fprintf(p.err, "warning: cluster %s holds more than is listed here\n", cell(f.Name))
+			_, _ = fmt.Fprintf(p.Err, "warning: cluster %s holds more than is listed here\n", cli.Cell(f.Name))
 		default:
-			_, _ = fmt.Fprintf(p.err, "warning: cluster %s did not answer (%s); what it holds is missing here\n", cell(f.Name), failureText(f.Class))
+			_, _ = fmt.Fprintf(p.Err, "warning: cluster %s did not answer (%s); what it holds is missing here\n", cli.Cell(f.Name), failureText(f.Class))
 		}
 	}
 }
@@ -177,7 +178,7 @@ func failureText(class string) string {
 	case "busy":
 		return "too many requests are queued for it"
 	}
-	return cell(class)
+	return cli.Cell(class)
 }
 
 // oldAfter is how long a node may be out of contact with the leader before its local reads are
@@ -185,12 +186,12 @@ func failureText(class string) string {
 const oldAfter = 3 * time.Second
 
 // warnOld warns that the response may be stale.
-func (p *program) warnOld(m client.Meta) {
+func (p commands) warnOld(m client.Meta) {
 	switch {
 	case m.LastContact < 0:
-		_, _ = fmt.Fprintln(p.err, "warning: the node that answered has not heard from a leader yet; this may be out of date")
+		_, _ = fmt.Fprintln(p.Err, "warning: the node that answered has not heard from a leader yet; this may be out of date")
 	case m.LastContact > oldAfter:
-		_, _ = fmt.Fprintf(p.err, "warning: the node that answered last heard from the leader %s ago; this may be out of date\n", humanDuration(m.LastContact))
+		_, _ = fmt.Fprintf(p.Err, "warning: the node that answered last heard from the leader %s ago; this may be out of date\n", cli.HumanDuration(m.LastContact))
 	}
 }
 

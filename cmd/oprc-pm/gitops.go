@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -24,9 +25,9 @@ type gitopsOptions struct {
 	grace      time.Duration
 }
 
-func (p *program) gitopsCommand() *cobra.Command {
+func (p commands) gitopsCommand() *cobra.Command {
 	var o gitopsOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "gitops",
 		Short: "Sync the control plane from resources in Kubernetes",
 		Long: `Watch OPackage, OClassDeployment and OCluster resources (pm.oaas.io) in Kubernetes, and
@@ -40,7 +41,7 @@ Deleting a resource deletes its documents, unless the resource has the annotatio
 pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled is set.`,
 		Example: `  oprc-pm gitops --namespace shop --kubeconfig ~/.kube/config
   oprc-pm gitops --namespace shop=retail,mail=office --token-file /run/secrets/token`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.gitops(cmd.Context(), o) },
 	})
 	cmd.Flags().StringSliceVar(&o.namespaces, "namespace", nil, "`NAMESPACE`[=PROJECT],... to watch, each with the project for its documents (default: the namespace of the kubeconfig or pod)")
@@ -50,7 +51,7 @@ pm.oaas.io/on-delete: keep. The Helm chart runs this command if gitops.enabled i
 	return cmd
 }
 
-func (p *program) gitopsReleaseCommand() *cobra.Command {
+func (p commands) gitopsReleaseCommand() *cobra.Command {
 	var cfg kube.Config
 	cmd := &cobra.Command{
 		Use:   "release",
@@ -59,7 +60,7 @@ func (p *program) gitopsReleaseCommand() *cobra.Command {
 Their documents stay in the control plane.`,
 		Example: `  oprc-pm gitops release --kubeconfig ~/.kube/config
   oprc-pm gitops release --namespace shop`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			kubernetes, _, done, err := kube.Connect(cfg)
 			if err != nil {
@@ -69,10 +70,10 @@ Their documents stay in the control plane.`,
 			count := 0
 			err = gitops.Release(cmd.Context(), kubernetes, cfg.Namespace, func(kind, namespace, name string) {
 				count++
-				p.printf("%s %s/%s released\n", kind, namespace, name)
+				p.Printf("%s %s/%s released\n", kind, namespace, name)
 			})
 			if err == nil && count == 0 {
-				p.printf("no resource waits\n")
+				p.Printf("no resource waits\n")
 			}
 			return err
 		},
@@ -82,7 +83,7 @@ Their documents stay in the control plane.`,
 	return cmd
 }
 
-func (p *program) gitops(ctx context.Context, o gitopsOptions) error {
+func (p commands) gitops(ctx context.Context, o gitopsOptions) error {
 	kubernetes, own, done, err := kube.Connect(kube.Config{Kubeconfig: o.kubeconfig})
 	if err != nil {
 		return err
@@ -95,38 +96,38 @@ func (p *program) gitops(ctx context.Context, o gitopsOptions) error {
 	for _, text := range o.namespaces {
 		namespace, project, given := strings.Cut(text, "=")
 		if _, twice := namespaces[namespace]; namespace == "" || given && project == "" || twice {
-			return usagef("--namespace must be NAMESPACE or NAMESPACE=PROJECT, each once, got %q", text)
+			return cli.Usagef("--namespace must be NAMESPACE or NAMESPACE=PROJECT, each once, got %q", text)
 		}
 		if !given && len(o.namespaces) > 1 {
 			project = model.DefaultProject // users of this namespace must not reach other projects
 		}
 		namespaces[namespace] = project
 	}
-	logger := slog.New(slog.NewTextHandler(p.err, &slog.HandlerOptions{ReplaceAttr: node.MaskAttr}))
-	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.servers)
+	logger := slog.New(slog.NewTextHandler(p.Err, &slog.HandlerOptions{ReplaceAttr: node.MaskAttr}))
+	logger.Info("syncing the control plane from resources", "namespaces", strings.Join(o.namespaces, ","), "servers", p.Servers)
 	return gitops.Run(ctx, gitops.Config{Kubernetes: kubernetes, Namespaces: namespaces, Client: p.lastingClient, Logger: logger, Grace: o.grace})
 }
 
 // lastingClient returns a client for a process that outlives its token. The client rereads the
 // token file.
-func (p *program) lastingClient(project string) (*client.Client, error) {
+func (p commands) lastingClient(project string) (*client.Client, error) {
 	cfg := client.DefaultConfig()
-	cfg.Servers, cfg.Timeout, cfg.Project, cfg.UserAgent = p.servers, 10*time.Second, project, "oprc-pm-gitops/"+version()
+	cfg.Servers, cfg.Timeout, cfg.Project, cfg.UserAgent = p.Servers, 10*time.Second, project, "oprc-pm-gitops/"+cli.Version()
 	if project == "" {
-		cfg.Project = p.project
+		cfg.Project = p.Project
 	}
-	files, err := p.clientTLS()
+	files, err := p.ClientTLS()
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Token, err = p.token(); err != nil {
+	if cfg.Token, err = p.Token(); err != nil {
 		return nil, err
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = files
-	file := p.tokenFile
-	if file == "" && strings.TrimSpace(p.getenv("OPRC_TOKEN")) == "" {
-		file = p.getenv("OPRC_TOKEN_FILE")
+	file := p.TokenFile
+	if file == "" && strings.TrimSpace(p.Getenv("OPRC_TOKEN")) == "" {
+		file = p.Getenv("OPRC_TOKEN_FILE")
 	}
 	cfg.HTTP = &http.Client{
 		Transport:     &freshToken{to: transport, file: secretfile.New(file)},
@@ -134,7 +135,7 @@ func (p *program) lastingClient(project string) (*client.Client, error) {
 	}
 	c, err := client.New(cfg)
 	if err != nil {
-		return nil, usagef("--server: %v", err)
+		return nil, cli.Usagef("--server: %v", err)
 	}
 	return c, nil
 }

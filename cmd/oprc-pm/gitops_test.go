@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
@@ -164,7 +165,7 @@ func TestGitopsWins(t *testing.T) {
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 
-	oprc(t, server, shopWith("target_envs: [oaas-2]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-2]"), "apply", "-f", "-").want(t, cli.ExitOK)
 	awaitEvent(t, k, "shop PutBack: deployment/D", "+  - oaas-2")
 	waitFor(t, "the edit to be put back", func() error {
 		if d := deploymentAt(t, server, "D"); !slices.Equal(d.TargetEnvs, []string{"oaas-1"}) {
@@ -172,12 +173,12 @@ func TestGitopsWins(t *testing.T) {
 		}
 		return nil
 	})
-	oprc(t, server, "", "delete", "deployment", "D").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "D").want(t, cli.ExitOK)
 	awaitEvent(t, k, "shop PutBack: deployment/D", "somebody deleted it")
 	awaitCondition(t, k, "OPackage/shop", synced, running)
 
-	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK)
-	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)
+	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, cli.ExitOK)
 	awaitEvent(t, k, "shop PutBack: package/shop", "img:9")
 	if d := deploymentAt(t, server, "D"); d.Rollout == nil || !d.Rollout.Paused {
 		t.Error("the pause was ended")
@@ -202,7 +203,7 @@ func TestGitopsAfterRollback(t *testing.T) {
 		awaitCondition(t, k, "OClassDeployment/d", synced, running)
 	}
 	image := func() string { return *deploymentAt(t, server, "D").Functions[0].ProvisionConfig.ContainerImage }
-	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=False/RolledBack", "Ready=False/RolledBack", "Stalled=True/RolledBack")
 	// Another run knows it from the resource.
 	stop()
@@ -264,13 +265,13 @@ func TestGitopsDeletes(t *testing.T) {
 	k.delete("OClassDeployment/b")
 	awaitGone(t, k, "OClassDeployment/a")
 	awaitGone(t, k, "OClassDeployment/b")
-	oprc(t, server, "", "get", "deployment", "a").want(t, exitOK)
-	oprc(t, server, "", "get", "deployment", "b").want(t, exitNotFound)
+	oprc(t, server, "", "get", "deployment", "a").want(t, cli.ExitOK)
+	oprc(t, server, "", "get", "deployment", "b").want(t, cli.ExitNotFound)
 
 	// A document that the package no longer describes is deleted.
 	k.apply("OPackage/shop", shopPackage)
 	awaitEvent(t, k, "shop Deleted: deployment/D")
-	oprc(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
+	oprc(t, server, "", "get", "deployment", "D").want(t, cli.ExitNotFound)
 
 	// Without the definition all resources go, and nothing else.
 	k.mu.Lock()
@@ -278,18 +279,18 @@ func TestGitopsDeletes(t *testing.T) {
 	k.mu.Unlock()
 	k.delete("OClassDeployment/c")
 	awaitGone(t, k, "OClassDeployment/c")
-	oprc(t, server, "", "get", "deployment", "c").want(t, exitOK)
+	oprc(t, server, "", "get", "deployment", "c").want(t, cli.ExitOK)
 
 	// If the program is gone, a resource that waits for it can be released by hand.
 	stop()
 	k.delete("OClassDeployment/e")
-	r := oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK)
+	r := oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, cli.ExitOK)
 	equal(t, r.out, "OClassDeployment team/e released\n")
 	if k.get("OClassDeployment/e") != nil || k.get("OPackage/shop") == nil {
 		t.Error("the wrong resources are there")
 	}
-	oprc(t, server, "", "get", "deployment", "e").want(t, exitOK)
-	equal(t, oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, exitOK).out, "no resource waits\n")
+	oprc(t, server, "", "get", "deployment", "e").want(t, cli.ExitOK)
+	equal(t, oprc(t, "", "", "gitops", "release", "--kubeconfig", k.kubeconfig).want(t, cli.ExitOK).out, "no resource waits\n")
 }
 
 // TestGitopsWithoutControlPlane: what is applied meanwhile is there when it is back, and nothing
@@ -356,7 +357,7 @@ func TestGitopsBesideAPerson(t *testing.T) {
 		}
 		return nil
 	})
-	contains(t, oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, exitOK).out, "cordoned: true")
+	contains(t, oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, cli.ExitOK).out, "cordoned: true")
 }
 
 // TestGitopsRenamesClass: a class gets another name in one resource and is deployed by another one.
@@ -380,7 +381,7 @@ func TestGitopsFlags(t *testing.T) {
 	t.Parallel()
 	k := newKubeAPI(t)
 	for _, namespaces := range []string{"a=", "=b", "a=x,a=y"} {
-		r := oprc(t, "", "", "gitops", "--kubeconfig", k.kubeconfig, "--namespace", namespaces).want(t, exitUsage)
+		r := oprc(t, "", "", "gitops", "--kubeconfig", k.kubeconfig, "--namespace", namespaces).want(t, cli.ExitUsage)
 		contains(t, r.err, "NAMESPACE=PROJECT")
 	}
 }
@@ -408,14 +409,14 @@ func TestGitopsProjects(t *testing.T) {
 	awaitCondition(t, k, "OPackage/shop/shop", synced)
 	k.apply("OPackage/team/mail", "{name: mail, version: '1'}")
 	awaitCondition(t, k, "OPackage/team/mail", synced)
-	oprc(t, server, "{name: office, version: '1'}", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "{name: office, version: '1'}", "apply", "-f", "-").want(t, cli.ExitOK)
 	k.apply("OPackage/shop/office", "{name: office, version: '2'}")
 	awaitCondition(t, k, "OPackage/shop/office", "Synced=False/Refused")
 	k.delete("OPackage/shop/office")
 	awaitGone(t, k, "OPackage/shop/office")
 	for name, want := range map[string]string{"shop": "retail", "mail": "", "office": ""} {
 		var p model.Package
-		r := oprc(t, server, "", "get", "package", name, "-o", "json").want(t, exitOK)
+		r := oprc(t, server, "", "get", "package", name, "-o", "json").want(t, cli.ExitOK)
 		if err := json.Unmarshal([]byte(r.out), &p); err != nil || strings.TrimPrefix(p.Project, model.DefaultProject) != want {
 			t.Errorf("%s is in project %q, want %q (%v)", name, p.Project, want, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -93,7 +94,7 @@ func TestGitopsDeletesUnnoted(t *testing.T) {
 		return 0
 	}))
 	t.Cleanup(stop)
-	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, cli.ExitOK)
 	k.apply("OClassDeployment/d", classDeployment(""))
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=Unknown/Unavailable")
 	k.delete("OClassDeployment/d")
@@ -122,7 +123,7 @@ func TestGitopsLateWatch(t *testing.T) {
 	k.delete("OClassDeployment/e")
 	k.apply("OPackage/shop", shopPackage)
 	for _, key := range []string{"D", "E"} {
-		oprc(t, server, "", "rollout", "pause", key).want(t, exitOK)
+		oprc(t, server, "", "rollout", "pause", key).want(t, cli.ExitOK)
 	}
 	awaitGone(t, k, "OClassDeployment/e")
 	awaitCondition(t, k, "OPackage/shop", synced)
@@ -144,7 +145,7 @@ func TestGitopsMovesDeployment(t *testing.T) {
 	k.delay(true)
 	k.apply("OPackage/shop", shopWith("target_envs: [oaas-1]"))
 	k.delete("OClassDeployment/d")
-	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK) // triggers a reconcile of its resource
+	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK) // triggers a reconcile of its resource
 	awaitCondition(t, k, "OClassDeployment/d", "Synced=False/Deleting")
 	k.delay(false)
 	awaitGone(t, k, "OClassDeployment/d")
@@ -172,7 +173,7 @@ func TestGitopsBesideRefusal(t *testing.T) {
 	t.Parallel()
 	server, k := startNode(t), newKubeAPI(t)
 	startGitops(t, k, server, "--grace", "1ms")
-	oprc(t, server, strings.Replace(shopPackage, "name: shop", "name: office", 1)+"deployments: [{key: E, class_key: C, target_envs: [oaas-1]}]", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, strings.Replace(shopPackage, "name: shop", "name: office", 1)+"deployments: [{key: E, class_key: C, target_envs: [oaas-1]}]", "apply", "-f", "-").want(t, cli.ExitOK)
 	image := func() string { return *deploymentAt(t, server, "D").Functions[0].ProvisionConfig.ContainerImage }
 	for _, next := range []string{"img:2", "img:3"} {
 		k.apply("OPackage/shop", shopPackage+"deployments: [{key: D, class_key: C, target_envs: [oaas-1], "+imaged(next)+"}, {key: E, class_key: C, target_envs: [oaas-1]}]")
@@ -184,7 +185,7 @@ func TestGitopsBesideRefusal(t *testing.T) {
 			return nil
 		})
 	}
-	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
 	k.apply("OClassDeployment/other", "{key: F, package_name: shop, class_key: C, target_envs: [oaas-1]}")
 	awaitCondition(t, k, "OClassDeployment/other", synced, running)
 	if got := image(); got != "img:2" {
@@ -288,7 +289,7 @@ func TestGitopsLeavesNewer(t *testing.T) {
 		return http.StatusNoContent
 	}))
 	t.Cleanup(stop)
-	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopPackage, "apply", "-f", "-").want(t, cli.ExitOK)
 	k.apply("OClassDeployment/d", classDeployment(""))
 	awaitCondition(t, k, "OClassDeployment/d", synced, running)
 	k.delete("OClassDeployment/d")
@@ -329,8 +330,8 @@ func TestGitopsSeesNewDocument(t *testing.T) {
 	k.apply("OPackage/shop", shopPackage)
 	awaitCondition(t, k, "OPackage/shop", synced)
 	stop()
-	oprc(t, server, "", "delete", "package", "shop").want(t, exitOK)
-	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "delete", "package", "shop").want(t, cli.ExitOK)
+	oprc(t, server, strings.Replace(shopPackage, "img:1", "img:9", 1), "apply", "-f", "-").want(t, cli.ExitOK)
 	startGitops(t, k, server)
 	awaitEvent(t, k, "shop PutBack: package/shop", "img:9")
 }
@@ -344,16 +345,16 @@ func TestGitopsNewName(t *testing.T) {
 	k.apply("OCluster/c", `{name: old, base_url: "http://127.0.0.1:1"}`)
 	awaitCondition(t, k, "OPackage/p", synced)
 	awaitCondition(t, k, "OCluster/c", synced)
-	oprc(t, server, classDeployment(""), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, classDeployment(""), "apply", "-f", "-").want(t, cli.ExitOK)
 
 	k.apply("OCluster/c", `{name: new, base_url: "http://127.0.0.1:1"}`)
 	awaitEvent(t, k, "cluster/old is deleted")
-	oprc(t, server, "", "get", "cluster", "old").want(t, exitNotFound)
+	oprc(t, server, "", "get", "cluster", "old").want(t, cli.ExitNotFound)
 
 	k.apply("OPackage/p", strings.Replace(shopPackage, "name: shop", "name: store", 1))
 	contains(t, fmt.Sprint(awaitCondition(t, k, "OPackage/p", "Synced=False/Refused")["status"]), "delete package/shop")
-	oprc(t, server, "", "delete", "deployment", "D").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "D").want(t, cli.ExitOK)
 	awaitCondition(t, k, "OPackage/p", synced)
-	oprc(t, server, "", "get", "package", "shop").want(t, exitNotFound)
-	oprc(t, server, "", "get", "package", "store").want(t, exitOK)
+	oprc(t, server, "", "get", "package", "shop").want(t, cli.ExitNotFound)
+	oprc(t, server, "", "get", "package", "store").want(t, cli.ExitOK)
 }

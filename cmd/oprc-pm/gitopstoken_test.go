@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestGitopsToken: the token is that which the file holds at the time.
@@ -21,7 +23,7 @@ func TestGitopsToken(t *testing.T) {
 	if err := os.WriteFile(file, []byte("first\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := &program{servers: []string{server.URL}, tokenFile: file}
+	p := commands{&cli.Env{Servers: []string{server.URL}, TokenFile: file}}
 	c, err := p.lastingClient("")
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/deploy/examples"
 )
 
@@ -21,7 +22,7 @@ func TestSlipsOnTheCommandLine(t *testing.T) {
 		"delete main.go":         "did you mean -f main.go?",
 		"diff (1).yml":           "did you mean -f '(1).yml'?",
 	} {
-		contains(t, oprc(t, "", "", strings.Fields(typed)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, "", "", strings.Fields(typed)...).want(t, cli.ExitUsage).err, want)
 	}
 }
 
@@ -35,14 +36,14 @@ func TestMissingSocketNamesTheFlag(t *testing.T) {
 func TestEndOfUnitsIsTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
+	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, cli.ExitOK)
 	const fewer = "{key: Record, package_name: example, class_key: Record, target_envs: [oaas-1]}"
-	contains(t, oprc(t, server, fewer, "plan", "-f", "-").want(t, exitFailure).out, "no longer selected; its data grid is deleted")
-	contains(t, oprc(t, server, "", "delete", "package", "example").want(t, exitConflict).err, "--cascade")
-	equal(t, oprc(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, exitOK).err,
+	contains(t, oprc(t, server, fewer, "plan", "-f", "-").want(t, cli.ExitFailure).out, "no longer selected; its data grid is deleted")
+	contains(t, oprc(t, server, "", "delete", "package", "example").want(t, cli.ExitConflict).err, "--cascade")
+	equal(t, oprc(t, server, "", "delete", "package", "example", "--cascade", "--wait").want(t, cli.ExitOK).err,
 		"deleting package/example\n  deployment/Record goes with it\n  this deletes 2 units in oaas-1, oaas-2, with the objects held there\n")
-	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, exitOK)
-	if got := oprc(t, server, "", "describe", "deployment", "Record").want(t, exitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
+	oprc(t, server, examples.Echo, "apply", "-f", "-", "--wait").want(t, cli.ExitOK)
+	if got := oprc(t, server, "", "describe", "deployment", "Record").want(t, cli.ExitOK).out; strings.Count(got, "DeploymentRunning") != 1 {
 		t.Errorf("got other events than those since its creation:\n%s", got)
 	}
 }
@@ -55,7 +56,7 @@ func TestOutputFileIsTriedFirst(t *testing.T) {
 		{"debug", "--out", filepath.Join(t.TempDir(), "missing", "debug.tar.gz")},
 		{"bench", "orchestrate", "--smoke", "--out", t.TempDir()},
 	} {
-		if got := oprc(t, server, "", args...).want(t, exitFailure).err; !strings.HasPrefix(got, "error: write ") {
+		if got := oprc(t, server, "", args...).want(t, cli.ExitFailure).err; !strings.HasPrefix(got, "error: write ") {
 			t.Errorf("%s: got %q, want a refusal before the work", args[0], got)
 		}
 	}

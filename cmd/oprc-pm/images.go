@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -33,13 +34,13 @@ func newImages(given []string) (*images, error) {
 			function, image = "", text
 		}
 		if problem := model.ImageProblem(image); problem != "" {
-			return nil, usagef("--image %s: the image %s", text, problem)
+			return nil, cli.Usagef("--image %s: the image %s", text, problem)
 		}
 		switch _, twice := i.of[function]; {
 		case named && function == "":
-			return nil, usagef("--image %s: the name of a function is missing before the =", text)
+			return nil, cli.Usagef("--image %s: the name of a function is missing before the =", text)
 		case twice, !named && i.every != "":
-			return nil, usagef("--image %s: this function has another image already", text)
+			return nil, cli.Usagef("--image %s: this function has another image already", text)
 		case named:
 			i.of[function] = image
 		default:
@@ -103,7 +104,7 @@ func (i *images) set(function string, config **model.ProvisionConfig) {
 // check refuses images for functions that no file has.
 func (i *images) check() error {
 	if i.every != "" && len(i.functions) == 0 {
-		return usagef("--image %s: the files have no function that runs in a container", i.every)
+		return cli.Usagef("--image %s: the files have no function that runs in a container", i.every)
 	}
 	for function, image := range i.of {
 		if !slices.Contains(i.functions, function) {
@@ -111,7 +112,7 @@ func (i *images) check() error {
 			if len(i.functions) > 0 {
 				known = "; known: " + model.KnownNames(function, i.functions)
 			}
-			return usagef("--image %s=%s: the files have no function %s that runs in a container%s", function, image, function, known)
+			return cli.Usagef("--image %s=%s: the files have no function %s that runs in a container%s", function, image, function, known)
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // The platform's Python SDK prints packages without images. With one, they run, and nothing in them
@@ -12,19 +14,19 @@ func TestPackageOfThePythonSDK(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	file := filepath.Join("testdata", "python-sdk.yml") // printed by python -m app gen
-	r := oprc(t, server, "", "apply", "-f", file).want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitOK)
 	equal(t, r.err, "WARNING: package/hello: Greeter.greet: nothing to run, since container_image or wasm_module_url is missing\n")
-	r = oprc(t, server, "", "apply", "-f", file, "--strict").want(t, exitUsage)
+	r = oprc(t, server, "", "apply", "-f", file, "--strict").want(t, cli.ExitUsage)
 	contains(t, r.err, "package/hello: Greeter.greet: nothing to run")
-	r = oprc(t, server, "", "apply", "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
+	r = oprc(t, server, "", "apply", "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, cli.ExitOK)
 	equal(t, r.err, "")
-	oprc(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, exitOK)
-	contains(t, oprc(t, server, "", "get", "package", "hello", "-o", "yaml").want(t, exitOK).out, "container_image: ghcr.io/me/app:1\n")
+	oprc(t, server, "", "rollout", "status", "Greeter", "--wait=1m").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "get", "package", "hello", "-o", "yaml").want(t, cli.ExitOK).out, "container_image: ghcr.io/me/app:1\n")
 	for _, verb := range []string{"diff", "plan", "rehearse"} {
-		r := oprc(t, server, "", verb, "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, exitOK)
+		r := oprc(t, server, "", verb, "-f", file, "--strict", "--image", "ghcr.io/me/app:1").want(t, cli.ExitOK)
 		equal(t, verb+": "+r.err, verb+": ")
 	}
-	oprc(t, server, "", "diff", "-f", file, "--image", "ghcr.io/me/app:2").want(t, exitFailure)
+	oprc(t, server, "", "diff", "-f", file, "--image", "ghcr.io/me/app:2").want(t, cli.ExitFailure)
 }
 
 const twoImages = `name: p
@@ -41,8 +43,8 @@ deployments:
 func TestImages(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, "memory")
-	oprc(t, server, twoImages, "apply", "-f", "-", "--image", "all:1", "--image", "g=one:1").want(t, exitOK)
-	got := oprc(t, server, "", "export").want(t, exitOK).out
+	oprc(t, server, twoImages, "apply", "-f", "-", "--image", "all:1", "--image", "g=one:1").want(t, cli.ExitOK)
+	got := oprc(t, server, "", "export").want(t, cli.ExitOK).out
 	for line, want := range map[string]int{"container_image: all:1\n": 2, "container_image: one:1\n": 1, "container_image: ": 3, "port: 80\n": 1, "w.wasm\n": 1} {
 		if n := strings.Count(got, line); n != want {
 			t.Errorf("%q: got %d times, want %d, in\n%s", line, n, want, got)
@@ -57,10 +59,10 @@ func TestImages(t *testing.T) {
 		"--image all:1 --image all:2":       "has another image already",
 		"--image f=one:1 --image f=another": "has another image already",
 	} {
-		r := local(t, twoImages, append([]string{"apply", "--dry-run=client", "-f", "-"}, strings.Fields(args)...)...).want(t, exitUsage)
+		r := local(t, twoImages, append([]string{"apply", "--dry-run=client", "-f", "-"}, strings.Fields(args)...)...).want(t, cli.ExitUsage)
 		contains(t, args+": "+r.err, want)
 	}
-	r := local(t, "name: p\nclasses: []\n", "apply", "--dry-run=client", "-f", "-", "--image", "all:1").want(t, exitUsage)
+	r := local(t, "name: p\nclasses: []\n", "apply", "--dry-run=client", "-f", "-", "--image", "all:1").want(t, cli.ExitUsage)
 	contains(t, r.err, "the files have no function that runs in a container")
 }
 
@@ -100,7 +102,7 @@ env_overrides:
 		}
 	}
 	const own = "---\n{key: own, package_name: p, class_key: C, functions: [{function_key: f, provision_config: {container_image: old}}]}\n"
-	equal(t, warnings(oprc(t, server, deployment+"---\n"+pkg+own, "apply", "-f", "-", "--strict", "--image", "new:1").want(t, exitOK)), both)
+	equal(t, warnings(oprc(t, server, deployment+"---\n"+pkg+own, "apply", "-f", "-", "--strict", "--image", "new:1").want(t, cli.ExitOK)), both)
 
 	// The files now hold only the package.
 	for _, verb := range []string{"diff", "plan", "apply"} {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -32,7 +33,7 @@ func (i *images) bind(pkg *model.Package) {
 
 // warnOfLostImages warns wherever a deployment runs something else than --image says. The flag does
 // not replace such an image, because a cluster may need its own, for example from a mirror.
-func (p *program) warnOfLostImages(i *images, deployments ...model.Deployment) {
+func (p commands) warnOfLostImages(i *images, deployments ...model.Deployment) {
 	for n := range deployments {
 		d := &deployments[n]
 		functions := d.Functions
@@ -41,13 +42,13 @@ func (p *program) warnOfLostImages(i *images, deployments ...model.Deployment) {
 		}
 		own := i.others(functions)
 		if len(own) > 0 {
-			p.warn("deployment/"+d.Key, "is not in the files, and its own functions win over --image: "+model.NameList(own))
+			p.Warn("deployment/"+d.Key, "is not in the files, and its own functions win over --image: "+model.NameList(own))
 		}
 		for _, env := range slices.Sorted(maps.Keys(d.EnvOverrides)) {
 			override := d.EnvOverrides[env]
 			others := slices.DeleteFunc(i.others(override.Apply(functions)), func(text string) bool { return slices.Contains(own, text) })
 			if len(others) > 0 {
-				p.warn("deployment/"+d.Key, "env_overrides."+env+" wins over --image: "+model.NameList(others))
+				p.Warn("deployment/"+d.Key, "env_overrides."+env+" wins over --image: "+model.NameList(others))
 			}
 		}
 	}
@@ -61,7 +62,7 @@ func (i *images) others(functions []model.FunctionDeploymentSpec) (texts []strin
 			continue
 		}
 		// A module is no rival: --image is only for containers.
-		if runs := optional(f.ProvisionConfig.ContainerImage); runs != "" && runs != wanted {
+		if runs := cli.Optional(f.ProvisionConfig.ContainerImage); runs != "" && runs != wanted {
 			texts = append(texts, f.FunctionKey+" runs "+runs)
 		}
 	}

@@ -9,15 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p *program) importCommand() *cobra.Command {
+func (p commands) importCommand() *cobra.Command {
 	var file string
 	var prune, take bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "import -f FILE",
 		Short: "Load an export into the control plane",
 		Long: `Load what export wrote: clusters, packages, deployments and runtime states, including
@@ -34,7 +35,7 @@ its documents. If that line is missing, the file may be truncated and --prune re
 		Example: `  oprc-pm import -f all.yaml
   oprc-pm export --server http://old:8080 | oprc-pm import --server http://new:8080 -f -
   oprc-pm import -f all.yaml --prune`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.importAll(cmd.Context(), file, prune, take) },
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` that export wrote, or - for standard input")
@@ -43,9 +44,9 @@ its documents. If that line is missing, the file may be truncated and --prune re
 	return cmd
 }
 
-func (p *program) importAll(ctx context.Context, file string, prune, take bool) (err error) {
+func (p commands) importAll(ctx context.Context, file string, prune, take bool) (err error) {
 	if file == "" {
-		return usagef("-f FILE is missing; - reads standard input")
+		return cli.Usagef("-f FILE is missing; - reads standard input")
 	}
 	set, err := p.loadDocuments(ctx, source{files: []string{file}, strict: true})
 	if err != nil {
@@ -58,15 +59,15 @@ func (p *program) importAll(ctx context.Context, file string, prune, take bool) 
 	}
 	switch {
 	case set.doubt != "" && prune:
-		return usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is complete",
+		return cli.Usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is complete",
 			set.doubt, export.ClosingLine(set.Len()))
 	case set.doubt != "":
-		p.errorf("warning: %s; what it holds is stored\n", set.doubt)
+		p.Errorf("warning: %s; what it holds is stored\n", set.doubt)
 	}
-	if len(set.Projects) > 0 && p.project != "" {
-		return usagef("the file names the project of each document: leave out --project %s, or OPRC_PROJECT", p.project)
+	if len(set.Projects) > 0 && p.Project != "" {
+		return cli.Usagef("the file names the project of each document: leave out --project %s, or OPRC_PROJECT", p.Project)
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (p *program) importAll(ctx context.Context, file string, prune, take bool) 
 }
 
 // prune deletes everything that is not in set, dependents before their dependencies.
-func (p *program) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
+func (p commands) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
 	var present export.Documents
 	err := p.withBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
@@ -138,7 +139,7 @@ func (p *program) prune(ctx context.Context, c *client.Client, set *export.Docum
 			case err != nil:
 				return fmt.Errorf("prune %s: %w", export.Label(kind, name), err)
 			default:
-				p.printf("%s deleted\n", export.Label(kind, name))
+				p.Printf("%s deleted\n", export.Label(kind, name))
 			}
 		}
 	}

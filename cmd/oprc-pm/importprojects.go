@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/model"
@@ -17,7 +18,7 @@ import (
 
 // describedProjects are the projects of an import.
 type describedProjects struct {
-	p      *program
+	p      commands
 	wanted []model.DescribedProject
 	// limits holds the current limits of each project. The default project is always present.
 	limits map[string]model.ProjectLimits
@@ -26,17 +27,17 @@ type describedProjects struct {
 // beginProjects creates the described projects and their grants. Until the documents are stored,
 // each limit is the higher of the current and the imported one, because the exported content may
 // exceed the imported limit.
-func (p *program) beginProjects(ctx context.Context, wanted []model.DescribedProject) (*describedProjects, error) {
+func (p commands) beginProjects(ctx context.Context, wanted []model.DescribedProject) (*describedProjects, error) {
 	d := &describedProjects{p: p, wanted: wanted, limits: map[string]model.ProjectLimits{model.DefaultProject: {}}}
 	if len(wanted) == 0 {
 		return d, nil
 	}
-	var given []grant // read first, because it requires the same role as everything that follows
-	if err := p.access(ctx, http.MethodGet, []string{"grants"}, nil, &given); err != nil {
+	var given []cli.Grant // read first, because it requires the same role as everything that follows
+	if err := p.Access(ctx, http.MethodGet, []string{"grants"}, nil, &given); err != nil {
 		return nil, fmt.Errorf("read roles: %w", err)
 	}
 	var present []model.Project
-	if err := p.ask(ctx, http.MethodGet, client.Resource("projects"), nil, &present); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.Resource("projects"), nil, &present); err != nil {
 		return nil, fmt.Errorf("read projects: %w", err)
 	}
 	for _, project := range present {
@@ -50,7 +51,7 @@ func (p *program) beginProjects(ctx context.Context, wanted []model.DescribedPro
 	return d, nil
 }
 
-func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedProject, given []grant) error {
+func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedProject, given []cli.Grant) error {
 	before, there := d.limits[wanted.Name]
 	status := "unchanged"
 	switch {
@@ -66,17 +67,17 @@ func (d *describedProjects) begin(ctx context.Context, wanted model.DescribedPro
 	}
 	for _, g := range wanted.Grants {
 		full := g.In(wanted.Name)
-		if slices.ContainsFunc(given, func(have grant) bool { return have.Grant.ID() == full.ID() }) {
+		if slices.ContainsFunc(given, func(have cli.Grant) bool { return have.Grant.ID() == full.ID() }) {
 			continue
 		}
 		if status == "unchanged" {
 			status = "updated"
 		}
-		if err := d.p.access(ctx, http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
+		if err := d.p.Access(ctx, http.MethodPost, []string{"grants"}, map[string]any{"role": g.Role, "principal": g.Principal, "group": g.Group, "project": wanted.Name}, nil); err != nil {
 			return err
 		}
 	}
-	d.p.printf("project/%s %s\n", wanted.Name, status)
+	d.p.Printf("project/%s %s\n", wanted.Name, status)
 	return nil
 }
 
@@ -96,7 +97,7 @@ func (d *describedProjects) bound(ctx context.Context) error {
 
 func (d *describedProjects) put(ctx context.Context, name string, limits model.ProjectLimits) error {
 	d.limits[name] = limits
-	return d.p.ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
+	return d.p.Ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
 }
 
 func limitsOf(limits *model.ProjectLimits) model.ProjectLimits {
@@ -122,7 +123,7 @@ const mostMoved = 1000
 
 // movePlaced moves existing packages to the project that the set names, with everything that
 // belongs to them.
-func (p *program) movePlaced(ctx context.Context, places map[string]string) error {
+func (p commands) movePlaced(ctx context.Context, places map[string]string) error {
 	if len(places) == 0 {
 		return nil
 	}
@@ -147,11 +148,11 @@ func (p *program) movePlaced(ctx context.Context, places map[string]string) erro
 	}
 	for _, to := range order {
 		for names := range slices.Chunk(moving[to], mostMoved) {
-			if err := p.ask(ctx, http.MethodPost, client.Resource("projects", to, "packages"), map[string]any{"packages": names}, nil); err != nil {
+			if err := p.Ask(ctx, http.MethodPost, client.Resource("projects", to, "packages"), map[string]any{"packages": names}, nil); err != nil {
 				return fmt.Errorf("move %s to project %s: %w", model.NameList(names), to, err)
 			}
 			for _, name := range names {
-				p.printf("package/%s moved to project %s\n", name, to)
+				p.Printf("package/%s moved to project %s\n", name, to)
 			}
 		}
 	}
@@ -160,11 +161,11 @@ func (p *program) movePlaced(ctx context.Context, places map[string]string) erro
 
 // prunes reports whether a stored resource is deleted if the set does not contain it. An import
 // into one project, or of some projects, prunes only those projects.
-func (p *program) prunes(set *export.Documents, a export.Asked) bool {
+func (p commands) prunes(set *export.Documents, a export.Asked) bool {
 	project := cmp.Or(a.Project, model.DefaultProject)
 	switch {
-	case p.project != "":
-		return a.Kind != storage.KindCluster && project == p.project
+	case p.Project != "":
+		return a.Kind != storage.KindCluster && project == p.Project
 	case len(set.Projects) == 0 || a.Kind == storage.KindCluster:
 		return true
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,10 +20,10 @@ import (
 // failureColumns limits the message of a method that failed. It leaves room for a stack trace.
 const failureColumns = 16000
 
-func (p *program) invokeCommand() *cobra.Command {
+func (p commands) invokeCommand() *cobra.Command {
 	var call model.Call
 	var data string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "invoke DEPLOYMENT METHOD",
 		Short: "Call a method of a class, and print its answer",
 		Long: `Call a method of a deployed class, and print the payload of its answer: unchanged
@@ -44,17 +45,17 @@ needs access to Kubernetes (see clusters access).`,
 		Example: `  oprc-pm invoke counter increment --object c1 --data 5
   oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
   echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge`,
-		Args:              usageArgs(cobra.ExactArgs(2)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: p.completeFirst(1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			call.Method = args[1]
 			if call.Object != "" {
 				if call.Object, err = model.ObjectID(call.Object); err != nil {
-					return usagef("--object: %v", err)
+					return cli.Usagef("--object: %v", err)
 				}
 			}
 			if call.Payload, err = p.readPayload(data); err != nil {
-				return usagef("--data: %v", err)
+				return cli.Usagef("--data: %v", err)
 			}
 			return p.invoke(cmd.Context(), args[0], call)
 		},
@@ -67,10 +68,10 @@ needs access to Kubernetes (see clusters access).`,
 }
 
 // readPayload returns the payload that the value of --data stands for.
-func (p *program) readPayload(data string) ([]byte, error) {
+func (p commands) readPayload(data string) ([]byte, error) {
 	var from io.Reader = strings.NewReader(data)
 	if path, named := strings.CutPrefix(data, "@"); path == "-" && named {
-		from = p.in
+		from = p.In
 	} else if named {
 		file, err := os.Open(filepath.Clean(path))
 		if err != nil {
@@ -92,8 +93,8 @@ func (p *program) readPayload(data string) ([]byte, error) {
 	return payload, nil
 }
 
-func (p *program) invoke(ctx context.Context, key string, call model.Call) error {
-	c, err := p.client()
+func (p commands) invoke(ctx context.Context, key string, call model.Call) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -109,21 +110,21 @@ func (p *program) invoke(ctx context.Context, key string, call model.Call) error
 	switch {
 	case result.Status != model.CallOkay:
 		// Standard output stays empty: a log that has both streams would show the message twice.
-		text := strings.TrimSuffix(string(result.Status)+": "+shorten(result.Message(), failureColumns), ": ")
-		return &exitError{exitFailure, fmt.Errorf("method %s of deployment/%s failed with %s", call.Method, key, text)}
-	case p.writesToDevice():
+		text := strings.TrimSuffix(string(result.Status)+": "+cli.Shorten(result.Message(), failureColumns), ": ")
+		return cli.ExitWith(cli.ExitFailure, fmt.Errorf("method %s of deployment/%s failed with %s", call.Method, key, text))
+	case p.WritesToDevice():
 		p.showPayload(result.Payload)
 	default:
-		_, _ = p.out.Write(result.Payload) // standardOutput records write errors
+		_, _ = p.Out.Write(result.Payload) // standardOutput records write errors
 	}
 	return nil
 }
 
 // showPayload prints a payload for a terminal.
-func (p *program) showPayload(payload []byte) {
+func (p commands) showPayload(payload []byte) {
 	if !utf8.Valid(payload) {
-		p.errorf("note: the answer is %d bytes of binary data, which a terminal cannot show; add > FILE to keep an answer\n", len(payload))
+		p.Errorf("note: the answer is %d bytes of binary data, which a terminal cannot show; add > FILE to keep an answer\n", len(payload))
 	} else if len(payload) > 0 {
-		p.printf("%s\n", bytes.TrimSuffix(payload, []byte("\n")))
+		p.Printf("%s\n", bytes.TrimSuffix(payload, []byte("\n")))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -43,8 +44,8 @@ func startCallable(t *testing.T) (server string, edge *sim.Server) {
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir, c.Gateway.URL = secrets, "http://127.0.0.1:1/" })
 	server = "http://" + node.Addresses().HTTPAddr
 	// This platform is so fast that a unit could run before the node has detected its Kubernetes.
-	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
-	oprc(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)
+	oprc(t, server, callableShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	return server, edge
 }
 
@@ -56,30 +57,30 @@ func TestInvoke(t *testing.T) {
 		r := oprc(t, server, stdin, strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
-	contains(t, run(exitOK, "", "invoke counter increment --object c1 --data 5"), `"simulated":"the simulator runs no code"`, `"calls":1,"data":5`)
-	contains(t, run(exitOK, "", "invoke deployment/counter increment --object C1"), `"object":"c1","calls":2,"data":null`)
-	contains(t, run(exitOK, "", "invoke counter ping --data @"+tempFile(t, "data", "[1]")), `"method":"ping","data":[1]`)
-	contains(t, run(exitOK, "\x00\xff", "invoke box put --object b --data @- --cluster edge"), `"data_base64":"AP8="`, `"image":"box:1"`)
-	contains(t, run(exitOK, "", "invoke box put --object b"), `"calls":2,"cluster"`)
-	contains(t, run(exitOK, "", "describe deployment counter"),
+	contains(t, run(cli.ExitOK, "", "invoke counter increment --object c1 --data 5"), `"simulated":"the simulator runs no code"`, `"calls":1,"data":5`)
+	contains(t, run(cli.ExitOK, "", "invoke deployment/counter increment --object C1"), `"object":"c1","calls":2,"data":null`)
+	contains(t, run(cli.ExitOK, "", "invoke counter ping --data @"+tempFile(t, "data", "[1]")), `"method":"ping","data":[1]`)
+	contains(t, run(cli.ExitOK, "\x00\xff", "invoke box put --object b --data @- --cluster edge"), `"data_base64":"AP8="`, `"image":"box:1"`)
+	contains(t, run(cli.ExitOK, "", "invoke box put --object b"), `"calls":2,"cluster"`)
+	contains(t, run(cli.ExitOK, "", "describe deployment counter"),
 		"http://127.0.0.1:1/api/class/shop.Counter/0/objects/ID/invokes/increment", "http://127.0.0.1:1/api/class/shop.Counter/0/invokes/ping")
 
 	before := edge.Counts()["invoke"]
-	contains(t, run(exitNotFound, "", "invoke counter incr --object c1"), `no method "incr"; it has increment, ping`+"\n")
-	contains(t, run(exitNotFound, "", "invoke none increment"), "does not exist")
-	contains(t, run(exitUsage, "", "invoke counter increment"), "needs an object", "--object")
-	contains(t, run(exitUsage, "", "invoke counter ping --object c1"), "is stateless")
-	contains(t, run(exitUsage, "", "invoke counter increment --object c/1"), "--object: the id of an object")
-	contains(t, run(exitUsage, "", "invoke counter increment --object c1 --partition 65536"), "has 1 partition")
-	contains(t, run(exitUsage, "", "invoke counter increment --object c1 --data @-"), "@- is empty")
-	contains(t, run(exitUsage, strings.Repeat("x", model.MaxCallBytes+1), "invoke counter ping --data @-"), "exceeds")
-	contains(t, run(exitConflict, "", "invoke mixed put --object m"), "only the platform's gateway can call it")
+	contains(t, run(cli.ExitNotFound, "", "invoke counter incr --object c1"), `no method "incr"; it has increment, ping`+"\n")
+	contains(t, run(cli.ExitNotFound, "", "invoke none increment"), "does not exist")
+	contains(t, run(cli.ExitUsage, "", "invoke counter increment"), "needs an object", "--object")
+	contains(t, run(cli.ExitUsage, "", "invoke counter ping --object c1"), "is stateless")
+	contains(t, run(cli.ExitUsage, "", "invoke counter increment --object c/1"), "--object: the id of an object")
+	contains(t, run(cli.ExitUsage, "", "invoke counter increment --object c1 --partition 65536"), "has 1 partition")
+	contains(t, run(cli.ExitUsage, "", "invoke counter increment --object c1 --data @-"), "@- is empty")
+	contains(t, run(cli.ExitUsage, strings.Repeat("x", model.MaxCallBytes+1), "invoke counter ping --data @-"), "exceeds")
+	contains(t, run(cli.ExitConflict, "", "invoke mixed put --object m"), "only the platform's gateway can call it")
 	if got := edge.Counts()["invoke"]; got != before {
 		t.Errorf("%d calls were refused and still executed", got-before)
 	}
 
 	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{MethodsThrow: "too\x1b[2J much"}}})
-	contains(t, run(exitFailure, "", "invoke counter ping"), "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
+	contains(t, run(cli.ExitFailure, "", "invoke counter ping"), "error: method ping of deployment/counter failed with APP_ERROR: too [2J much")
 	c, err := client.New(client.Config{Servers: []string{server}})
 	if err != nil {
 		t.Fatal(err)
@@ -89,20 +90,20 @@ func TestInvoke(t *testing.T) {
 		t.Errorf("the Go client got %s %s, %v", got.Status, got.Payload, err)
 	}
 	edge.SetFaults(sim.Faults{Calls: []string{"invoke"}, DropReply: true})
-	contains(t, run(exitUnavailable, "", "invoke counter ping"), "the method may have run")
+	contains(t, run(cli.ExitUnavailable, "", "invoke counter ping"), "the method may have run")
 
 	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "ImagePullBackOff"}}})
-	run(exitOK, strings.NewReplacer("name: shop", "name: late", "key: counter", "key: c2", "key: box", "key: b2", "key: mixed", "key: m2").Replace(callableShop), "apply -f -")
+	run(cli.ExitOK, strings.NewReplacer("name: shop", "name: late", "key: counter", "key: c2", "key: box", "key: b2", "key: mixed", "key: m2").Replace(callableShop), "apply -f -")
 	waitFor(t, "a unit that does not run is explained", func() error {
-		return lacks(run(exitConflict, "", "invoke b2 put --object b"), "oprc-pm rollout status b2")
+		return lacks(run(cli.ExitConflict, "", "invoke b2 put --object b"), "oprc-pm rollout status b2")
 	})
 }
 
 func TestInvokeWithoutKubernetes(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	contains(t, oprc(t, server, "", "invoke", "counter", "ping").want(t, exitConflict).err, "oprc-pm clusters access oaas-1")
+	oprc(t, server, strings.ReplaceAll(callableShop, "[edge]", "[oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "invoke", "counter", "ping").want(t, cli.ExitConflict).err, "oprc-pm clusters access oaas-1")
 }
 
 // Fault: the methods of one class never answer, and their callers take all slots of the deployment.
@@ -139,9 +140,9 @@ func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 	if response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("got %s for one call more, want 429", response.Status)
 	}
-	oprc(t, server, "", "invoke", "box", "put", "--object", "b").want(t, exitOK)
-	oprc(t, server, "", "logs", "counter", "--data-grid").want(t, exitOK)
-	oprc(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "invoke", "box", "put", "--object", "b").want(t, cli.ExitOK)
+	oprc(t, server, "", "logs", "counter", "--data-grid").want(t, cli.ExitOK)
+	oprc(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 }
 
 func TestPayloadsAreUnchangedInAPipe(t *testing.T) {
@@ -152,7 +153,7 @@ func TestPayloadsAreUnchangedInAPipe(t *testing.T) {
 	}))
 	defer echo.Close()
 	for _, payload := range []string{"5", "a\x1b[2J\n", "\xff\x1b[2J"} {
-		equal(t, oprc(t, echo.URL, payload, "invoke", "d", "m", "--data", "@-").want(t, exitOK).out, payload)
+		equal(t, oprc(t, echo.URL, payload, "invoke", "d", "m", "--data", "@-").want(t, cli.ExitOK).out, payload)
 	}
 }
 
@@ -170,7 +171,7 @@ func TestAFailedMethodIsReportedOnce(t *testing.T) {
 	for payload, want := range map[string]string{
 		"too much": "too much", `{"error":"too much"}`: "too much", `{"error":"too much","limit":5}`: `{"error":"too much","limit":5}`,
 	} {
-		r := oprc(t, failing.URL, "", "invoke", "d", "m", "--data", payload).want(t, exitFailure)
+		r := oprc(t, failing.URL, "", "invoke", "d", "m", "--data", payload).want(t, cli.ExitFailure)
 		equal(t, r.out+r.err, "error: method m of deployment/d failed with APP_ERROR: "+want+"\n")
 	}
 }
@@ -181,5 +182,5 @@ func TestALostCallMayHaveRun(t *testing.T) {
 	t.Parallel()
 	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer dying.Close()
-	contains(t, oprc(t, dying.URL, "", "invoke", "d", "m").want(t, exitUnavailable).err, "the method may have run")
+	contains(t, oprc(t, dying.URL, "", "invoke", "d", "m").want(t, cli.ExitUnavailable).err, "the method may have run")
 }

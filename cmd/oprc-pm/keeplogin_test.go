@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/dev/testtext"
 )
 
@@ -20,7 +21,7 @@ func TestContextsOfOthersStay(t *testing.T) {
 	const logins = 8
 	var wg sync.WaitGroup
 	for i := range logins {
-		p := &program{environ: environ, servers: []string{"http://pm" + strconv.Itoa(i)}} // it found no contexts at its start
+		p := commands{&cli.Env{Environ: environ, Servers: []string{"http://pm" + strconv.Itoa(i)}}} // it found no contexts at its start
 		wg.Go(func() {
 			if _, err := p.keepLogin("", issuedToken{Token: "secret"}); err != nil {
 				t.Error(err)
@@ -29,8 +30,8 @@ func TestContextsOfOthersStay(t *testing.T) {
 	}
 	wg.Wait()
 	var got strings.Builder
-	list := func(env *program) *cobra.Command { return env.contextCommand() }
-	if code := execute(t.Context(), list, []string{}, nil, &got, &got, environ); code != exitOK {
+	list := func(env *cli.Env) *cobra.Command { return env.ContextCommand() }
+	if code := cli.Run(t.Context(), list, []string{}, nil, &got, &got, environ); code != cli.ExitOK {
 		t.Fatalf("context: got exit code %d and %s", code, got.String())
 	}
 	for i := range logins {

@@ -57,7 +57,7 @@ func (n noting) GetDeployment(ctx context.Context, key string) (model.Deployment
 
 // keepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
 // also refuses deployments that belong to other packages.
-func (p *program) keepSwitches(ctx context.Context, c manifest.Stored, set *manifests) error {
+func (p commands) keepSwitches(ctx context.Context, c manifest.Stored, set *manifests) error {
 	if set.switches != nil {
 		c = noting{c, set.switches.versions}
 	}
@@ -70,13 +70,13 @@ func (p *program) keepSwitches(ctx context.Context, c manifest.Stored, set *mani
 			}
 			set.switches.told[line] = true
 		}
-		_, _ = fmt.Fprint(p.err, line)
+		_, _ = fmt.Fprint(p.Err, line)
 	}
 	return err
 }
 
 // putCluster stores a cluster of a set.
-func (p *program) putCluster(ctx context.Context, c *client.Client, cluster model.Cluster, set manifests) (client.WriteResult, error) {
+func (p commands) putCluster(ctx context.Context, c *client.Client, cluster model.Cluster, set manifests) (client.WriteResult, error) {
 	return p.putSwitched(ctx, c, manifest.Set{Clusters: []model.Cluster{cluster}}, set, "cluster/"+cluster.Name, func(now manifest.Set, version uint64) (client.WriteResult, error) {
 		return c.PutCluster(ctx, now.Clusters[0], client.WriteOptions{IfMatch: version})
 	})
@@ -84,7 +84,7 @@ func (p *program) putCluster(ctx context.Context, c *client.Client, cluster mode
 
 // putSwitched calls put to store one document of a set, on condition that it is unchanged since it
 // was read. If it has changed, putSwitched retries with its current switches.
-func (p *program) putSwitched(ctx context.Context, c *client.Client, one manifest.Set, set manifests, id string,
+func (p commands) putSwitched(ctx context.Context, c *client.Client, one manifest.Set, set manifests, id string,
 	put func(now manifest.Set, version uint64) (client.WriteResult, error),
 ) (client.WriteResult, error) {
 	if set.switches == nil {

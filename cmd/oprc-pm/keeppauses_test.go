@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
@@ -17,7 +18,7 @@ func besideAPerson(t *testing.T, server string) (front string, faster *sync.Map)
 	faster = new(sync.Map)
 	return startBetween(t, server, func(r *http.Request, _ http.Handler) int {
 		if command, meant := faster.LoadAndDelete(r.Method + " " + r.URL.Path); meant {
-			if r := oprc(t, server, "", command.([]string)...); r.code != exitOK {
+			if r := oprc(t, server, "", command.([]string)...); r.code != cli.ExitOK {
 				t.Errorf("%q: exit code %d: %s", command, r.code, r.err)
 			}
 		}
@@ -36,19 +37,19 @@ func TestApplyBesideAPerson(t *testing.T) {
 		return fmt.Sprintf("clusters:\n  - {name: far, url: %q, weight: %d}\n---\n", far.URL(), weight) +
 			shopWith("target_envs: [oaas-1], functions: [{function_key: F, provision_config: {container_image: \""+image+"\"}}]")
 	}
-	oprc(t, server, text(1, "img:1"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text(1, "img:1"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	faster.Store("PUT /api/v1/clusters/far", []string{"cordon", "far"})
 	faster.Store("PUT /api/v1/deployments/D", []string{"rollout", "pause", "D"})
-	r := oprc(t, front, text(2, "img:2"), "apply", "-f", "-").want(t, exitOK)
+	r := oprc(t, front, text(2, "img:2"), "apply", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/far updated\npackage/shop unchanged\ndeployment/D updated\n")
 	contains(t, r.err, "cluster/far stays cordoned", "deployment/D stays paused")
-	contains(t, oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, exitOK).out, "weight: 2", "cordoned: true")
-	contains(t, oprc(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, exitOK).out, "img:2", "paused: true")
+	contains(t, oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, cli.ExitOK).out, "weight: 2", "cordoned: true")
+	contains(t, oprc(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, cli.ExitOK).out, "img:2", "paused: true")
 
 	faster.Store("PUT /api/v1/clusters/far", []string{"uncordon", "far"})
 	faster.Store("PUT /api/v1/deployments/D", []string{"rollout", "resume", "D"})
-	oprc(t, front, text(3, "img:3"), "apply", "-f", "-").want(t, exitOK)
-	out := oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, exitOK).out
+	oprc(t, front, text(3, "img:3"), "apply", "-f", "-").want(t, cli.ExitOK)
+	out := oprc(t, server, "", "get", "cluster", "far", "-o", "yaml").want(t, cli.ExitOK).out
 	if contains(t, out, "weight: 3"); strings.Contains(out, "cordoned: true") {
 		t.Errorf("it is cordoned again:\n%s", out)
 	}

@@ -10,14 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p *program) clusterKeyringCommand() *cobra.Command {
+func (p commands) clusterKeyringCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "keyring",
 		Short: "Show how each node is secured, and which gossip keys it has",
 		Long: `Show each node's cluster.security step and the fingerprints of its gossip keys: the key
@@ -27,10 +28,10 @@ that it sends with, and all keys that it accepts. Check this before each step of
 The command exits with 1 if the nodes don't agree or one of them does not respond.`,
 		Example: `  oprc-pm cluster keyring
   oprc-pm cluster keyring -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.clusterKeyring(cmd.Context(), output) },
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
@@ -42,11 +43,11 @@ type nodeKeys struct {
 	Keys     []string `json:"keys"`
 }
 
-func (p *program) clusterKeyring(ctx context.Context, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) clusterKeyring(ctx context.Context, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -68,19 +69,19 @@ func (p *program) clusterKeyring(ctx context.Context, output string) error {
 		}
 		agree = agree && m.Alive && nodes[i].Security == nodes[0].Security && slices.Equal(nodes[i].Keys, nodes[0].Keys)
 	}
-	if output == outputJSON || output == outputYAML {
-		err = p.printStructured(output, nodes)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		err = p.PrintStructured(output, nodes)
 	} else {
 		p.printKeyring(nodes, agree)
 	}
 	if err == nil && !agree {
-		err = &exitError{exitFailure, errSilent}
+		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return err
 }
 
-func (p *program) printKeyring(nodes []nodeKeys, agree bool) {
-	t := table{header: []string{"NAME", "SECURITY", "SENDS WITH", "UNDERSTANDS"}}
+func (p commands) printKeyring(nodes []nodeKeys, agree bool) {
+	t := cli.Table{Header: []string{"NAME", "SECURITY", "SENDS WITH", "UNDERSTANDS"}}
 	for _, n := range nodes {
 		sends := ""
 		if len(n.Keys) > 0 && (n.Security == string(config.SecuritySend) || n.Security == string(config.SecurityRequire)) {
@@ -90,12 +91,12 @@ func (p *program) printKeyring(nodes []nodeKeys, agree bool) {
 		if !n.Alive {
 			security = "no answer"
 		}
-		t.rows = append(t.rows, []string{n.Name, security, sends, strings.Join(n.Keys, ",")})
+		t.Rows = append(t.Rows, []string{n.Name, security, sends, strings.Join(n.Keys, ",")})
 	}
-	t.write(p.out)
+	t.Write(p.Out)
 	if agree {
-		p.printf("\nAll nodes agree; you can take the next step.\n")
+		p.Printf("\nAll nodes agree; you can take the next step.\n")
 	} else {
-		p.printf("\nThe nodes do not agree; wait until they do before the next step.\n")
+		p.Printf("\nThe nodes do not agree; wait until they do before the next step.\n")
 	}
 }

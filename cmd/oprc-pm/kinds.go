@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -51,7 +52,7 @@ type kind struct {
 	// filters.
 	matches func(raw json.RawMessage, query url.Values) bool
 	// tabulate builds one row per document.
-	tabulate func(raws []json.RawMessage, wide bool, now time.Time) (table, error)
+	tabulate func(raws []json.RawMessage, wide bool, now time.Time) (cli.Table, error)
 }
 
 // inPackages reports whether the documents of a kind are parts of packages.
@@ -136,9 +137,9 @@ func kindByName(name string) (*kind, error) {
 		names = append(names, k.name)
 	}
 	if strings.TrimSuffix(wanted, "s") == "object" {
-		return nil, usagef("objects have their own commands, such as: oprc-pm objects list DEPLOYMENT")
+		return nil, cli.Usagef("objects have their own commands, such as: oprc-pm objects list DEPLOYMENT")
 	}
-	return nil, usagef("there is no kind %q; the kinds are %s", name, strings.Join(names, ", "))
+	return nil, cli.Usagef("there is no kind %q; the kinds are %s", name, strings.Join(names, ", "))
 }
 
 // kindNames returns the plurals of the kinds that pass.
@@ -175,7 +176,7 @@ func parseTargets(args []string) ([]target, error) {
 				return nil, err
 			}
 			if name == "" || strings.Contains(name, "/") {
-				return nil, usagef("%q is not a name", name)
+				return nil, cli.Usagef("%q is not a name", name)
 			}
 			targets = append(targets, target{k, name})
 		}
@@ -185,7 +186,7 @@ func parseTargets(args []string) ([]target, error) {
 	for _, arg := range args {
 		kindName, name, ok := strings.Cut(arg, "/")
 		if !ok || name == "" {
-			return nil, usagef("%q is not KIND/NAME", arg)
+			return nil, cli.Usagef("%q is not KIND/NAME", arg)
 		}
 		k, err := kindByName(kindName)
 		if err != nil {
@@ -219,23 +220,23 @@ type column[T any] struct {
 }
 
 // tabulate returns a function that turns documents into a table.
-func tabulate[T any](columns []column[T]) func([]json.RawMessage, bool, time.Time) (table, error) {
-	return func(raws []json.RawMessage, wide bool, now time.Time) (table, error) {
+func tabulate[T any](columns []column[T]) func([]json.RawMessage, bool, time.Time) (cli.Table, error) {
+	return func(raws []json.RawMessage, wide bool, now time.Time) (cli.Table, error) {
 		documents := make([]T, len(raws))
 		for i, raw := range raws {
 			if err := json.Unmarshal(raw, &documents[i]); err != nil {
-				return table{}, fmt.Errorf("decode document: %w", err)
+				return cli.Table{}, fmt.Errorf("decode document: %w", err)
 			}
 		}
-		t := table{rows: make([][]string, len(raws))}
+		t := cli.Table{Rows: make([][]string, len(raws))}
 		for _, c := range columns {
 			known := func(v T) bool { return c.value(v, now) != "" }
 			if !wide && c.wide && (c.title != senderTitle || !slices.ContainsFunc(documents, known)) {
 				continue
 			}
-			t.header = append(t.header, c.title)
+			t.Header = append(t.Header, c.title)
 			for i, v := range documents {
-				t.rows[i] = append(t.rows[i], cell(c.value(v, now)))
+				t.Rows[i] = append(t.Rows[i], cli.Cell(c.value(v, now)))
 			}
 		}
 		return t, nil

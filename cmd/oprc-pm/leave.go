@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
 )
 
@@ -18,9 +19,9 @@ type leaveOptions struct {
 	kubeconfig          string
 }
 
-func (p *program) clusterLeaveCommand() *cobra.Command {
+func (p commands) clusterLeaveCommand() *cobra.Command {
 	var o leaveOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "leave",
 		Short: "Remove the node at --server from the control plane and stop it",
 		Long: `Remove the node at --server from the control plane. The node transfers leadership, gives
@@ -37,7 +38,7 @@ name is POD_NAME, or else the host name. Its service account needs the right to 
 StatefulSet.`,
 		Example: `  oprc-pm cluster leave --server http://n3:8080
   oprc-pm cluster leave --if-scaled-down --timeout 10s`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.leave(cmd.Context(), o) },
 	})
 	flags := cmd.Flags()
@@ -47,14 +48,14 @@ StatefulSet.`,
 	return cmd
 }
 
-func (p *program) leave(ctx context.Context, o leaveOptions) error {
+func (p commands) leave(ctx context.Context, o leaveOptions) error {
 	switch {
-	case len(p.servers) != 1:
-		return usagef("--server must name exactly the node that is to leave")
+	case len(p.Servers) != 1:
+		return cli.Usagef("--server must name exactly the node that is to leave")
 	case o.force && o.ifScaledDown:
-		return usagef("--force and --if-scaled-down do not go together")
+		return cli.Usagef("--force and --if-scaled-down do not go together")
 	case !o.ifScaledDown && o.kubeconfig != "":
-		return usagef("--kubeconfig needs --if-scaled-down")
+		return cli.Usagef("--kubeconfig needs --if-scaled-down")
 	case !o.ifScaledDown:
 		return p.administer(ctx, []string{"leave"}, forceQuery(o.force), nil)
 	}
@@ -67,8 +68,8 @@ func (p *program) leave(ctx context.Context, o leaveOptions) error {
 
 // scaledDown asks Kubernetes whether the StatefulSet was scaled down below this pod. If not, it
 // prints why the node stays.
-func (p *program) scaledDown(ctx context.Context, kubeconfig string) (bool, error) {
-	name := p.getenv("POD_NAME")
+func (p commands) scaledDown(ctx context.Context, kubeconfig string) (bool, error) {
+	name := p.Getenv("POD_NAME")
 	if name == "" {
 		host, err := os.Hostname()
 		if err != nil {
@@ -76,27 +77,27 @@ func (p *program) scaledDown(ctx context.Context, kubeconfig string) (bool, erro
 		}
 		name = host
 	}
-	pod, ok := p.pod(name)
+	pod, ok := p.Pod(name)
 	if !ok {
-		return false, usagef("--if-scaled-down is for pods of a StatefulSet, and %q is not one; set POD_NAME if the pod has another name", name)
+		return false, cli.Usagef("--if-scaled-down is for pods of a StatefulSet, and %q is not one; set POD_NAME if the pod has another name", name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.timeout)
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	namespace, err := kube.Open(kube.Config{Kubeconfig: kubeconfig})
 	if err != nil {
-		return false, fmt.Errorf("ask Kubernetes for the replicas of %s: %w", pod.set, err)
+		return false, fmt.Errorf("ask Kubernetes for the replicas of %s: %w", pod.Set, err)
 	}
 	defer namespace.Close()
-	down, replicas, err := namespace.ScaledDown(ctx, pod.set, pod.ordinal)
+	down, replicas, err := namespace.ScaledDown(ctx, pod.Set, pod.Ordinal)
 	if errors.Is(err, kube.ErrNotFound) { // the whole StatefulSet was deleted, and its pods follow
-		p.printf("the node stays: there is no StatefulSet %s any more\n", pod.set)
+		p.Printf("the node stays: there is no StatefulSet %s any more\n", pod.Set)
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("ask Kubernetes for the replicas of %s: %w", pod.set, err)
+		return false, fmt.Errorf("ask Kubernetes for the replicas of %s: %w", pod.Set, err)
 	}
 	if !down {
-		p.printf("the node stays: StatefulSet %s (replicas: %d) was not scaled down below pod %s\n", pod.set, replicas, pod.pod)
+		p.Printf("the node stays: StatefulSet %s (replicas: %d) was not scaled down below pod %s\n", pod.Set, replicas, pod.Pod)
 	}
 	return down, nil
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
@@ -109,7 +110,7 @@ func TestLegacyClients(t *testing.T) {
 		c.Scripts.CompilerURL, c.Scripts.ArtifactDir = compiler.URL, t.TempDir()
 	})
 	server := "http://" + s.Addresses().HTTPAddr
-	oprc(t, server, "", "get", "clusters").want(t, exitOK)
+	oprc(t, server, "", "get", "clusters").want(t, cli.ExitOK)
 	waitFor(t, "the clusters were seen", func() error {
 		if text := oprc(t, server, "", "get", "clusters", "-o", "json").out; strings.Contains(text, `"last_seen": null`) {
 			return errors.New(text)

@@ -9,6 +9,7 @@ import (
 	"context"
 	"net/url"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -19,24 +20,24 @@ const heldRows = 10_000
 // listing prints documents of a kind as they arrive, in one of the formats of get: as one
 // list, or alone when single is set.
 type listing struct {
-	p      *program
+	p      commands
 	kind   *kind
 	output string
 	single bool
 
 	count  int
-	held   table
+	held   cli.Table
 	widths []int
 	// titled is true once the table header is printed.
 	titled bool
 }
 
 // printList prints the documents of a kind that a query selects, for commands other than get.
-func (p *program) printList(ctx context.Context, kindName string, query url.Values, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) printList(ctx context.Context, kindName string, query url.Values, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (p *program) printList(ctx context.Context, kindName string, query url.Valu
 
 // add prints some more documents.
 func (l *listing) add(raws []json.RawMessage) error {
-	out := bufio.NewWriterSize(l.p.out, 1<<16)
+	out := bufio.NewWriterSize(l.p.Out, 1<<16)
 	for _, raw := range raws {
 		if l.count++; l.single && l.count > 1 {
 			break
@@ -68,15 +69,15 @@ func (l *listing) add(raws []json.RawMessage) error {
 			return err
 		}
 	}
-	if l.output == outputJSON || l.output == outputYAML || len(raws) == 0 {
+	if l.output == cli.OutputJSON || l.output == cli.OutputYAML || len(raws) == 0 {
 		return out.Flush()
 	}
 	t, err := l.p.tableFor(l.kind, raws, l.output)
 	if err != nil {
 		return err
 	}
-	l.held.header, l.held.rows = t.header, append(l.held.rows, t.rows...)
-	if len(l.held.rows) >= heldRows {
+	l.held.Header, l.held.Rows = t.Header, append(l.held.Rows, t.Rows...)
+	if len(l.held.Rows) >= heldRows {
 		l.writeRows()
 	}
 	return nil
@@ -87,18 +88,18 @@ func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	var text []byte
 	var err error
 	switch {
-	case l.output == outputJSON && l.single:
-		text, err = indentedJSON(raw, "")
-	case l.output == outputJSON:
-		text, err = indentedJSON(raw, "  ")
+	case l.output == cli.OutputJSON && l.single:
+		text, err = cli.IndentedJSON(raw, "")
+	case l.output == cli.OutputJSON:
+		text, err = cli.IndentedJSON(raw, "  ")
 		between := ",\n  "
 		if l.count == 1 {
 			between = "[\n  "
 		}
 		_, _ = out.WriteString(between) // the writer keeps the error
-	case l.output == outputYAML && l.single:
+	case l.output == cli.OutputYAML && l.single:
 		text, err = model.MarshalYAML(raw)
-	case l.output == outputYAML:
+	case l.output == cli.OutputYAML:
 		text, err = model.MarshalYAML([]json.RawMessage{raw})
 	}
 	if err != nil {
@@ -111,15 +112,15 @@ func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
 // end finishes the list.
 func (l *listing) end() {
 	switch {
-	case l.output == outputJSON && l.single:
-		l.p.printf("\n")
-	case l.output == outputJSON && l.count == 0, l.output == outputYAML && l.count == 0:
-		l.p.printf("[]\n")
-	case l.output == outputJSON:
-		l.p.printf("\n]\n")
-	case l.output == outputYAML:
+	case l.output == cli.OutputJSON && l.single:
+		l.p.Printf("\n")
+	case l.output == cli.OutputJSON && l.count == 0, l.output == cli.OutputYAML && l.count == 0:
+		l.p.Printf("[]\n")
+	case l.output == cli.OutputJSON:
+		l.p.Printf("\n]\n")
+	case l.output == cli.OutputYAML:
 	case l.count == 0:
-		l.p.errorf("no %s found\n", l.kind.name)
+		l.p.Errorf("no %s found\n", l.kind.name)
 	default:
 		l.writeRows()
 	}
@@ -127,9 +128,9 @@ func (l *listing) end() {
 
 // writeRows prints the buffered rows.
 func (l *listing) writeRows() {
-	l.widths = l.held.widths(l.widths)
-	l.held.writeWidths(l.p.out, l.widths, !l.titled)
-	l.titled, l.held.rows = true, nil
+	l.widths = l.held.Widths(l.widths)
+	l.held.WriteWidths(l.p.Out, l.widths, !l.titled)
+	l.titled, l.held.Rows = true, nil
 }
 
 // widestSentence is the maximum width of a message in a table, in terminal columns.
@@ -137,16 +138,16 @@ const widestSentence = 100
 
 // tableFor builds the table for the documents. Long messages are truncated only on a terminal, and
 // never with -o wide.
-func (p *program) tableFor(k *kind, raws []json.RawMessage, output string) (table, error) {
-	t, err := k.tabulate(raws, output == outputWide, p.now())
-	if output == outputWide || !p.terminal(p.out) {
+func (p commands) tableFor(k *kind, raws []json.RawMessage, output string) (cli.Table, error) {
+	t, err := k.tabulate(raws, output == cli.OutputWide, p.Now())
+	if output == cli.OutputWide || !p.Terminal(p.Out) {
 		return t, err
 	}
-	for _, row := range t.rows {
+	for _, row := range t.Rows {
 		for i, text := range row {
 			// Names have no spaces and are never truncated. Half a command would create a wrong Secret.
 			if strings.Contains(text, " ") && !model.LacksSecret(text) {
-				row[i] = shorten(text, widestSentence)
+				row[i] = cli.Shorten(text, widestSentence)
 			}
 		}
 	}

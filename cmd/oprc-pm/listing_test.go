@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/dev/testtext"
 	"github.com/oprc/oprc-pm/storage"
@@ -23,14 +24,14 @@ func TestListsAreWrittenInParts(t *testing.T) {
 	for i := range 7 {
 		all = append(all, json.RawMessage(`{"name":"p`+strconv.Itoa(i)+`","metadata":{"tags":["<a>"]},"text":"a\nb"}`))
 	}
-	for _, output := range []string{outputJSON, outputYAML} {
+	for _, output := range []string{cli.OutputJSON, cli.OutputYAML} {
 		for _, count := range []int{0, 1, 7} {
 			var want, got strings.Builder
-			p := &program{out: &want, err: &want, now: time.Now}
-			if err := p.printStructured(output, append([]json.RawMessage{}, all[:count]...)); err != nil {
+			p := commands{&cli.Env{Out: &want, Err: &want, Now: time.Now}}
+			if err := p.PrintStructured(output, append([]json.RawMessage{}, all[:count]...)); err != nil {
 				t.Fatal(err)
 			}
-			p.out = &got
+			p.Out = &got
 			list := &listing{p: p, kind: kinds[0], output: output}
 			for part := range slices.Chunk(all[:count], 3) {
 				if err := list.add(part); err != nil {
@@ -57,13 +58,13 @@ func TestTerminalGetsWholeCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &program{out: device, now: time.Now, environ: []string{"TERM=xterm"}}
+	p := commands{&cli.Env{Out: device, Now: time.Now, Environ: []string{"TERM=xterm"}}}
 	rows := []json.RawMessage{[]byte(`{"message":"` + lacksDB + `"}`), []byte(`{"message":"` + strings.Repeat("word ", 60) + `"}`)}
-	got, err := p.tableFor(units, rows, outputTable)
+	got, err := p.tableFor(units, rows, cli.OutputTable)
 	if err != nil {
 		t.Fatal(err)
 	}
-	testtext.Contains(t, fmt.Sprint(got.rows), lacksDB, "…")
+	testtext.Contains(t, fmt.Sprint(got.Rows), lacksDB, "…")
 }
 
 func TestPipesGetWholeMessages(t *testing.T) {
@@ -73,18 +74,18 @@ func TestPipesGetWholeMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	long := strings.Repeat("word ", 60) + "end"
-	got, err := (&program{out: io.Discard, now: time.Now}).tableFor(events, []json.RawMessage{[]byte(`{"message":"` + long + `"}`)}, outputTable)
+	got, err := (commands{&cli.Env{Out: io.Discard, Now: time.Now}}).tableFor(events, []json.RawMessage{[]byte(`{"message":"` + long + `"}`)}, cli.OutputTable)
 	if err != nil {
 		t.Fatal(err)
 	}
-	testtext.Contains(t, strings.Join(got.rows[0], " "), long)
+	testtext.Contains(t, strings.Join(got.Rows[0], " "), long)
 }
 
 // Partial lists say in words what is missing.
 func TestWarningsOfPartialLists(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := &program{err: &out}
+	p := commands{&cli.Env{Err: &out}}
 	p.warnFailed([]client.FailedCluster{{Name: "a", Class: "timeout"}, {Name: "b", Class: "truncated"}, {Name: "c", Class: "novel"}, {Name: "7 more"}})
 	testtext.Equal(t, out.String(), `warning: cluster a did not answer (no answer in time); what it holds is missing here
 warning: cluster b holds more than is listed here

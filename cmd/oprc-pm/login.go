@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/auth/issuers"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -28,7 +29,7 @@ type loginOptions struct {
 	device          bool
 }
 
-func (p *program) loginCommand() *cobra.Command {
+func (p commands) loginCommand() *cobra.Command {
 	var o loginOptions
 	cmd := &cobra.Command{
 		Use:   "login",
@@ -40,7 +41,7 @@ oprc-pm access grant.`,
 		Example: `  oprc-pm login --server https://pm.example.com
   oprc-pm login --device
   oprc-pm login --issuer corp --context production --server https://pm.example.com`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := p.login(cmd.Context(), o); err != nil {
@@ -48,20 +49,20 @@ oprc-pm access grant.`,
 		}
 		return nil
 	}
-	p.clientFlags(cmd)
+	p.ClientFlags(cmd)
 	cmd.Flags().StringVar(&o.issuer, "issuer", "", "`NAME` of the issuer, if there are several")
 	cmd.Flags().StringVar(&o.context, "context", "", "`NAME` of the context to save the login in (default: named after the first server)")
 	cmd.Flags().BoolVar(&o.device, "device", false, "sign in with a browser on another device")
 	return cmd
 }
 
-func (p *program) login(ctx context.Context, o loginOptions) error {
-	if p.keptErr != nil {
-		return p.keptErr // fail before the user signs in for nothing
+func (p commands) login(ctx context.Context, o loginOptions) error {
+	if p.KeptErr != nil {
+		return p.KeptErr // fail before the user signs in for nothing
 	}
 	path := client.Resource("login")
 	var doors []issuers.Door
-	if err := p.ask(ctx, http.MethodGet, path, nil, &doors); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, path, nil, &doors); err != nil {
 		return err
 	}
 	door, err := chooseDoor(doors, o.issuer)
@@ -72,7 +73,7 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 		return model.Errorf(model.CodeFailedPrecondition, "%s", door.Refusal)
 	}
 	// Check first that the token can be saved, so that the user doesn't sign in for nothing.
-	if err := p.keepContexts(func(*contexts) {}); err != nil {
+	if err := p.KeepContexts(func(*cli.Contexts) {}); err != nil {
 		return err
 	}
 	tokens, err := p.signIn(ctx, door, o.device)
@@ -80,22 +81,22 @@ func (p *program) login(ctx context.Context, o loginOptions) error {
 		return err
 	}
 	var t issuedToken
-	if err := p.ask(ctx, http.MethodPost, path, tokens, &t); err != nil {
+	if err := p.Ask(ctx, http.MethodPost, path, tokens, &t); err != nil {
 		return err
 	}
 	name, err := p.keepLogin(o.context, t)
 	if err != nil {
 		return err
 	}
-	p.printf("signed in as %s until %s; context %s\n", t.Principal, t.ExpiresAt.Local().Format("2006-01-02 15:04"), name)
-	if p.getenv("OPRC_TOKEN") != "" || p.getenv("OPRC_TOKEN_FILE") != "" {
-		_, _ = fmt.Fprintln(p.err, "OPRC_TOKEN or OPRC_TOKEN_FILE is set, and is used instead of this login")
+	p.Printf("signed in as %s until %s; context %s\n", t.Principal, t.ExpiresAt.Local().Format("2006-01-02 15:04"), name)
+	if p.Getenv("OPRC_TOKEN") != "" || p.Getenv("OPRC_TOKEN_FILE") != "" {
+		_, _ = fmt.Fprintln(p.Err, "OPRC_TOKEN or OPRC_TOKEN_FILE is set, and is used instead of this login")
 	}
 	if t.Warning != "" {
-		p.warn(t.Principal, t.Warning)
+		p.Warn(t.Principal, t.Warning)
 	}
 	if len(t.Roles)+len(t.Projects) == 0 {
-		_, _ = fmt.Fprintf(p.err, "%s has no role yet: an admin can give one (oprc-pm access grant viewer %s)\n", t.Principal, shell.Quote(t.Principal))
+		_, _ = fmt.Fprintf(p.Err, "%s has no role yet: an admin can give one (oprc-pm access grant viewer %s)\n", t.Principal, shell.Quote(t.Principal))
 	}
 	return nil
 }
@@ -109,17 +110,17 @@ func chooseDoor(doors []issuers.Door, name string) (issuers.Door, error) {
 	}
 	switch {
 	case len(doors) == 0:
-		return issuers.Door{}, usagef("the server has no issuer to sign in with (auth.issuers, client_id); use a token")
+		return issuers.Door{}, cli.Usagef("the server has no issuer to sign in with (auth.issuers, client_id); use a token")
 	case name != "":
-		return issuers.Door{}, usagef("--issuer must be %s, not %q", strings.Join(names, " or "), name)
+		return issuers.Door{}, cli.Usagef("--issuer must be %s, not %q", strings.Join(names, " or "), name)
 	case len(doors) > 1:
-		return issuers.Door{}, usagef("there are several issuers: give --issuer %s", strings.Join(names, " or "))
+		return issuers.Door{}, cli.Usagef("there are several issuers: give --issuer %s", strings.Join(names, " or "))
 	}
 	return doors[0], nil
 }
 
 // signIn authenticates the user with the issuer and returns the issuer's tokens.
-func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (issuers.Tokens, error) {
+func (p commands) signIn(ctx context.Context, door issuers.Door, device bool) (issuers.Tokens, error) {
 	trusted, err := p.issuerTLS()
 	if err != nil {
 		return issuers.Tokens{}, err
@@ -134,24 +135,24 @@ func (p *program) signIn(ctx context.Context, door issuers.Door, device bool) (i
 		return p.browserLogin(ctx, flow)
 	}
 	return flow.Device(ctx, func(url, code string) {
-		_, _ = fmt.Fprintf(p.err, "Open %s in any browser, and enter or confirm the code %s\n", url, code)
+		_, _ = fmt.Fprintf(p.Err, "Open %s in any browser, and enter or confirm the code %s\n", url, code)
 	})
 }
 
 // issuerTLS trusts the system's CAs and the CAs configured for the servers, because a company often
 // uses one CA for both servers and issuer.
-func (p *program) issuerTLS() (*tls.Config, error) {
+func (p commands) issuerTLS() (*tls.Config, error) {
 	settings := &tls.Config{MinVersion: tls.VersionTLS12}
-	if p.files.ca == "" {
+	if p.Files.CA == "" {
 		return settings, nil
 	}
 	authorities, err := x509.SystemCertPool()
 	if err != nil {
 		authorities = x509.NewCertPool()
 	}
-	text, err := os.ReadFile(p.files.ca)
+	text, err := os.ReadFile(p.Files.CA)
 	if err != nil {
-		return nil, usagef("--ca-file: %v", err)
+		return nil, cli.Usagef("--ca-file: %v", err)
 	}
 	authorities.AppendCertsFromPEM(secretfile.PEM(text))
 	settings.RootCAs = authorities
@@ -159,18 +160,18 @@ func (p *program) issuerTLS() (*tls.Config, error) {
 }
 
 // keepLogin saves a token for the servers that issued it, and returns the context's name.
-func (p *program) keepLogin(name string, t issuedToken) (string, error) {
-	c := loginContext{Token: t.Token, Principal: t.Principal, ExpiresAt: t.ExpiresAt}
-	for _, server := range p.servers {
-		c.Servers = append(c.Servers, serverName(server))
+func (p commands) keepLogin(name string, t issuedToken) (string, error) {
+	c := cli.LoginContext{Token: t.Token, Principal: t.Principal, ExpiresAt: t.ExpiresAt}
+	for _, server := range p.Servers {
+		c.Servers = append(c.Servers, cli.ServerName(server))
 	}
-	if p.files.ca != "" {
+	if p.Files.CA != "" {
 		var err error
-		if c.CAFile, err = filepath.Abs(p.files.ca); err != nil {
+		if c.CAFile, err = filepath.Abs(p.Files.CA); err != nil {
 			return "", fmt.Errorf("save the context: %w", err)
 		}
 	}
-	err := p.keepContexts(func(all *contexts) {
+	err := p.KeepContexts(func(all *cli.Contexts) {
 		if name == "" {
 			name = contextName(*all, c.Servers)
 		}
@@ -181,7 +182,7 @@ func (p *program) keepLogin(name string, t issuedToken) (string, error) {
 
 // contextName returns the name of the context with these servers, or else the host of the first
 // server.
-func contextName(kept contexts, servers []string) string {
+func contextName(kept cli.Contexts, servers []string) string {
 	for name, c := range kept.Contexts {
 		if slices.Equal(c.Servers, servers) {
 			return name
@@ -193,25 +194,25 @@ func contextName(kept contexts, servers []string) string {
 	return servers[0]
 }
 
-func (p *program) logoutCommand() *cobra.Command {
+func (p commands) logoutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "logout",
 		Short:   "Sign out: revoke the login token and delete it from this machine",
 		Example: `  oprc-pm logout`,
-		Args:    usageArgs(cobra.NoArgs),
+		Args:    cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		here, err := p.contextOf(p.servers)
+		here, err := p.ContextOf(p.Servers)
 		if err != nil {
 			return err
 		}
 		if here.Token == "" {
-			return usagef("you are not signed in to %s", strings.Join(p.servers, ", "))
+			return cli.Usagef("you are not signed in to %s", strings.Join(p.Servers, ", "))
 		}
 		// Use the login's token, whatever other token is configured.
-		p.tokenFile, p.shown = "", here.Token
-		failed := p.ask(cmd.Context(), http.MethodDelete, client.Resource("login"), nil, nil)
-		err = p.keepContexts(func(all *contexts) {
+		p.TokenFile, p.Shown = "", here.Token
+		failed := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("login"), nil, nil)
+		err = p.KeepContexts(func(all *cli.Contexts) {
 			for name, c := range all.Contexts {
 				if c.Token == here.Token {
 					c.Token, c.Principal, c.ExpiresAt = "", "", time.Time{}
@@ -225,8 +226,8 @@ func (p *program) logoutCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p.printf("signed out\n")
+		p.Printf("signed out\n")
 		return nil
 	}
-	return p.clientFlags(cmd)
+	return p.ClientFlags(cmd)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 )
 
@@ -37,7 +38,7 @@ func newSignedOn(t *testing.T, more ...string) *signedOn {
 	issuer := fmt.Sprintf(`{"corp":{"url":%q,"client_id":%q%s}}`, s.provider.URL, testissuer.ClientID, strings.Join(more, ""))
 	s.node = inBackground(t, []string{"OPRC_AUTH_ISSUERS=" + issuer}, serverArgs(dir, "--auth-mode", "enforce")...)
 	s.data, s.server = filepath.Join(dir, "data"), "http://"+awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	oprc(t, "", "", "access", "init", "--data-dir", s.data).want(t, exitOK)
+	oprc(t, "", "", "access", "init", "--data-dir", s.data).want(t, cli.ExitOK)
 	return s
 }
 
@@ -96,14 +97,14 @@ func TestLogin(t *testing.T) {
 		t.Run(device, func(t *testing.T) {
 			t.Parallel()
 			s := newSignedOn(t)
-			got := s.login(device).want(t, exitOK)
+			got := s.login(device).want(t, cli.ExitOK)
 			contains(t, got.out, "signed in as corp:id1 until")
 			contains(t, got.err, "has no role yet")
-			contains(t, s.run("get", "packages").want(t, exitFailure).err, "access grant viewer corp:id1")
-			oprc(t, "", "", "access", "grant", "developer", "corp:id1", "--data-dir", s.data).want(t, exitOK)
+			contains(t, s.run("get", "packages").want(t, cli.ExitFailure).err, "access grant viewer corp:id1")
+			oprc(t, "", "", "access", "grant", "developer", "corp:id1", "--data-dir", s.data).want(t, cli.ExitOK)
 			s.provider.Down.Store(true)
-			s.run("get", "packages").want(t, exitOK)
-			contains(t, s.run("context").want(t, exitOK).out, "corp:id1", s.server, "in 11h")
+			s.run("get", "packages").want(t, cli.ExitOK)
+			contains(t, s.run("context").want(t, cli.ExitOK).out, "corp:id1", s.server, "in 11h")
 
 			file := filepath.Join(s.home, ".config", "oprc-pm", "contexts.json")
 			info, err := os.Stat(file)
@@ -116,11 +117,11 @@ func TestLogin(t *testing.T) {
 			}
 			token := regexp.MustCompile(`oprc_\w+`).FindString(string(text))
 			shown := []string{"OPRC_SERVER=" + s.server, "OPRC_TOKEN=" + token}
-			runIn(t.Context(), shown, "", "get", "packages").want(t, exitOK)
-			s.run("logout").want(t, exitOK)
-			contains(t, runIn(t.Context(), shown, "", "get", "packages").want(t, exitFailure).err, "revoked")
-			contains(t, s.run("get", "packages").want(t, exitFailure).err, "this needs a token")
-			s.run("logout").want(t, exitUsage)
+			runIn(t.Context(), shown, "", "get", "packages").want(t, cli.ExitOK)
+			s.run("logout").want(t, cli.ExitOK)
+			contains(t, runIn(t.Context(), shown, "", "get", "packages").want(t, cli.ExitFailure).err, "revoked")
+			contains(t, s.run("get", "packages").want(t, cli.ExitFailure).err, "this needs a token")
+			s.run("logout").want(t, cli.ExitUsage)
 		})
 	}
 }
@@ -157,7 +158,7 @@ func TestContextsStayWithTheirServers(t *testing.T) {
 		{[]string{"OPRC_TOKEN_FILE=" + tokenFile, "OPRC_TOKEN=of-env"}, nil, "Bearer of-env"},
 		{[]string{"OPRC_TOKEN=of-env"}, []string{"--token-file", tokenFile}, "Bearer of-file"},
 	} {
-		runIn(t.Context(), append(test.environ, "XDG_CONFIG_HOME="+home), "", append([]string{"get", "packages"}, test.args...)...).want(t, exitOK)
+		runIn(t.Context(), append(test.environ, "XDG_CONFIG_HOME="+home), "", append([]string{"get", "packages"}, test.args...)...).want(t, cli.ExitOK)
 		if got := <-seen; got != test.want {
 			t.Errorf("%q %q: shown was %q, want %q", test.environ, test.args, got, test.want)
 		}
@@ -165,7 +166,7 @@ func TestContextsStayWithTheirServers(t *testing.T) {
 	if err := os.Chmod(file, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	refused := runIn(t.Context(), []string{"XDG_CONFIG_HOME=" + home}, "", "get", "packages", "--server", mine).want(t, exitUsage)
+	refused := runIn(t.Context(), []string{"XDG_CONFIG_HOME=" + home}, "", "get", "packages", "--server", mine).want(t, cli.ExitUsage)
 	contains(t, refused.err, "chmod 600", file)
 	if strings.Contains(refused.err, "of-a") {
 		t.Errorf("a token is in the message: %s", refused.err)
@@ -212,14 +213,14 @@ func TestServiceAccount(t *testing.T) {
 	}
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce", "--config", settings)...)
 	server, data := "http://"+awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr, filepath.Join(dir, "data")
-	oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK)
+	oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitOK)
 	as := func(account string) result {
 		token := testissuer.SignWith(t, jose.EdDSA, private, "k", fmt.Sprintf(
 			`{"iss":"https://kubernetes.default.svc.cluster.local","aud":["oprc-pm"],"sub":"system:serviceaccount:shop:%s","exp":%d}`, account, time.Now().Add(time.Hour).Unix()))
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, "name: shop\n", "apply", "-f", "-")
 	}
-	contains(t, as("ci").want(t, exitFailure).err, "edge:system:serviceaccount:shop:ci has no role")
-	oprc(t, "", "", "access", "grant", "developer", "edge:system:serviceaccount:shop:ci", "--data-dir", data).want(t, exitOK)
-	as("ci").want(t, exitOK)
-	as("default").want(t, exitFailure)
+	contains(t, as("ci").want(t, cli.ExitFailure).err, "edge:system:serviceaccount:shop:ci has no role")
+	oprc(t, "", "", "access", "grant", "developer", "edge:system:serviceaccount:shop:ci", "--data-dir", data).want(t, cli.ExitOK)
+	as("ci").want(t, cli.ExitOK)
+	as("default").want(t, cli.ExitFailure)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/dev/testissuer"
 )
 
@@ -21,7 +22,7 @@ func TestLoginAtProviders(t *testing.T) {
 	}
 	s := newSignedOn(t, `,"cli_client_id":"oprc-pm","cli_client_secret":"known-to-all"`)
 	for _, group := range []string{"staff", "/staff/Site Reliability", "shop/platform", "shop:ops", ids[199]} {
-		oprc(t, "", "", "access", "grant", "viewer", "group/corp:"+group, "--data-dir", s.data).want(t, exitOK)
+		oprc(t, "", "", "access", "grant", "viewer", "group/corp:"+group, "--data-dir", s.data).want(t, cli.ExitOK)
 	}
 	type answers = testissuer.Answers
 	const none, tooMany = "it sent no claim groups", "more groups than its tokens hold"
@@ -44,16 +45,16 @@ func TestLoginAtProviders(t *testing.T) {
 	} {
 		t.Log(name) // one node and one home: the cases take turns
 		s.provider.Replay(c.answers)
-		got := s.login().want(t, exitOK)
+		got := s.login().want(t, cli.ExitOK)
 		if c.missing == "" {
-			s.run("get", "packages").want(t, exitOK)
+			s.run("get", "packages").want(t, cli.ExitOK)
 			if strings.Contains(got.err, "warning") {
 				t.Errorf("%s: %s", name, got.err)
 			}
 			continue
 		}
 		contains(t, got.err, "corp did not name your groups", c.missing)
-		s.run("get", "packages").want(t, exitFailure)
+		s.run("get", "packages").want(t, cli.ExitFailure)
 		waitFor(t, "the line in the log", func() error {
 			for line := range strings.Lines(s.node.err.String()) {
 				if strings.Contains(line, "corp:"+c.answers.Subject) && strings.Contains(line, c.missing) {
@@ -72,7 +73,7 @@ func TestDeviceLoginOutlastsABusyIssuer(t *testing.T) {
 			t.Parallel()
 			s := newSignedOn(t)
 			s.provider.Replay(testissuer.Answers{Failures: []int{status}})
-			s.login("--device").want(t, exitOK)
+			s.login("--device").want(t, cli.ExitOK)
 		})
 	}
 }
@@ -82,18 +83,18 @@ func TestGrantCommandCanBePasted(t *testing.T) {
 	s := newSignedOn(t)
 	s.provider.Replay(testissuer.Answers{Subject: "auth0|64af0"})
 	const want = "oprc-pm access grant viewer 'corp:auth0|64af0'"
-	contains(t, s.login().want(t, exitOK).err, want)
-	contains(t, s.run("get", "packages").want(t, exitFailure).err, want)
-	oprc(t, "", "", "access", "grant", "viewer", "corp:auth0|64af0", "--project", "default", "--data-dir", s.data).want(t, exitOK)
-	contains(t, s.run("delete", "package", "p").want(t, exitFailure).err, "grant developer 'corp:auth0|64af0' --project default)")
-	contains(t, s.run("cordon", "c").want(t, exitFailure).err, "grant operator 'corp:auth0|64af0')")
+	contains(t, s.login().want(t, cli.ExitOK).err, want)
+	contains(t, s.run("get", "packages").want(t, cli.ExitFailure).err, want)
+	oprc(t, "", "", "access", "grant", "viewer", "corp:auth0|64af0", "--project", "default", "--data-dir", s.data).want(t, cli.ExitOK)
+	contains(t, s.run("delete", "package", "p").want(t, cli.ExitFailure).err, "grant developer 'corp:auth0|64af0' --project default)")
+	contains(t, s.run("cordon", "c").want(t, cli.ExitFailure).err, "grant operator 'corp:auth0|64af0')")
 }
 
 // TestLoginRefusesBeforeTheBrowser: nobody signs in at the issuer for nothing.
 func TestLoginRefusesBeforeTheBrowser(t *testing.T) {
 	t.Parallel()
 	s := newSignedOn(t)
-	contains(t, runIn(t.Context(), nil, "", "login", "--server", s.server).want(t, exitUsage).err, "set HOME")
+	contains(t, runIn(t.Context(), nil, "", "login", "--server", s.server).want(t, cli.ExitUsage).err, "set HOME")
 	issuer := fmt.Sprintf(`OPRC_AUTH_ISSUERS={"corp":{"url":%q,"client_id":"oprc-pm"}}`, s.provider.URL)
 	for mode, want := range map[string]string{"off": "auth.mode is off", "enforce": "run oprc-pm access init first"} {
 		dir := t.TempDir()

@@ -10,15 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) logsCommand() *cobra.Command {
+func (p commands) logsCommand() *cobra.Command {
 	var q model.LogQuery
 	var follow bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "logs DEPLOYMENT",
 		Short: "Print the logs of a deployment's pods",
 		Long: `Print the newest log lines of a deployment's functions, from all clusters, in time
@@ -29,11 +30,11 @@ needs access to Kubernetes (see clusters access).`,
 		Example: `  oprc-pm logs Record
   oprc-pm logs Record --previous
   oprc-pm logs Record --data-grid --cluster edge -f`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if q.Tail < 1 || q.Tail > model.MaxLogLines {
-				return usagef("--tail must be from 1 to %d", model.MaxLogLines)
+				return cli.Usagef("--tail must be from 1 to %d", model.MaxLogLines)
 			}
 			return p.logs(cmd.Context(), strings.TrimPrefix(args[0], "deployment/"), q, follow)
 		},
@@ -46,8 +47,8 @@ needs access to Kubernetes (see clusters access).`,
 	return cmd
 }
 
-func (p *program) logs(ctx context.Context, key string, q model.LogQuery, follow bool) error {
-	c, err := p.client()
+func (p commands) logs(ctx context.Context, key string, q model.LogQuery, follow bool) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -67,12 +68,12 @@ func (p *program) logs(ctx context.Context, key string, q model.LogQuery, follow
 		}
 		for _, note := range logs.Notes {
 			if !slices.Contains(told, note) {
-				p.errorf("note: %s\n", message(note))
+				p.Errorf("note: %s\n", cli.Message(note))
 			}
 		}
 		told = logs.Notes
 		for _, line := range logs.Lines {
-			p.printf("%s\n", strings.Map(withoutControl, line.Cluster+"/"+line.Pod+" "+line.Text))
+			p.Printf("%s\n", strings.Map(withoutControl, line.Cluster+"/"+line.Pod+" "+line.Text))
 		}
 		if !follow || !wait.For(ctx, time.Second) {
 			return nil

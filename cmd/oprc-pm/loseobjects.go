@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -14,21 +15,21 @@ import (
 
 // warnOfStakes warns if a change is on hold because it would lose objects, and lists the user's
 // options.
-func (p *program) warnOfStakes(d client.Plan) {
+func (p commands) warnOfStakes(d client.Plan) {
 	if d.Waits != "" {
-		_, _ = fmt.Fprintf(p.err, "warning: deployment/%s waits: %s\n", d.ID, cell(d.Waits))
+		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			_, _ = fmt.Fprintf(p.err, "  %s\n", cell(way))
+			_, _ = fmt.Fprintf(p.Err, "  %s\n", cli.Cell(way))
 		}
 	}
 }
 
 // warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
 // server can plan them.
-func (p *program) warnOfAllStakes(ctx context.Context, c *client.Client, set manifests) {
+func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set manifests) {
 	found, err := askPlans(ctx, c, nil, set)
 	if err != nil {
-		_, _ = fmt.Fprintf(p.err, "warning: can't tell whether objects would be lost: %v\n", err)
+		_, _ = fmt.Fprintf(p.Err, "warning: can't tell whether objects would be lost: %v\n", err)
 		return
 	}
 	for _, d := range found.Deployments {
@@ -44,7 +45,7 @@ func (p *program) warnOfAllStakes(ctx context.Context, c *client.Client, set man
 // tellStakes reports which of the applied deployments are on hold because their change would lose
 // objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
 // report this is an older one, whose dispatcher never holds a change.
-func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []appliedDeployment, lose bool) error {
+func (p commands) tellStakes(ctx context.Context, c *client.Client, applied []appliedDeployment, lose bool) error {
 	for i := range applied {
 		if !applied[i].changed && !applied[i].repackaged && !lose {
 			continue
@@ -56,7 +57,7 @@ func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []ap
 		case err != nil:
 			return fmt.Errorf("plan deployment/%s: %w", applied[i].key, err)
 		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason != "" && strings.Contains(planned.Message, plan.WithoutAccess):
-			_, _ = fmt.Fprintf(p.err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cell(planned.Reason), cell(planned.Message))
+			_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
 		case planned.Waits == "":
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects
 			p.warnOfStakes(planned)
@@ -65,7 +66,7 @@ func (p *program) tellStakes(ctx context.Context, c *client.Client, applied []ap
 			if err != nil {
 				return fmt.Errorf("let deployment/%s lose objects: %w", applied[i].key, err)
 			}
-			p.printf("deployment/%s may lose objects by this change\n", applied[i].key)
+			p.Printf("deployment/%s may lose objects by this change\n", applied[i].key)
 			applied[i].index, applied[i].generation = result.Index, result.Generation
 		}
 	}

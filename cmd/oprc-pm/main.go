@@ -13,13 +13,15 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // buildVersion is set by the linker (make build).
 var buildVersion string
 
 func main() {
-	linkedVersion = buildVersion
+	cli.LinkedVersion = buildVersion
 	os.Exit(mainWithSignals())
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -44,9 +45,9 @@ func (s *manifests) projectOf(said string) string {
 
 // loadManifests reads files, directories (their .yml, .yaml and .json files, not recursively), URLs
 // and - for standard input. It reports the problems of all files together.
-func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptions) (manifests, error) {
+func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptions) (manifests, error) {
 	if len(paths) == 0 {
-		return manifests{}, usagef("-f FILE is missing; - reads standard input")
+		return manifests{}, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
 	images, err := newImages(o.images)
 	if err != nil {
@@ -89,7 +90,7 @@ func (p *program) loadManifests(ctx context.Context, paths []string, o loadOptio
 		return manifests{}, err
 	}
 	if set.Empty() {
-		return manifests{}, usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
+		return manifests{}, cli.Usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
 	}
 	if err := images.check(); err != nil {
 		return manifests{}, err
@@ -117,7 +118,7 @@ func inFile(path string, err error) []model.Problem {
 
 // unknownFields turns the fields that the model does not know into problems, or
 // into warnings.
-func (p *program) unknownFields(path string, m model.Manifest, strict bool) []model.Problem {
+func (p commands) unknownFields(path string, m model.Manifest, strict bool) []model.Problem {
 	var problems []model.Problem
 	for _, field := range m.Unknown {
 		where := fmt.Sprintf("%s: document %d", fileName(path), m.Index)
@@ -125,7 +126,7 @@ func (p *program) unknownFields(path string, m model.Manifest, strict bool) []mo
 			problems = append(problems, model.Problem{Path: where + ": " + field, Message: "is not a known field" + m.FieldHint(field)})
 			continue
 		}
-		p.warnOfMistake(where, field+": is not a known field and is ignored"+m.FieldHint(field))
+		p.WarnOfMistake(where, field+": is not a known field and is ignored"+m.FieldHint(field))
 	}
 	return problems
 }

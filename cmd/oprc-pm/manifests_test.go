@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // local runs a verb that needs no server.
@@ -26,7 +28,7 @@ func TestDirectoryHoldsFilesOfPeople(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "g.yml"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	r := local(t, "", "apply", "--dry-run=client", "-f", dir).want(t, exitOK)
+	r := local(t, "", "apply", "--dry-run=client", "-f", dir).want(t, cli.ExitOK)
 	equal(t, r.out, "package/a valid (dry run)\npackage/b valid (dry run)\npackage/c valid (dry run)\n")
 }
 
@@ -49,9 +51,9 @@ func TestFormsOfInput(t *testing.T) {
 		"no-break spaces": {"a.yml", "name: p\nclasses:\n\u00a0\u00a0- key: C\n", "", "a.yml: document 1: malformed YAML: line 3 begins with a no-break space (U+00A0)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			code := exitOK
+			code := cli.ExitOK
 			if tt.err != "" {
-				code = exitUsage
+				code = cli.ExitUsage
 			}
 			r := local(t, "", "apply", "--dry-run=client", "-f", tempFile(t, tt.file, tt.content)).want(t, code)
 			equal(t, r.out, tt.out)
@@ -92,17 +94,17 @@ func TestApplyFromURL(t *testing.T) {
 		code int
 		text string
 	}{
-		server.URL + "/shop.yml":             {exitOK, "package/shop valid"},
-		server.URL + "/moved.yml":            {exitOK, "package/shop valid"},
-		secret + "/shop.yml?token=hidden":    {exitOK, "package/shop valid"},
-		secret + "/nowhere.yml?token=hidden": {exitUsage, server.URL + "/nowhere.yml: the server answers 404 Not Found"},
-		secret + "/bad.yml?token=hidden":     {exitUsage, server.URL + "/bad.yml: document 1: malformed YAML: line 1, column 8: the text ends too early"},
-		server.URL + "/page":                 {exitUsage, "is a web page, not a YAML or JSON file: give the address of the raw file"},
-		server.URL + "/large.yml":            {exitUsage, "/large.yml is larger than 64 MiB"},
-		server.URL + "/loop.yml":             {exitUnavailable, "/loop.yml: more than 10 redirects"},
-		server.URL + "/cut.yml":              {exitUnavailable, "/cut.yml: unexpected EOF"},
-		server.URL + "/ends.yml":             {exitUnavailable, "/ends.yml: EOF"},
-		"http://me:hidden@[::1/x.yml":        {exitUsage, "the URL is not a valid URL"},
+		server.URL + "/shop.yml":             {cli.ExitOK, "package/shop valid"},
+		server.URL + "/moved.yml":            {cli.ExitOK, "package/shop valid"},
+		secret + "/shop.yml?token=hidden":    {cli.ExitOK, "package/shop valid"},
+		secret + "/nowhere.yml?token=hidden": {cli.ExitUsage, server.URL + "/nowhere.yml: the server answers 404 Not Found"},
+		secret + "/bad.yml?token=hidden":     {cli.ExitUsage, server.URL + "/bad.yml: document 1: malformed YAML: line 1, column 8: the text ends too early"},
+		server.URL + "/page":                 {cli.ExitUsage, "is a web page, not a YAML or JSON file: give the address of the raw file"},
+		server.URL + "/large.yml":            {cli.ExitUsage, "/large.yml is larger than 64 MiB"},
+		server.URL + "/loop.yml":             {cli.ExitUnavailable, "/loop.yml: more than 10 redirects"},
+		server.URL + "/cut.yml":              {cli.ExitUnavailable, "/cut.yml: unexpected EOF"},
+		server.URL + "/ends.yml":             {cli.ExitUnavailable, "/ends.yml: EOF"},
+		"http://me:hidden@[::1/x.yml":        {cli.ExitUsage, "the URL is not a valid URL"},
 	} {
 		r := local(t, "", "apply", "--dry-run=client", "-f", address).want(t, tt.code)
 		contains(t, r.out+r.err, tt.text)
@@ -117,20 +119,20 @@ func TestApplyFromURL(t *testing.T) {
 func TestApplyOfWhatGetPrints(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
-	oprc(t, server, "name: old\nfunctions: [{key: f, provision_config: {container_image: f, memory_limit: 512m}}]\n", "apply", "--force", "-f", "-").want(t, exitOK)
-	oprc(t, server, "name: new\nfunctions: [{key: f, provision_config: {memory_limit: 512m}}]\n", "apply", "-f", "-").want(t, exitUsage)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
+	oprc(t, server, "name: old\nfunctions: [{key: f, provision_config: {container_image: f, memory_limit: 512m}}]\n", "apply", "--force", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, "name: new\nfunctions: [{key: f, provision_config: {memory_limit: 512m}}]\n", "apply", "-f", "-").want(t, cli.ExitUsage)
 	for _, kind := range []string{"packages", "deployments", "package/example", "deployment/Record", "cluster/oaas-1"} {
 		for _, format := range []string{"json", "yaml"} {
-			printed := oprc(t, server, "", "get", kind, "-o", format).want(t, exitOK)
-			r := oprc(t, server, printed.out, "apply", "--strict", "-f", "-").want(t, exitOK)
+			printed := oprc(t, server, "", "get", kind, "-o", format).want(t, cli.ExitOK)
+			r := oprc(t, server, printed.out, "apply", "--strict", "-f", "-").want(t, cli.ExitOK)
 			if r.out == "" || strings.Contains(r.out, "updated") || strings.Contains(r.out, "created") {
 				t.Errorf("get %s -o %s, applied: got %s", kind, format, r.out)
 			}
 		}
 	}
-	clusters := oprc(t, server, "", "get", "clusters", "-o", "yaml").want(t, exitOK)
-	r := oprc(t, server, clusters.out, "apply", "-f", "-").want(t, exitUsage)
+	clusters := oprc(t, server, "", "get", "clusters", "-o", "yaml").want(t, cli.ExitOK)
+	r := oprc(t, server, clusters.out, "apply", "-f", "-").want(t, cli.ExitUsage)
 	contains(t, r.err, "document 1: [0]: comes from a list of clusters", "oprc-pm export")
 }
 

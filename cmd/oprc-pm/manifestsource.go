@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -30,14 +31,14 @@ func manifestFiles(path string) ([]string, error) {
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, usagef("%v", err)
+		return nil, cli.Usagef("%v", err)
 	}
 	if !info.IsDir() {
 		return []string{path}, nil
 	}
 	entries, err := os.ReadDir(path) // sorted by name
 	if err != nil {
-		return nil, usagef("%v", err)
+		return nil, cli.Usagef("%v", err)
 	}
 	var files []string
 	for _, entry := range entries {
@@ -46,7 +47,7 @@ func manifestFiles(path string) ([]string, error) {
 		}
 	}
 	if len(files) == 0 {
-		return nil, usagef("%s holds no .yml, .yaml or .json file", path)
+		return nil, cli.Usagef("%s holds no .yml, .yaml or .json file", path)
 	}
 	return files, nil
 }
@@ -82,7 +83,7 @@ func fileName(path string) string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
-func (p *program) readManifest(ctx context.Context, path string) ([]byte, error) {
+func (p commands) readManifest(ctx context.Context, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	source, err := p.openManifest(ctx, path)
@@ -97,22 +98,22 @@ func (p *program) readManifest(ctx context.Context, path string) ([]byte, error)
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", fileName(path), err)
 	case len(data) > maxManifestBytes:
-		return nil, usagef("%s is larger than %d MiB: split it, or use oprc-pm import, which accepts files of any size", fileName(path), maxManifestBytes>>20)
+		return nil, cli.Usagef("%s is larger than %d MiB: split it, or use oprc-pm import, which accepts files of any size", fileName(path), maxManifestBytes>>20)
 	}
 	return data, nil
 }
 
 // openManifest opens a file, standard input or a URL.
-func (p *program) openManifest(ctx context.Context, path string) (io.ReadCloser, error) {
+func (p commands) openManifest(ctx context.Context, path string) (io.ReadCloser, error) {
 	switch {
 	case path == "-":
-		return io.NopCloser(p.in), nil
+		return io.NopCloser(p.In), nil
 	case isURL(path):
 		return fetchManifest(ctx, path)
 	}
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
-		return nil, usagef("%v", err)
+		return nil, cli.Usagef("%v", err)
 	}
 	return file, nil
 }
@@ -121,7 +122,7 @@ func (p *program) openManifest(ctx context.Context, path string) (io.ReadCloser,
 func fetchManifest(ctx context.Context, address string) (io.ReadCloser, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
-		return nil, usagef("%s is not a valid URL", fileName(address))
+		return nil, cli.Usagef("%s is not a valid URL", fileName(address))
 	}
 	request.Header.Set("Accept", "application/yaml, application/json, text/plain;q=0.9, */*;q=0.5")
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, ForceAttemptHTTP2: true}
@@ -132,9 +133,9 @@ func fetchManifest(ctx context.Context, address string) (io.ReadCloser, error) {
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	switch {
 	case response.StatusCode != http.StatusOK:
-		err = usagef("%s: the server answers %s", fileName(address), response.Status)
+		err = cli.Usagef("%s: the server answers %s", fileName(address), response.Status)
 	case kind == "text/html":
-		err = usagef("%s is a web page, not a YAML or JSON file: give the address of the raw file", fileName(address))
+		err = cli.Usagef("%s is a web page, not a YAML or JSON file: give the address of the raw file", fileName(address))
 	default:
 		return response.Body, nil
 	}
@@ -161,9 +162,9 @@ func fetchError(address string, err error) error {
 		err = failed.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return timeoutf("%s did not answer in full within %v", fileName(address), fetchTimeout)
+		return cli.Timeoutf("%s did not answer in full within %v", fileName(address), fetchTimeout)
 	}
-	return &exitError{exitUnavailable, fmt.Errorf("%s: %w", fileName(address), err)}
+	return cli.ExitWith(cli.ExitUnavailable, fmt.Errorf("%s: %w", fileName(address), err))
 }
 
 // formatOf returns strict JSON if the file name says JSON. Otherwise it returns YAML, which accepts

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -18,9 +19,9 @@ import (
 
 // The subcommands of oprc-pm cluster that change the membership of the control plane.
 
-func (p *program) clusterHealthCommand() *cobra.Command {
+func (p commands) clusterHealthCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "health",
 		Short: "Show the health of the nodes, and how many can fail",
 		Long: `Show the nodes as the leader sees them: whether each is reachable, when it last heard from
@@ -30,18 +31,18 @@ unhealthy. Also show how many voters can fail before writes stop.
 The command exits with 1 if a node is unhealthy.`,
 		Example: `  oprc-pm cluster health
   oprc-pm cluster health -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.clusterHealth(cmd.Context(), output) },
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) clusterHealth(ctx context.Context, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) clusterHealth(ctx context.Context, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -54,19 +55,19 @@ func (p *program) clusterHealth(ctx context.Context, output string) error {
 	if err := json.Unmarshal(response.Body, &state); err != nil {
 		return fmt.Errorf("decode cluster health: %w", err)
 	}
-	if output == outputJSON || output == outputYAML {
-		err = p.printStructured(output, state)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		err = p.PrintStructured(output, state)
 	} else {
 		p.printHealth(state)
 	}
 	if err == nil && !state.Healthy {
-		err = &exitError{exitFailure, errSilent}
+		err = cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return err
 }
 
-func (p *program) printHealth(state storage.ClusterState) {
-	t := table{header: []string{"NAME", "ROLE", "VOTER", "HEALTHY", "CONTACT", "LAG", "SINCE", "WHY", "ID"}}
+func (p commands) printHealth(state storage.ClusterState) {
+	t := cli.Table{Header: []string{"NAME", "ROLE", "VOTER", "HEALTHY", "CONTACT", "LAG", "SINCE", "WHY", "ID"}}
 	for _, s := range state.Servers {
 		contact := ""
 		if s.LastContactMS >= 0 {
@@ -76,21 +77,21 @@ func (p *program) printHealth(state storage.ClusterState) {
 		if s.Leaving && why == "" {
 			why = "leaving"
 		}
-		t.rows = append(t.rows, []string{s.Name, string(s.Role), yesNo(s.Voter), yesNo(s.Healthy), contact,
-			strconv.FormatUint(s.Lag, 10), age(p.now(), &s.StableSince), why, s.ID})
+		t.Rows = append(t.Rows, []string{s.Name, string(s.Role), cli.YesNo(s.Voter), cli.YesNo(s.Healthy), contact,
+			strconv.FormatUint(s.Lag, 10), cli.Age(p.Now(), &s.StableSince), why, s.ID})
 	}
-	t.write(p.out)
-	p.printf("\n%s, failure tolerance %d\n", model.Counted(state.Voters, "voter"), state.FailureTolerance)
+	t.Write(p.Out)
+	p.Printf("\n%s, failure tolerance %d\n", model.Counted(state.Voters, "voter"), state.FailureTolerance)
 	for _, warning := range state.Warnings {
-		_, _ = fmt.Fprintf(p.err, "warning: %s\n", message(warning))
+		_, _ = fmt.Fprintf(p.Err, "warning: %s\n", cli.Message(warning))
 	}
 }
 
 const forceHelp = "proceed even if the node is needed for a majority; this can stop all writes"
 
-func (p *program) clusterRemoveCommand() *cobra.Command {
+func (p commands) clusterRemoveCommand() *cobra.Command {
 	var force bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a node from the control plane, even a dead one",
 		Long: `Remove the node with the name or id NODE from the control plane. A reachable node leaves
@@ -102,7 +103,7 @@ The last voter is never removed. If the remaining reachable voters would not be 
 majority, you need --force.`,
 		Example: `  oprc-pm cluster remove n3
   oprc-pm cluster remove 6b1f0c8e5d2a4f93a7c41d0e9f8b7a65`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Members),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.administer(cmd.Context(), []string{"members", args[0], "remove"}, forceQuery(force), nil)
@@ -112,14 +113,14 @@ majority, you need --force.`,
 	return cmd
 }
 
-func (p *program) clusterTransferCommand() *cobra.Command {
-	return p.clientFlags(&cobra.Command{
+func (p commands) clusterTransferCommand() *cobra.Command {
+	return p.ClientFlags(&cobra.Command{
 		Use:   "transfer-leader [NODE]",
 		Short: "Make another node the leader",
 		Long:  `Make the voter NODE the leader. Without NODE, the most up-to-date voter is chosen.`,
 		Example: `  oprc-pm cluster transfer-leader
   oprc-pm cluster transfer-leader n2`,
-		Args:              usageArgs(cobra.MaximumNArgs(1)),
+		Args:              cli.UsageArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Members),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to := ""
@@ -131,8 +132,8 @@ func (p *program) clusterTransferCommand() *cobra.Command {
 	})
 }
 
-func (p *program) clusterJoinCommand() *cobra.Command {
-	return p.clientFlags(&cobra.Command{
+func (p commands) clusterJoinCommand() *cobra.Command {
+	return p.ClientFlags(&cobra.Command{
 		Use:   "join ADDR...",
 		Short: "Join the node at --server to other nodes",
 		Long: `Make the node at --server contact the nodes at the gossip addresses ADDR (HOST or
@@ -142,10 +143,10 @@ earlier is added back.
 
 Nodes that were started with --join do this automatically, and keep retrying.`,
 		Example: `  oprc-pm cluster join n1:7946 --server http://n4:8080`,
-		Args:    usageArgs(cobra.MinimumNArgs(1)),
+		Args:    cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(p.servers) != 1 {
-				return usagef("--server must name exactly the node that is to join")
+			if len(p.Servers) != 1 {
+				return cli.Usagef("--server must name exactly the node that is to join")
 			}
 			return p.administer(cmd.Context(), []string{"join"}, nil, map[string]any{"addrs": args})
 		},
@@ -161,8 +162,8 @@ func forceQuery(force bool) url.Values {
 
 // administer sends one membership request and prints the outcome. It never retries: the request may
 // have succeeded, and a retry could apply it twice.
-func (p *program) administer(ctx context.Context, path []string, query url.Values, body map[string]any) error {
-	c, err := p.client()
+func (p commands) administer(ctx context.Context, path []string, query url.Values, body map[string]any) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -187,11 +188,11 @@ func (p *program) administer(ctx context.Context, path []string, query url.Value
 	}
 	switch {
 	case outcome.Node != "":
-		p.printf("node/%s %s\n", outcome.Node, outcome.Status)
+		p.Printf("node/%s %s\n", outcome.Node, outcome.Status)
 	case outcome.Leader != "":
-		p.printf("leadership %s to %s\n", outcome.Status, outcome.Leader)
+		p.Printf("leadership %s to %s\n", outcome.Status, outcome.Leader)
 	default:
-		p.printf("leadership %s\n", outcome.Status)
+		p.Printf("leadership %s\n", outcome.Status)
 	}
 	return nil
 }

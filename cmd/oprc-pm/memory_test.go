@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/backup"
 	"github.com/oprc/oprc-pm/storage/memory"
@@ -89,14 +90,14 @@ func TestCommandsHoldAPageNotEverything(t *testing.T) {
 	} {
 		heap = &heapWatch{}
 		heap.look(1)
-		code := run(context.Background(), strings.Fields(command), strings.NewReader(""), writerFunc(func(b []byte) (int, error) {
+		code := run(context.Background(), strings.Fields(command), strings.NewReader(""), cli.WriterFunc(func(b []byte) (int, error) {
 			heap.look(20)
 			return len(b), nil
 		}), os.Stderr, []string{"OPRC_SERVER=" + server.URL})
 		heap.look(1)
 		held := int64(heap.most) - int64(heap.base)
 		t.Logf("%s: held %d of %d KiB", command, held>>10, manyPackages*manyBytes>>10)
-		if code != exitOK || held > mayHold {
+		if code != cli.ExitOK || held > mayHold {
 			t.Errorf("%s: exit code %d, and it held more than %d KiB", command, code, mayHold>>10)
 		}
 	}

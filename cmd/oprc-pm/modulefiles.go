@@ -12,6 +12,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -88,7 +89,7 @@ func (s *moduleFiles) add(file, path string) (*moduleFile, error) {
 		return nil, errors.New("a file from a web server may not name a file on this machine")
 	}
 	// Standard input has no directory, and neither has a pipe that a shell names.
-	if !filepath.IsAbs(path) && file != "-" && !isDescriptor(file) {
+	if !filepath.IsAbs(path) && file != "-" && !cli.IsDescriptor(file) {
 		path = filepath.Join(filepath.Dir(file), path)
 	}
 	path = filepath.Clean(path)
@@ -193,7 +194,7 @@ func (s *moduleFiles) locateStored(ctx context.Context, state manifest.Stored, s
 }
 
 // uploadModules uploads the modules that the control plane lacks.
-func (p *program) uploadModules(ctx context.Context, c *client.Client, s *moduleFiles) error {
+func (p commands) uploadModules(ctx context.Context, c *client.Client, s *moduleFiles) error {
 	if err := s.locate(ctx, c); err != nil || s == nil {
 		return err
 	}
@@ -202,11 +203,11 @@ func (p *program) uploadModules(ctx context.Context, c *client.Client, s *module
 		if f.stored || uploaded[f.id] {
 			continue
 		}
-		if err := p.uploadModule(ctx, c, f.id, f.path, f.size); err != nil {
+		if err := p.UploadModule(ctx, c, f.id, f.path, f.size); err != nil {
 			return fmt.Errorf("upload module %s: %w", f.path, err)
 		}
 		uploaded[f.id] = true
-		p.printf("module/%s uploaded (%s)\n", filepath.Base(f.path), humanize.IBytes(uint64(f.size)))
+		p.Printf("module/%s uploaded (%s)\n", filepath.Base(f.path), humanize.IBytes(uint64(f.size)))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 )
@@ -56,17 +57,17 @@ func TestApplyShipsModules(t *testing.T) {
 	path := writeBelow(t, dir, "dist/counter.wasm", module)
 	file := writeBelow(t, dir, "deploy/counter.yml", fmt.Sprintf(counterPackage, "../dist/counter.wasm"))
 
-	oprc(t, "", "", "apply", "-f", file, "--dry-run=client").want(t, exitOK)
-	oprc(t, server, "", "apply", "-f", file, "--dry-run=server").want(t, exitOK)
-	contains(t, oprc(t, server, "", "diff", "-f", file).want(t, exitFailure).out, url)
-	contains(t, oprc(t, server, "", "plan", "-f", file).want(t, exitFailure).out, "would be created")
-	oprc(t, server, "", "rehearse", "-f", file).want(t, exitOK)
-	oprc(t, server, "name: bad\nfunctions: [{key: f, provision_config: {memory_limit: 1m}}]", "apply", "-f", file, "-f", "-").want(t, exitUsage)
+	oprc(t, "", "", "apply", "-f", file, "--dry-run=client").want(t, cli.ExitOK)
+	oprc(t, server, "", "apply", "-f", file, "--dry-run=server").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "diff", "-f", file).want(t, cli.ExitFailure).out, url)
+	contains(t, oprc(t, server, "", "plan", "-f", file).want(t, cli.ExitFailure).out, "would be created")
+	oprc(t, server, "", "rehearse", "-f", file).want(t, cli.ExitOK)
+	oprc(t, server, "name: bad\nfunctions: [{key: f, provision_config: {memory_limit: 1m}}]", "apply", "-f", file, "-f", "-").want(t, cli.ExitUsage)
 	if servesModule(t, server, module) {
 		t.Fatal("a command that stores nothing uploaded the module")
 	}
 
-	contains(t, oprc(t, server, "", "apply", "-f", file, "--wait=1m").want(t, exitOK).out, "module/counter.wasm uploaded")
+	contains(t, oprc(t, server, "", "apply", "-f", file, "--wait=1m").want(t, cli.ExitOK).out, "module/counter.wasm uploaded")
 	contains(t, exportOf(t, server), url)
 	if !servesModule(t, server, module) {
 		t.Fatal("the module is not served")
@@ -79,16 +80,16 @@ func TestApplyShipsModules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := oprc(t, server, fmt.Sprintf(counterPackage, fromHere), "apply", "-f", "-").want(t, exitOK).out,
+	if got, want := oprc(t, server, fmt.Sprintf(counterPackage, fromHere), "apply", "-f", "-").want(t, cli.ExitOK).out,
 		"package/counter unchanged\ndeployment/counter unchanged\n"; got != want {
 		t.Errorf("from standard input: got %q, want %q", got, want)
 	}
-	oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
+	oprc(t, server, "", "diff", "-f", file).want(t, cli.ExitOK)
 
 	// Without a server, a rehearsal must still tell the same module from another.
 	saved := filepath.Join(dir, "pm.backup")
-	oprc(t, server, "", "cluster", "snapshot", "save", saved).want(t, exitOK)
-	same := oprc(t, "", "", "rehearse", "-f", file, "--from-backup", saved).want(t, exitOK).out
+	oprc(t, server, "", "cluster", "snapshot", "save", saved).want(t, cli.ExitOK)
+	same := oprc(t, "", "", "rehearse", "-f", file, "--from-backup", saved).want(t, cli.ExitOK).out
 	writeBelow(t, dir, "dist/counter.wasm", wasmHeader+"two")
 	if other := oprc(t, "", "", "rehearse", "-f", file, "--from-backup", saved); !strings.Contains(same, "no unit changes") || !strings.Contains(other.out, "counter") {
 		t.Errorf("with the same module:\n%s\nwith another:\n%s%s", same, other.out, other.err)
@@ -97,7 +98,7 @@ func TestApplyShipsModules(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	oprc(t, server, "", "delete", "-f", file).want(t, exitOK)
+	oprc(t, server, "", "delete", "-f", file).want(t, cli.ExitOK)
 }
 
 // TestModulePathsInEveryPlace: each field that can hold a path is replaced, also if there are more
@@ -123,7 +124,7 @@ func TestModulePathsInEveryPlace(t *testing.T) {
 		writeBelow(t, dir, name, wasmHeader+name)
 	}
 	writeBelow(t, dir, "p.yml", text)
-	oprc(t, server, "", "apply", "-f", dir).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", dir).want(t, cli.ExitOK)
 	for _, name := range names {
 		contains(t, exportOf(t, server), modules.IDOf([]byte(wasmHeader+name)))
 		if !servesModule(t, server, wasmHeader+name) {
@@ -143,19 +144,19 @@ func TestPathsThatAreNoModules(t *testing.T) {
 	} {
 		file := writeBelow(t, dir, "counter.yml", fmt.Sprintf(counterPackage, path))
 		for _, verb := range []string{"apply", "apply --dry-run=client", "diff", "plan", "rehearse"} {
-			contains(t, oprc(t, server, "", append(strings.Fields(verb), "-f", file)...).want(t, exitUsage).err, want, "line 3")
+			contains(t, oprc(t, server, "", append(strings.Fields(verb), "-f", file)...).want(t, cli.ExitUsage).err, want, "line 3")
 		}
 	}
 
 	module := writeBelow(t, dir, "counter.wasm", wasmHeader)
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, counterPackage, module) }))
 	defer web.Close()
-	contains(t, oprc(t, server, "", "apply", "-f", web.URL+"/counter.yml").want(t, exitUsage).err, "may not name a file on this machine")
+	contains(t, oprc(t, server, "", "apply", "-f", web.URL+"/counter.yml").want(t, cli.ExitUsage).err, "may not name a file on this machine")
 
 	file := writeBelow(t, dir, "counter.yml", fmt.Sprintf(counterPackage, "notes.txt"))
-	contains(t, oprc(t, server, "", "apply", "-f", file, "--force").want(t, exitOK).err, "the value stays as it is")
-	contains(t, oprc(t, server, "", "apply", "-f", file).want(t, exitOK).out, "package/counter unchanged")
-	oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
+	contains(t, oprc(t, server, "", "apply", "-f", file, "--force").want(t, cli.ExitOK).err, "the value stays as it is")
+	contains(t, oprc(t, server, "", "apply", "-f", file).want(t, cli.ExitOK).out, "package/counter unchanged")
+	oprc(t, server, "", "diff", "-f", file).want(t, cli.ExitOK)
 	if servesModule(t, server, "private") || servesModule(t, server, wasmHeader) {
 		t.Error("a refused file was uploaded")
 	}
@@ -170,7 +171,7 @@ func TestNodeReadsNoPath(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	text := fmt.Sprintf(counterPackage, writeBelow(t, t.TempDir(), "counter.wasm", wasmHeader))
-	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Post(server+"/api/v1/rehearse?force=true", "application/yaml", strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
@@ -197,7 +198,7 @@ func TestModulesOverEtcd(t *testing.T) {
 	firstDir, secondDir := t.TempDir(), t.TempDir()
 	const named, unnamed = wasmHeader + "named", "unnamed"
 	text := fmt.Sprintf("name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: %q}}]", writeBelow(t, t.TempDir(), "a.wasm", named))
-	oprc(t, start(firstDir), text, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, start(firstDir), text, "apply", "-f", "-").want(t, cli.ExitOK)
 	if _, err := modules.Below(firstDir).Keep([]byte(unnamed)); err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +210,7 @@ func TestModulesOverEtcd(t *testing.T) {
 		}
 		return nil
 	})
-	if got, want := oprc(t, second, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n"; got != want {
+	if got, want := oprc(t, second, text, "apply", "-f", "-").want(t, cli.ExitOK).out, "package/p unchanged\n"; got != want {
 		t.Errorf("through the second node: got %q, want %q", got, want)
 	}
 	if !servesModule(t, second, unnamed) {

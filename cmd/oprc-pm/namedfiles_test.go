@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestNamedFilesStayWhatTheyAre writes each command's output file through a link to an existing
@@ -12,7 +14,7 @@ import (
 func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	for begins, args := range map[string][]string{
 		"# cluster": {"export", "-f"},
 		"OPRCBKUP":  {"cluster", "snapshot", "save"},
@@ -25,7 +27,7 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 		if err := os.Symlink("file", link); err != nil {
 			t.Fatal(err)
 		}
-		oprc(t, server, "", append(args, link)...).want(t, exitOK)
+		oprc(t, server, "", append(args, link)...).want(t, cli.ExitOK)
 		data, err := os.ReadFile(file)
 		if err != nil || !strings.HasPrefix(string(data), begins) {
 			t.Errorf("%q: got %.20q, %v", args, data, err)
@@ -36,7 +38,7 @@ func TestNamedFilesStayWhatTheyAre(t *testing.T) {
 		if left, err := os.ReadDir(dir); err != nil || len(left) != 2 {
 			t.Errorf("%q: left are %v, %v", args, left, err)
 		}
-		oprc(t, server, "", append(args, "/dev/full")...).want(t, exitFailure)
+		oprc(t, server, "", append(args, "/dev/full")...).want(t, cli.ExitFailure)
 	}
 }
 
@@ -49,8 +51,8 @@ func TestStandardOutputByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := startNode(t)
-	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, exitOK)
-	if code := run(t.Context(), []string{"export", "-f", path}, strings.NewReader(""), out, os.Stderr, []string{"OPRC_SERVER=" + server}); code != exitOK {
+	oprc(t, server, "name: a\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	if code := run(t.Context(), []string{"export", "-f", path}, strings.NewReader(""), out, os.Stderr, []string{"OPRC_SERVER=" + server}); code != cli.ExitOK {
 		t.Fatalf("exit code %d", code)
 	}
 	data, err := os.ReadFile(path)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // argumentKinds gives the kinds of the arguments that name resources, by command. The last kind
@@ -93,7 +95,7 @@ func bareName(singular, text string) (string, error) {
 	case same && strings.TrimSpace(name) != "":
 		return name, nil
 	case same || unknown == nil:
-		return "", usagef("%q is not a name, nor %s/NAME", text, singular)
+		return "", cli.Usagef("%q is not a name, nor %s/NAME", text, singular)
 	}
 	return text, nil
 }

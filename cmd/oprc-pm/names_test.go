@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Fault: many commands print KIND/NAME, and refused it as an argument.
@@ -35,7 +37,7 @@ func TestNamesAreTakenAsPrinted(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}
 	}
-	equal(t, oprc(t, server, "", "cordon", "cluster/east").want(t, exitOK).out, "cluster/east cordoned\n")
+	equal(t, oprc(t, server, "", "cordon", "cluster/east").want(t, cli.ExitOK).out, "cluster/east cordoned\n")
 	waitFor(t, "the events about the cluster", func() error {
 		return lacks(oprc(t, server, "", "get", "events", "--name", "cluster/east").out, "ClusterCordoned")
 	})
@@ -46,6 +48,6 @@ func TestNamesAreTakenAsPrinted(t *testing.T) {
 		"get units --env east --cluster west":           "--env and --cluster",
 		"plan testdata/python-sdk.yml":                  "did you mean -f testdata/python-sdk.yml?",
 	} {
-		contains(t, oprc(t, server, "", strings.Fields(line)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, server, "", strings.Fields(line)...).want(t, cli.ExitUsage).err, want)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // warnOfNamesakes warns that count documents have the one name in g, as functions in different
 // packages may. onlyFirst means that the output has room for just one of them.
-func (p *program) warnOfNamesakes(ctx context.Context, c *client.Client, g targetGroup, count int, onlyFirst bool) error {
+func (p commands) warnOfNamesakes(ctx context.Context, c *client.Client, g targetGroup, count int, onlyFirst bool) error {
 	name := g.names[0]
 	text := fmt.Sprintf("%d %s have this name", count, g.kind.name)
 	if g.kind.inPackages() {
@@ -30,7 +30,7 @@ func (p *program) warnOfNamesakes(ctx context.Context, c *client.Client, g targe
 			}
 		}
 	}
-	p.warn(g.kind.singular+"/"+name, text)
+	p.Warn(g.kind.singular+"/"+name, text)
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
@@ -30,7 +31,7 @@ func TestNamesInVainAreTold(t *testing.T) {
 	}
 	// The package is stored, and not in the file.
 	alone := "{key: D, package_name: shop, class_key: C, " + wrong + "}"
-	contains(t, oprc(t, server, alone, "apply", "--strict", "-f", "-").want(t, exitOK).err, function)
+	contains(t, oprc(t, server, alone, "apply", "--strict", "-f", "-").want(t, cli.ExitOK).err, function)
 }
 
 // Fault: a cluster was created without a word although its TLS settings were unused, or its port
@@ -40,9 +41,9 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "plain"})
-	r := oprc(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, exitOK)
+	r := oprc(t, server, "", "create", "cluster", "plain", "--url", crm.URL(), "--server-name", "crm").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: cluster/plain: tls is stored and has no effect")
-	r = oprc(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, `clusters: [{name: far, base_url: "http://127.0.0.1:80880"}]`, "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: cluster/far: base_url cannot be reached: its port must be 1 to 65535")
 }
 
@@ -52,13 +53,13 @@ func TestClusterAddressesInVainAreTold(t *testing.T) {
 func TestDeleteDoesNotCallARunningDeploymentMissing(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-").want(t, cli.ExitOK)
 	for _, path := range []string{"/api/v1", "/api", "/console"} {
-		r := oprc(t, server+path+"/", "", "delete", "deployment", "D", "--ignore-not-found").want(t, exitUsage)
+		r := oprc(t, server+path+"/", "", "delete", "deployment", "D", "--ignore-not-found").want(t, cli.ExitUsage)
 		contains(t, r.err, "give the URL of the server without "+path+"\n")
 	}
-	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1", "--ignore-not-found").want(t, exitOK)
+	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1", "--ignore-not-found").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/oas-1 not found\n")
-	r = oprc(t, server, "", "delete", "deployment", "none", "--cluster", "oaas-1", "--ignore-not-found").want(t, exitOK)
+	r = oprc(t, server, "", "delete", "deployment", "none", "--cluster", "oaas-1", "--ignore-not-found").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/none not found\n")
 }

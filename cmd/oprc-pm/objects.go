@@ -6,11 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
-func (p *program) objectsCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) objectsCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "objects",
 		Short: "Show, save and move the objects of a deployment",
 		Long: `Show, save and move the objects of a deployment. You need the developer role in its
@@ -32,11 +33,11 @@ To move a class from memory to a volume, under the same name:
 }
 
 // objectsFlags sets up a command whose first argument is the deployment that holds the objects.
-func (p *program) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Command {
+func (p commands) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Command {
 	cmd.ValidArgsFunction = p.completeFirst(1, client.Deployments)
 	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
-	flagCompletion(cmd, "cluster", p.completeNames(client.Clusters))
-	return p.clientFlags(cmd)
+	cli.FlagCompletion(cmd, "cluster", p.completeNames(client.Clusters))
+	return p.ClientFlags(cmd)
 }
 
 // findServer makes c prefer a server that answers. A request for objects may take minutes, and would

@@ -9,15 +9,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) objectsCopyCommand() *cobra.Command {
+func (p commands) objectsCopyCommand() *cobra.Command {
 	var gateway string
 	var overwrite bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "copy FROM TO",
 		Short: "Copy the objects of one deployment to another",
 		Long: `Copy the objects of one deployment to another that has other collections: an export into
@@ -34,11 +35,11 @@ They also let you choose a cluster.
 With --gateway the objects go through the platform's gateway, so the control plane needs
 no access to Kubernetes. Then large objects fail, and --overwrite deletes no entries.`,
 		Example:           `  oprc-pm objects copy cart cart-test`,
-		Args:              usageArgs(cobra.ExactArgs(2)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: p.completeFirst(2, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if u, err := url.Parse(gateway); cmd.Flags().Changed("gateway") && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-				return usagef("name the platform's gateway: --gateway http://HOST:PORT")
+				return cli.Usagef("name the platform's gateway: --gateway http://HOST:PORT")
 			}
 			err := p.copyObjects(cmd.Context(), args[0], args[1], gateway, overwrite)
 			if err != nil && strings.Contains(err.Error(), "--cluster") {
@@ -52,8 +53,8 @@ no access to Kubernetes. Then large objects fail, and --overwrite deletes no ent
 	return cmd
 }
 
-func (p *program) copyObjects(ctx context.Context, from, to, gateway string, overwrite bool) error {
-	c, err := p.client()
+func (p commands) copyObjects(ctx context.Context, from, to, gateway string, overwrite bool) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -82,12 +83,12 @@ func (p *program) copyObjects(ctx context.Context, from, to, gateway string, ove
 	if err := p.sendObjects(ctx, c, im, file); err != nil {
 		return p.importStopped(ctx, im, "copied", err)
 	}
-	p.printf("deployment/%s to deployment/%s: %s copied, %d there already\n", from, to, model.Counted(im.tally.written, "object"), im.tally.unchanged)
+	p.Printf("deployment/%s to deployment/%s: %s copied, %d there already\n", from, to, model.Counted(im.tally.written, "object"), im.tally.unchanged)
 	return im.tally.failures("copied")
 }
 
 // partitionPairs reads two deployments, and pairs each partition of the first with its target.
-func (p *program) partitionPairs(ctx context.Context, c *client.Client, from, to string) (pairs [][2]objects.Partition, _ error) {
+func (p commands) partitionPairs(ctx context.Context, c *client.Client, from, to string) (pairs [][2]objects.Partition, _ error) {
 	var collections [2][]string
 	partitions := [2]uint32{1, 1}
 	for i, key := range []string{from, to} {
@@ -99,7 +100,7 @@ func (p *program) partitionPairs(ctx context.Context, c *client.Client, from, to
 			return nil, fmt.Errorf("a change of deployment/%s waits, so its document may not name all that it holds: apply the former file first", key)
 		}
 		if key == to && d.VolumeClaim == "" {
-			p.warn("deployment/"+to, "it keeps its objects in memory")
+			p.Warn("deployment/"+to, "it keeps its objects in memory")
 		}
 		if collections[i] = d.Collections(); d.ODGM != nil && d.ODGM.PartitionCount != nil {
 			partitions[i] = *d.ODGM.PartitionCount

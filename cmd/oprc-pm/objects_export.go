@@ -13,13 +13,14 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) objectsExportCommand() *cobra.Command {
+func (p commands) objectsExportCommand() *cobra.Command {
 	var cluster, file string
 	cmd := p.objectsFlags(&cluster, &cobra.Command{
 		Use:   "export DEPLOYMENT [-f FILE]",
@@ -38,7 +39,7 @@ new one may be missing. Stop the writers before you move or delete the deploymen
 An export may take any time, but fails if the node is silent for 10 minutes.`,
 		Example: `  oprc-pm objects export cart -f cart.jsonl
   oprc-pm objects export cart | jq 'select(.entries.total > 100)'`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.exportObjects(cmd.Context(), args[0], cluster, file)
 		},
@@ -47,17 +48,17 @@ An export may take any time, but fails if the node is silent for 10 minutes.`,
 	return cmd
 }
 
-func (p *program) exportObjects(ctx context.Context, key, cluster, file string) error {
-	c, err := p.client()
+func (p commands) exportObjects(ctx context.Context, key, cluster, file string) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	begun, export, where := p.now(), &objectExport{key: key, cluster: cluster}, ""
-	if p.isOutput(file) {
-		info, isFile := p.outputFile()
-		export.toDevice, export.toPipe = p.writesToDevice(), isFile && info.Mode()&os.ModeNamedPipe != 0
-		err = p.receiveExport(ctx, c, export, p.out)
+	begun, export, where := p.Now(), &objectExport{key: key, cluster: cluster}, ""
+	if p.IsOutput(file) {
+		info, isFile := p.OutputFile()
+		export.toDevice, export.toPipe = p.WritesToDevice(), isFile && info.Mode()&os.ModeNamedPipe != 0
+		err = p.receiveExport(ctx, c, export, p.Out)
 	} else {
 		info, missing := os.Stat(file)
 		export.toDevice, where = missing == nil && info.Mode()&os.ModeCharDevice != 0, " to "+file
@@ -74,13 +75,13 @@ func (p *program) exportObjects(ctx context.Context, key, cluster, file string) 
 	if err != nil {
 		return fmt.Errorf("export the objects of deployment/%s: %w", key, err)
 	}
-	p.errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
-		humanize.IBytes(export.bytes.Load()), p.now().Sub(begun).Round(10*time.Millisecond))
+	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
+		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond))
 	for _, text := range export.warnings {
-		p.warnOfMistake("deployment/"+key, text)
+		p.WarnOfMistake("deployment/"+key, text)
 	}
 	if len(export.tooLarge) > 0 {
-		p.warnOfMistake("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
+		p.WarnOfMistake("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
 	}
 	return nil
@@ -114,9 +115,9 @@ type objectExport struct {
 
 // receiveExport copies an export to w, and fails unless it is whole. An export that breaks is not
 // resumed, because no node could tell whether the data grid has restarted meanwhile.
-func (p *program) receiveExport(ctx context.Context, c *client.Client, e *objectExport, w io.Writer) error {
+func (p commands) receiveExport(ctx context.Context, c *client.Client, e *objectExport, w io.Writer) error {
 	if e.toDevice {
-		w = &wholeLines{w: escaping{w}}
+		w = &wholeLines{w: cli.Escaping{W: w}}
 	} else if !e.toPipe {
 		defer p.showProgress(func() string {
 			return fmt.Sprintf("%s exported, %s", model.Counted(int(max(e.lines.Load(), 1)-1), "object"), humanize.IBytes(e.bytes.Load()))
@@ -132,7 +133,7 @@ func (p *program) receiveExport(ctx context.Context, c *client.Client, e *object
 	e.warnings = warnings
 	defer func() { _ = body.Close() }() // only read
 	var writing error
-	e.count, err = objects.CheckExport(io.TeeReader(body, writerFunc(func(b []byte) (n int, _ error) {
+	e.count, err = objects.CheckExport(io.TeeReader(body, cli.WriterFunc(func(b []byte) (n int, _ error) {
 		e.lines.Add(uint64(bytes.Count(b, []byte("\n"))))
 		e.bytes.Add(uint64(len(b)))
 		if writing == nil {
@@ -151,7 +152,7 @@ func (p *program) receiveExport(ctx context.Context, c *client.Client, e *object
 		err = fmt.Errorf("the connection to the node failed after %s: %w", model.Counted(e.count, "object"), err)
 	}
 	// The reader takes a short export for invalid input, but this one is not the user's.
-	return &exitError{exitFailure, fmt.Errorf("%w\nthe export is not whole; repeat the command", err)}
+	return cli.ExitWith(cli.ExitFailure, fmt.Errorf("%w\nthe export is not whole; repeat the command", err))
 }
 
 // wholeLines passes on only complete lines, so that no write ends inside a character.

@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Fault: a user repeats export, change and import after the change has emptied the deployment.
@@ -14,8 +16,8 @@ func TestAnEmptyExportReplacesNoObjects(t *testing.T) {
 		before, answer, after string
 		code                  int
 	}{
-		{saved, empty, saved, exitFailure}, {empty, empty, empty, exitOK}, {"other", empty, empty, exitOK},
-		{asExport("d", `"c"`, numbered(3)), saved, saved, exitOK},
+		{saved, empty, saved, cli.ExitFailure}, {empty, empty, empty, cli.ExitOK}, {"other", empty, empty, cli.ExitOK},
+		{asExport("d", `"c"`, numbered(3)), saved, saved, cli.ExitOK},
 	} {
 		file := tempFile(t, "d.jsonl", c.before)
 		oprc(t, answering(t, c.answer), "", "objects", "export", "d", "-f", file).want(t, c.code)

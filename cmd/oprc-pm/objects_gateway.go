@@ -12,7 +12,7 @@ import (
 )
 
 // copyThroughGateway is objects copy with --gateway.
-func (p *program) copyThroughGateway(ctx context.Context, from, to string, pairs [][2]objects.Partition, gateway string, overwrite bool) error {
+func (p commands) copyThroughGateway(ctx context.Context, from, to string, pairs [][2]objects.Partition, gateway string, overwrite bool) error {
 	g := objects.Gateway{URL: gateway, Client: &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: objects.Parallel}}}
 	defer g.Client.CloseIdleConnections()
 	count, sample, told := map[objects.Outcome]int{}, map[objects.Outcome]string{}, time.Now()
@@ -24,19 +24,19 @@ func (p *program) copyThroughGateway(ctx context.Context, from, to string, pairs
 			count[o]++
 			sample[o] = id
 			if cause != nil {
-				p.errorf("object %q not copied: %v\n", id, cause)
+				p.Errorf("object %q not copied: %v\n", id, cause)
 			}
 			if time.Since(told) > 2*time.Second {
 				told = time.Now()
-				p.errorf("partition %d of %d: %s\n", i+1, len(pairs), tally())
+				p.Errorf("partition %d of %d: %s\n", i+1, len(pairs), tally())
 			}
 		}); err != nil {
 			return fmt.Errorf("%w\n%s; repeat the command to continue", err, tally())
 		}
 	}
-	p.printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
+	p.Printf("deployment/%s to deployment/%s: %s\n", from, to, tally())
 	if len(count) == 0 {
-		p.warn("deployment/"+from, "the gateway lists no objects, as it also does when a listing fails; check with: oprc-pm objects list "+from)
+		p.Warn("deployment/"+from, "the gateway lists no objects, as it also does when a listing fails; check with: oprc-pm objects list "+from)
 	}
 	var errs []error
 	for outcome, why := range []string{

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // fakeGateway has the routes of the platform's gateway. As there, a write keeps the entries that it
@@ -64,7 +66,7 @@ func TestObjectsCopy(t *testing.T) {
 	oprc(t, server, `{name: p, classes: [{key: C}], deployments: [
   {key: from, class_key: C, odgm: {partition_count: 2}},
   {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}},
-  {key: small, class_key: C, odgm: {collections: [small]}}]}`, "apply", "-f", "-").want(t, exitOK)
+  {key: small, class_key: C, odgm: {collections: [small]}}]}`, "apply", "-f", "-").want(t, cli.ExitOK)
 	g := &fakeGateway{objects: map[string]map[string]any{}}
 	for i := range 10 {
 		g.swap(fmt.Sprintf("p.C/%d/objects/o%d", i%2, i), map[string]any{"v": i})
@@ -76,31 +78,31 @@ func TestObjectsCopy(t *testing.T) {
 		r := oprc(t, server, "", append([]string{"objects", "copy", "--gateway", gateway.URL, "from"}, args...)...).want(t, code)
 		return r.out + r.err
 	}
-	contains(t, copyTo(exitOK, "to"), "10 objects copied, 0 there already", "keeps its objects in memory")
-	contains(t, copyTo(exitOK, "to"), "0 objects copied, 10 there already")
+	contains(t, copyTo(cli.ExitOK, "to"), "10 objects copied, 0 there already", "keeps its objects in memory")
+	contains(t, copyTo(cli.ExitOK, "to"), "0 objects copied, 10 there already")
 
 	const path = "disk/1/objects/o7"
 	equal(t, g.swap(path, map[string]any{"newer": 1}), "map[v:7]")
-	contains(t, copyTo(exitFailure, "to"), `1 object not copied, such as "o7"`, "--overwrite")
+	contains(t, copyTo(cli.ExitFailure, "to"), `1 object not copied, such as "o7"`, "--overwrite")
 	equal(t, g.swap(path, map[string]any{"more": 2}), "map[newer:1]")
-	contains(t, copyTo(exitFailure, "to", "--overwrite"), "entries that the source lacks")
+	contains(t, copyTo(cli.ExitFailure, "to", "--overwrite"), "entries that the source lacks")
 	g.swap(path, map[string]any{"v": "old"})
-	contains(t, copyTo(exitOK, "to", "--overwrite"), "1 object copied, 9 there already")
+	contains(t, copyTo(cli.ExitOK, "to", "--overwrite"), "1 object copied, 9 there already")
 	equal(t, g.swap(path, nil), "map[v:7]")
 
 	// Fault: behind the gateway, a data grid reads object 7 for the id 007.
 	// Expected: the object is named, and does not count as copied.
 	g.swap("p.C/0/objects/007", map[string]any{"v": 7})
-	contains(t, copyTo(exitFailure, "to"), `"007": the gateway lists it`, "without --gateway")
+	contains(t, copyTo(cli.ExitFailure, "to"), `"007": the gateway lists it`, "without --gateway")
 	g.mu.Lock()
 	delete(g.objects, "p.C/0/objects/007")
 	g.mu.Unlock()
 
 	g.swap("p.C/0/objects/listed-only", nil)
-	contains(t, copyTo(exitFailure, "to"), `"listed-only": the gateway lists it`)
-	contains(t, copyTo(exitFailure, "from"), "both deployments have the collection p.C")
-	contains(t, copyTo(exitFailure, "small"), "needs at least 1 collection of 2 partitions")
-	contains(t, oprc(t, server, "", "objects", "copy", "from", "to", "--gateway", "").want(t, exitUsage).err, "--gateway")
+	contains(t, copyTo(cli.ExitFailure, "to"), `"listed-only": the gateway lists it`)
+	contains(t, copyTo(cli.ExitFailure, "from"), "both deployments have the collection p.C")
+	contains(t, copyTo(cli.ExitFailure, "small"), "needs at least 1 collection of 2 partitions")
+	contains(t, oprc(t, server, "", "objects", "copy", "from", "to", "--gateway", "").want(t, cli.ExitUsage).err, "--gateway")
 }
 
 // Fault: the gateway refuses single objects, or drops the connection while it gets one.
@@ -111,7 +113,7 @@ func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
 	server := startNode(t)
 	oprc(t, server, `{name: p, classes: [{key: C}], deployments: [
   {key: from, class_key: C, odgm: {partition_count: 2}},
-  {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}}]}`, "apply", "-f", "-").want(t, exitOK)
+  {key: to, class_key: C, odgm: {partition_count: 2, collections: [disk]}}]}`, "apply", "-f", "-").want(t, cli.ExitOK)
 	g := &fakeGateway{objects: map[string]map[string]any{}}
 	var closed atomic.Bool
 	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -136,12 +138,12 @@ func TestObjectsCopyGoesOnAfterARefusal(t *testing.T) {
 		r := oprc(t, server, "", "objects", "copy", "--gateway", gateway.URL, "from", "to").want(t, code)
 		return r.out + r.err
 	}
-	contains(t, copyAll(exitOK), "0 objects copied", "the gateway lists no objects")
+	contains(t, copyAll(cli.ExitOK), "0 objects copied", "the gateway lists no objects")
 	for i := range 10 {
 		g.swap(fmt.Sprintf("p.C/%d/objects/o%d", i%2, i), map[string]any{"v": i})
 	}
-	contains(t, copyAll(exitFailure), "7 objects copied", "3 objects not copied", "without --gateway",
+	contains(t, copyAll(cli.ExitFailure), "7 objects copied", "3 objects not copied", "without --gateway",
 		`"o0" not copied: PUT /api/class/disk/0/objects/o0: the gateway answers 413`, `"o4" not copied: GET`, `"o1" not copied: PUT`)
 	closed.Store(true)
-	contains(t, copyAll(exitFailure), "partition 0 of disk does not answer", "403", "repeat the command to continue")
+	contains(t, copyAll(cli.ExitFailure), "partition 0 of disk does not answer", "403", "repeat the command to continue")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -54,7 +55,7 @@ A line is one object, and needs only the id:
 
 If the deployment has none of the collections that an export names, they are paired in order.`
 
-func (p *program) objectsImportCommand() *cobra.Command {
+func (p commands) objectsImportCommand() *cobra.Command {
 	var files []string
 	im := &objectImport{}
 	cmd := p.objectsFlags(&im.cluster, &cobra.Command{
@@ -63,15 +64,15 @@ func (p *program) objectsImportCommand() *cobra.Command {
 		Long:  importHelp,
 		Example: `  oprc-pm objects import cart -f cart.jsonl
   gunzip < cart.jsonl.gz | oprc-pm objects import cart -f - --overwrite`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch im.key = args[0]; len(files) {
 			case 0:
-				return usagef("name the file with -f FILE, or standard input with -f -")
+				return cli.Usagef("name the file with -f FILE, or standard input with -f -")
 			case 1:
 				return p.importObjects(cmd.Context(), im, files[0])
 			}
-			return usagef("-f is given %d times; import each file by itself", len(files))
+			return cli.Usagef("-f is given %d times; import each file by itself", len(files))
 		},
 	})
 	cmd.Flags().StringArrayVarP(&files, "filename", "f", nil, "`FILE` to read, or - for standard input (required)")
@@ -79,8 +80,8 @@ func (p *program) objectsImportCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) importObjects(ctx context.Context, im *objectImport, path string) error {
-	c, err := p.client()
+func (p commands) importObjects(ctx context.Context, im *objectImport, path string) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -90,25 +91,25 @@ func (p *program) importObjects(ctx context.Context, im *objectImport, path stri
 		return err
 	}
 	defer func() { _ = file.Close() }() // only read
-	begun := p.now()
+	begun := p.Now()
 	if im.source = path; path == "-" {
 		im.source = "standard input"
 	}
 	if err := p.sendObjects(ctx, c, im, file); err != nil {
 		return p.importStopped(ctx, im, "written", err)
 	}
-	p.printf("deployment/%s: %s written, %d unchanged (in %s)\n", im.key, model.Counted(im.tally.written, "object"), im.tally.unchanged,
-		p.now().Sub(begun).Round(10*time.Millisecond))
+	p.Printf("deployment/%s: %s written, %d unchanged (in %s)\n", im.key, model.Counted(im.tally.written, "object"), im.tally.unchanged,
+		p.Now().Sub(begun).Round(10*time.Millisecond))
 	return im.tally.failures("imported")
 }
 
 // openToReadTwice opens a file. It copies standard input, or a pipe, to a temporary file.
-func (p *program) openToReadTwice(path string) (*os.File, error) {
-	source := p.in
+func (p commands) openToReadTwice(path string) (*os.File, error) {
+	source := p.In
 	if path != "-" {
 		file, err := os.Open(filepath.Clean(path))
 		if err != nil {
-			return nil, usagef("%v", err)
+			return nil, cli.Usagef("%v", err)
 		}
 		info, err := file.Stat()
 		if err == nil && info.Mode().IsRegular() {
@@ -116,7 +117,7 @@ func (p *program) openToReadTwice(path string) (*os.File, error) {
 		}
 		defer func() { _ = file.Close() }() // only read
 		if err == nil && info.IsDir() {
-			return nil, usagef("%s is a directory; name a file", path)
+			return nil, cli.Usagef("%s is a directory; name a file", path)
 		}
 		source = file
 	}
@@ -131,8 +132,8 @@ func (p *program) openToReadTwice(path string) (*os.File, error) {
 }
 
 // namelessFile creates a private temporary file that ends with the process, however that ends.
-func (p *program) namelessFile() (*os.File, error) {
-	file, err := os.CreateTemp(p.getenv("TMPDIR"), "oprc-pm-objects-")
+func (p commands) namelessFile() (*os.File, error) {
+	file, err := os.CreateTemp(p.Getenv("TMPDIR"), "oprc-pm-objects-")
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary file (see TMPDIR): %w", err)
 	}
@@ -154,7 +155,7 @@ type objectImport struct {
 }
 
 // sendObjects checks a whole file, and then sends its objects. The tally has those that fail.
-func (p *program) sendObjects(ctx context.Context, c *client.Client, im *objectImport, file *os.File) error {
+func (p commands) sendObjects(ctx context.Context, c *client.Client, im *objectImport, file *os.File) error {
 	defer p.showProgress(im.tally.progress)()
 	collections, err := c.ObjectCollections(ctx, im.key, im.cluster)
 	if err != nil {
@@ -237,7 +238,7 @@ func inBatches(r *objects.Reader, names map[string]string, send func(lines []byt
 
 // importStopped returns the error of an import that has not tried every object, with what it has done.
 // verb says what the command does to an object.
-func (p *program) importStopped(ctx context.Context, im *objectImport, verb string, cause error) error {
+func (p commands) importStopped(ctx context.Context, im *objectImport, verb string, cause error) error {
 	if !im.checked {
 		return fmt.Errorf("import into deployment/%s: %w\nnothing was written", im.key, cause)
 	}
@@ -247,7 +248,7 @@ func (p *program) importStopped(ctx context.Context, im *objectImport, verb stri
 	done := fmt.Sprintf("at least %s %s and %d unchanged, of %d; repeat the command to go on", model.Counted(im.tally.written, "object"), verb, im.tally.unchanged, im.tally.total)
 	if ctx.Err() != nil {
 		// An interrupted run prints no error.
-		p.errorf("deployment/%s: interrupted with %s\n", im.key, done)
+		p.Errorf("deployment/%s: interrupted with %s\n", im.key, done)
 		return cause
 	}
 	return errors.Join(fmt.Errorf("import into deployment/%s: %w\n%s", im.key, cause, done), im.tally.failures("imported"))

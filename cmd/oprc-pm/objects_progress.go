@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // progressPace is how often the line of showProgress is redrawn.
@@ -12,18 +14,18 @@ const progressPace = 250 * time.Millisecond
 // showProgress keeps one line on standard error up to date, if that is a terminal. The line has the
 // time too, because a data grid can be silent for minutes. text runs on another goroutine. end erases
 // the line; print nothing before it.
-func (p *program) showProgress(text func() string) (end func()) {
-	if !p.terminal(p.err) {
+func (p commands) showProgress(text func() string) (end func()) {
+	if !p.Terminal(p.Err) {
 		return func() {}
 	}
 	const eraseRest = "\x1b[K"
-	out, begun, done := unescaping(p.err), p.now(), make(chan struct{})
+	out, begun, done := cli.Unescaping(p.Err), p.Now(), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		ticker := time.NewTicker(progressPace)
 		defer ticker.Stop()
 		for {
-			fmt.Fprintf(out, "\r%s, %s%s", text(), humanDuration(p.now().Sub(begun)), eraseRest)
+			fmt.Fprintf(out, "\r%s, %s%s", text(), cli.HumanDuration(p.Now().Sub(begun)), eraseRest)
 			select {
 			case <-ticker.C:
 			case <-done:

@@ -11,10 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) objectsListCommand() *cobra.Command {
+func (p commands) objectsListCommand() *cobra.Command {
 	query := model.ObjectQuery{Limit: model.MaxObjectsPerRequest}
 	var output string
 	cmd := p.objectsFlags(&query.Cluster, &cobra.Command{
@@ -25,21 +26,21 @@ The table names the collection and the partition if the deployment has several, 
 with -o wide. A data grid lists a large partition slowly; --prefix shortens the list.`,
 		Example: `  oprc-pm objects list cart
   oprc-pm objects list cart --prefix user: -o json`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.listObjects(cmd.Context(), args[0], query, output)
 		},
 	})
 	cmd.Flags().StringVar(&query.Prefix, "prefix", "", "list only the ids that begin with `TEXT`")
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) listObjects(ctx context.Context, key string, query model.ObjectQuery, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) listObjects(ctx context.Context, key string, query model.ObjectQuery, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (p *program) listObjects(ctx context.Context, key string, query model.Objec
 			return nil
 		}
 		// The next page may take long.
-		if len(list.held.rows) > 0 {
+		if len(list.held.Rows) > 0 {
 			list.writeRows()
 		}
 	}
@@ -90,7 +91,7 @@ func partitioned(collections []model.ObjectCollection) bool {
 	return slices.ContainsFunc(collections, func(c model.ObjectCollection) bool { return c.Partitions > 1 })
 }
 
-func (p *program) objectsGetCommand() *cobra.Command {
+func (p commands) objectsGetCommand() *cobra.Command {
 	var ref model.ObjectRef
 	cmd := p.objectsFlags(&ref.Cluster, &cobra.Command{
 		Use:   "get DEPLOYMENT ID",
@@ -103,10 +104,10 @@ Nothing derives the partition from the id. To find the partition and the collect
 object, use objects list --prefix ID.`,
 		Example: `  oprc-pm objects get cart ann
   oprc-pm objects get cart ann --partition 3 | oprc-pm objects import cart-test -f -`,
-		Args: usageArgs(cobra.ExactArgs(2)),
+		Args: cli.UsageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if ref.ID, err = model.ObjectID(args[1]); err != nil {
-				return usagef("%v", err)
+				return cli.Usagef("%v", err)
 			}
 			return p.getObject(cmd.Context(), args[0], ref)
 		},
@@ -116,8 +117,8 @@ object, use objects list --prefix ID.`,
 	return cmd
 }
 
-func (p *program) getObject(ctx context.Context, key string, ref model.ObjectRef) error {
-	c, err := p.client()
+func (p commands) getObject(ctx context.Context, key string, ref model.ObjectRef) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -129,14 +130,14 @@ func (p *program) getObject(ctx context.Context, key string, ref model.ObjectRef
 	if err != nil {
 		return fmt.Errorf("read from deployment/%s: %w", key, err)
 	}
-	if !p.writesToDevice() {
-		_, _ = p.out.Write(line) // standardOutput records write errors
+	if !p.WritesToDevice() {
+		_, _ = p.Out.Write(line) // standardOutput records write errors
 		return nil
 	}
 	var indented bytes.Buffer
 	if err := json.Indent(&indented, bytes.TrimSpace(line), "", "  "); err != nil {
 		return fmt.Errorf("decode object %s: %w", ref.ID, err)
 	}
-	p.printf("%s\n", &indented)
+	p.Printf("%s\n", &indented)
 	return nil
 }

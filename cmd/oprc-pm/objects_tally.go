@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -87,7 +88,7 @@ func (t *importTally) failures(verb string) error {
 			names[f.Message] = append(names[f.Message], t.nameOf(f))
 		}
 		for _, cause := range slices.Sorted(maps.Keys(names)) {
-			fmt.Fprintf(&text, "\n%s: %s\n  %s", reason, cell(cause), strings.Join(names[cause], ", "))
+			fmt.Fprintf(&text, "\n%s: %s\n  %s", reason, cli.Cell(cause), strings.Join(names[cause], ", "))
 		}
 		if more := same.count - len(same.named); more > 0 {
 			fmt.Fprintf(&text, "\n%s: %d more", reason, more)
@@ -106,7 +107,7 @@ func (t *importTally) nameOf(f model.ImportFailure) string {
 		where = append(where, fmt.Sprint("partition ", f.Partition))
 	}
 	if len(where) == 0 {
-		return cell(f.ID)
+		return cli.Cell(f.ID)
 	}
-	return cell(f.ID + " (" + strings.Join(where, ", ") + ")")
+	return cli.Cell(f.ID + " (" + strings.Join(where, ", ") + ")")
 }

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/model"
@@ -94,11 +95,11 @@ func onlyFile(t *testing.T, path, want string) {
 func TestObjectsRoundTrip(t *testing.T) {
 	t.Parallel()
 	w := startWithObjects(t)
-	oprc(t, w.server, storeShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := w.run(exitOK, "", "list wide")
+	oprc(t, w.server, storeShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := w.run(cli.ExitOK, "", "list wide")
 	equal(t, r.out+"|"+r.err, "|no objects found\n")
-	equal(t, w.run(exitOK, "", "list wide -o json").out, "[]\n")
-	r = w.run(exitOK, "", "export wide")
+	equal(t, w.run(cli.ExitOK, "", "list wide -o json").out, "[]\n")
+	r = w.run(cli.ExitOK, "", "export wide")
 	equal(t, r.out, asExport("wide", `"a","b"`, ""))
 	contains(t, r.err, "deployment/wide: 0 objects exported (")
 
@@ -111,11 +112,11 @@ func TestObjectsRoundTrip(t *testing.T) {
 	half := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0xff, 0, 1}, 750_000))
 	lines := ann + `{"id":"empty","entries":{}}` + "\n" + `{"id":"large","partition":1,"entries":{},"base64":{"a":"` + half + `","b":"` + half + `"}}` + "\n" + far
 	export := asExport("wide", `"a","b"`, lines)
-	r = w.run(exitOK, "", "import wide -f "+tempFile(t, "in.jsonl", export))
+	r = w.run(cli.ExitOK, "", "import wide -f "+tempFile(t, "in.jsonl", export))
 	contains(t, r.out, "deployment/wide: 4 objects written, 0 unchanged")
 	equal(t, r.err, "")
 	file := filepath.Join(t.TempDir(), "out.jsonl")
-	r = w.run(exitOK, "", "export deployment/wide -f "+file)
+	r = w.run(cli.ExitOK, "", "export deployment/wide -f "+file)
 	equal(t, r.out, "")
 	contains(t, r.err, "4 objects exported to "+file+" (5.7 MiB in ")
 	onlyFile(t, file, export)
@@ -123,22 +124,22 @@ func TestObjectsRoundTrip(t *testing.T) {
 		t.Errorf("got %v, %v, want a private file", info, err)
 	}
 
-	equal(t, w.run(exitOK, "", "get wide ANN").out, ann)
-	equal(t, w.run(exitOK, "", "get wide ann --collection b --partition 2").out, far)
-	contains(t, w.run(exitOK, ann+far, "import wide -f -").out, "0 objects written, 2 unchanged")
-	w.run(exitNotFound, "", "get wide ann --partition 1")
-	w.run(exitUsage, "", "get wide a/b")
-	contains(t, w.run(exitOK, "", "list wide --prefix A").out, "ID    COLLECTION   PARTITION   ENTRIES   VERSION\nann   a            0           5 ", "\nann   b            2           1 ")
-	contains(t, w.run(exitOK, "", "list wide --prefix e -o yaml").out, "- id: empty\n")
+	equal(t, w.run(cli.ExitOK, "", "get wide ANN").out, ann)
+	equal(t, w.run(cli.ExitOK, "", "get wide ann --collection b --partition 2").out, far)
+	contains(t, w.run(cli.ExitOK, ann+far, "import wide -f -").out, "0 objects written, 2 unchanged")
+	w.run(cli.ExitNotFound, "", "get wide ann --partition 1")
+	w.run(cli.ExitUsage, "", "get wide a/b")
+	contains(t, w.run(cli.ExitOK, "", "list wide --prefix A").out, "ID    COLLECTION   PARTITION   ENTRIES   VERSION\nann   a            0           5 ", "\nann   b            2           1 ")
+	contains(t, w.run(cli.ExitOK, "", "list wide --prefix e -o yaml").out, "- id: empty\n")
 
-	r = w.run(exitOK, "", "copy wide other")
+	r = w.run(cli.ExitOK, "", "copy wide other")
 	equal(t, r.out, "deployment/wide to deployment/other: 4 objects copied, 0 there already\n")
 	contains(t, r.err, "keeps its objects in memory")
-	sameText(t, w.run(exitOK, "", "export other").out, asExport("other", `"x","y"`, strings.Replace(lines, `"collection":"b"`, `"collection":"y"`, 1)))
-	contains(t, w.run(exitFailure, "", "copy wide wide").err, "both deployments have the collection a", "objects export")
-	contains(t, w.run(exitFailure, "", "copy wide box").err, "needs at least 2 collections of 3 partitions")
-	w.run(exitOK, `{"id":"ann","entries":{"n":6}}`, "import box -f -")
-	contains(t, w.run(exitFailure, "", "copy box other").err, "1 object not copied", "ann (x, partition 0)")
+	sameText(t, w.run(cli.ExitOK, "", "export other").out, asExport("other", `"x","y"`, strings.Replace(lines, `"collection":"b"`, `"collection":"y"`, 1)))
+	contains(t, w.run(cli.ExitFailure, "", "copy wide wide").err, "both deployments have the collection a", "objects export")
+	contains(t, w.run(cli.ExitFailure, "", "copy wide box").err, "needs at least 2 collections of 3 partitions")
+	w.run(cli.ExitOK, `{"id":"ann","entries":{"n":6}}`, "import box -f -")
+	contains(t, w.run(cli.ExitFailure, "", "copy box other").err, "1 object not copied", "ann (x, partition 0)")
 }
 
 func TestImportNamesWhatFails(t *testing.T) {
@@ -146,21 +147,21 @@ func TestImportNamesWhatFails(t *testing.T) {
 	w := startWithObjects(t)
 	// An import must not list, which is slow in a large shard.
 	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "ListObjects", Cut: true}})
-	w.run(exitOK, numbered(failuresByName+2)+`{"id":"gone"}`, "import box -f -")
+	w.run(cli.ExitOK, numbered(failuresByName+2)+`{"id":"gone"}`, "import box -f -")
 	w.edge.SetFaults(sim.Faults{})
 	if err := w.edge.Gateway().Delete("shop.Box", "gone"); err != nil {
 		t.Fatal(err)
 	}
 	changed := strings.ReplaceAll(numbered(failuresByName+2), `"n"`, `"m"`)
-	r := w.run(exitFailure, changed+`{"id":"gone"} {"id":"new"} {"id":"huge","text":{"\u001b[2J":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`, "import box -f -")
+	r := w.run(cli.ExitFailure, changed+`{"id":"gone"} {"id":"new"} {"id":"huge","text":{"\u001b[2J":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`, "import box -f -")
 	contains(t, r.out, "1 object written, 0 unchanged")
 	contains(t, r.err, "error: 54 objects not imported\n", "--overwrite replaces it\n    o00000, o00001, ", "o00049\n  differs: 2 more\n",
 		"\n  hidden: ", "\n    gone\n", "\n  too_large: ", "\n    huge\n")
 	if strings.Contains(r.err, "\x1b") {
 		t.Errorf("got a control character in %q", r.err)
 	}
-	contains(t, w.run(exitOK, changed, "import box -f - --overwrite").out, "52 objects written")
-	equal(t, w.run(exitOK, "", "export box").out, asExport("box", `"shop.Box"`, `{"id":"new","entries":{}}`+"\n"+changed))
+	contains(t, w.run(cli.ExitOK, changed, "import box -f - --overwrite").out, "52 objects written")
+	equal(t, w.run(cli.ExitOK, "", "export box").out, asExport("box", `"shop.Box"`, `{"id":"new","entries":{}}`+"\n"+changed))
 }
 
 // Fault: the fault of a file is behind its first batch.
@@ -178,11 +179,11 @@ func TestAFaultyFileWritesNothing(t *testing.T) {
 		lines + `{"id":"x","collection":"none"}`:         `no collection for "none"`,
 		"":                                               "empty",
 	} {
-		contains(t, w.run(exitUsage, file, "import box -f -").err, "standard input: ", want, "nothing was written")
+		contains(t, w.run(cli.ExitUsage, file, "import box -f -").err, "standard input: ", want, "nothing was written")
 	}
-	contains(t, w.run(exitUsage, "", "import box -f "+t.TempDir()).err, "is a directory")
-	w.run(exitNotFound, whole, "import none -f -")
-	equal(t, w.run(exitOK, "", "list box").out, "")
+	contains(t, w.run(cli.ExitUsage, "", "import box -f "+t.TempDir()).err, "is a directory")
+	w.run(cli.ExitNotFound, whole, "import none -f -")
+	equal(t, w.run(cli.ExitOK, "", "list box").out, "")
 }
 
 // Fault: an import is interrupted; then the port-forward, the data grid or the user ends an export.
@@ -193,26 +194,26 @@ func TestImportsAndExportsThatBreak(t *testing.T) {
 	lines := numbered(model.MaxObjectsPerRequest + 200)
 	importing := "import box -f " + tempFile(t, "in.jsonl", lines)
 	b := w.held("Set", 100, importing)
-	if code := b.end(t); code != exitInterrupted {
+	if code := b.end(t); code != cli.ExitInterrupted {
 		t.Errorf("got exit code %d for an interrupted import", code)
 	}
 	contains(t, b.err.String(), "interrupted", "of 1200; repeat the command to go on")
 	w.edge.SetFaults(sim.Faults{})
-	w.run(exitOK, "", importing)
-	sameText(t, w.run(exitOK, "", "export box").out, asExport("box", `"shop.Box"`, lines))
-	if table := w.run(exitOK, "", "list box").out; !strings.HasPrefix(table, "ID       ENTRIES   VERSION\no00000 ") || strings.Count(table, "\n") != 1201 {
+	w.run(cli.ExitOK, "", importing)
+	sameText(t, w.run(cli.ExitOK, "", "export box").out, asExport("box", `"shop.Box"`, lines))
+	if table := w.run(cli.ExitOK, "", "list box").out; !strings.HasPrefix(table, "ID       ENTRIES   VERSION\no00000 ") || strings.Count(table, "\n") != 1201 {
 		t.Errorf("got %d lines for two pages:\n%.200s", strings.Count(table, "\n"), table)
 	}
 
 	file := tempFile(t, "out.jsonl", "former")
 	b = w.held("Get", 10, "export box -f "+file)
-	if code := b.end(t); code != exitInterrupted {
+	if code := b.end(t); code != cli.ExitInterrupted {
 		t.Errorf("got exit code %d for an interrupted export", code)
 	}
 	onlyFile(t, file, "former")
 
 	w.edge.SetFaults(sim.Faults{Objects: sim.ObjectFault{Method: "Get", After: 10, Cut: true}})
-	contains(t, w.run(exitFailure, "", "export box -f "+file).err, "the export is not whole")
+	contains(t, w.run(cli.ExitFailure, "", "export box -f "+file).err, "the export is not whole")
 	onlyFile(t, file, "former")
 
 	b = w.held("Get", 10, "export box -f "+file)
@@ -222,7 +223,7 @@ func TestImportsAndExportsThatBreak(t *testing.T) {
 		}
 	}
 	w.edge.SetFaults(sim.Faults{})
-	contains(t, result{<-b.code, b.out.String(), b.err.String()}.want(t, exitFailure).err, "the export is not whole")
+	contains(t, result{<-b.code, b.out.String(), b.err.String()}.want(t, cli.ExitFailure).err, "the export is not whole")
 	onlyFile(t, file, "former")
 }
 
@@ -242,19 +243,19 @@ func TestOnlyAWholeExportSucceeds(t *testing.T) {
 	sound := answering(t, whole)
 	for _, answer := range []string{"", "<html>", numbered(2), whole[:len(whole)-12], strings.Replace(whole, `"count":2`, `"count":3`, 1)} {
 		file := tempFile(t, "out.jsonl", "former")
-		oprc(t, answering(t, answer)+","+sound, "", "objects", "export", "d", "-f", file).want(t, exitFailure)
+		oprc(t, answering(t, answer)+","+sound, "", "objects", "export", "d", "-f", file).want(t, cli.ExitFailure)
 		onlyFile(t, file, "former")
 	}
-	contains(t, oprc(t, sound, "", "objects", "export", "d", "-f", "/dev/full").want(t, exitFailure).err, "no space left")
+	contains(t, oprc(t, sound, "", "objects", "export", "d", "-f", "/dev/full").want(t, cli.ExitFailure).err, "no space left")
 	var said bytes.Buffer
 	code := run(t.Context(), []string{"objects", "export", "d"}, nil, &failingWriter{room: len(whole) - 1, err: syscall.EPIPE}, &said, []string{"OPRC_SERVER=" + sound})
-	equal(t, result{code: code, err: said.String()}.want(t, exitFailure).err, "error: the output is not complete: broken pipe\n")
+	equal(t, result{code: code, err: said.String()}.want(t, cli.ExitFailure).err, "error: the output is not complete: broken pipe\n")
 }
 
 func TestExportWarnsOfWhatCannotBeImported(t *testing.T) {
 	t.Parallel()
 	server := answering(t, asExport("d", `"c"`, `{"id":"huge","entries":{},"text":{"log":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`+"\n"))
-	contains(t, oprc(t, server, "", "objects", "export", "d").want(t, exitOK).err, "WARNING: deployment/d: ", `"log" of object huge (4.0 MiB)`)
+	contains(t, oprc(t, server, "", "objects", "export", "d").want(t, cli.ExitOK).err, "WARNING: deployment/d: ", `"log" of object huge (4.0 MiB)`)
 }
 
 // Fault: a batch fails at the node, and then at the data grid. Later a data grid restarts between two batches.
@@ -275,8 +276,8 @@ func TestImportNoticesARestart(t *testing.T) {
 		}
 	}))
 	defer node.Close()
-	contains(t, oprc(t, node.URL, numbered(1), "objects", "import", "d", "-f", "-").want(t, exitOK).out, "1 object written")
-	contains(t, oprc(t, node.URL, numbered(model.MaxObjectsPerRequest+1), "objects", "import", "d", "-f", "-").want(t, exitFailure).err,
+	contains(t, oprc(t, node.URL, numbered(1), "objects", "import", "d", "-f", "-").want(t, cli.ExitOK).out, "1 object written")
+	contains(t, oprc(t, node.URL, numbered(model.MaxObjectsPerRequest+1), "objects", "import", "d", "-f", "-").want(t, cli.ExitFailure).err,
 		"a data grid has restarted", "repeat the command")
 }
 
@@ -292,7 +293,7 @@ func TestObjectsWithWrongArguments(t *testing.T) {
 		"import d -f a -f b":  "import each file by itself",
 		"get cart":            "an argument is missing; use: oprc-pm objects get DEPLOYMENT ID",
 	} {
-		contains(t, oprc(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, exitUsage).err, want)
+		contains(t, oprc(t, answering(t, ""), "", strings.Fields("objects "+line)...).want(t, cli.ExitUsage).err, want)
 	}
 }
 
@@ -308,7 +309,7 @@ func TestObjectsAskAServerThatAnswers(t *testing.T) {
 	}))
 	defer dead.Close()
 	for line, answer := range map[string]string{"list d": "{}", "get d o": "{}", "export d": asExport("d", `"c"`, "")} {
-		oprc(t, dead.URL+","+answering(t, answer), "", strings.Fields("objects "+line)...).want(t, exitOK)
+		oprc(t, dead.URL+","+answering(t, answer), "", strings.Fields("objects "+line)...).want(t, cli.ExitOK)
 	}
 }
 
@@ -318,19 +319,19 @@ func TestObjectsAskAServerThatAnswers(t *testing.T) {
 func TestAdviceAboutObjectsWorks(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, exitOK)
-	oprc(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
+	oprc(t, w.server, "{key: e, package_name: shop, class_key: C, target_envs: [east], odgm: {collections: [x, y], partition_count: 2}}", "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	o := withObjects{t: t, server: w.server}
 	const far = `{"id":"far","partition":1}`
-	if got := o.run(exitUsage, far, "import d -f -").err; !strings.Contains(got, "--cluster") || strings.Contains(got, "repeat") {
+	if got := o.run(cli.ExitUsage, far, "import d -f -").err; !strings.Contains(got, "--cluster") || strings.Contains(got, "repeat") {
 		t.Errorf("got %q", got)
 	}
-	contains(t, o.run(exitUsage, "", "copy d e").err, "objects copy cannot choose a cluster")
+	contains(t, o.run(cli.ExitUsage, "", "copy d e").err, "objects copy cannot choose a cluster")
 
-	o.run(exitOK, far, "import d -f - --cluster west")
-	said, advice, _ := strings.Cut(o.run(exitNotFound, "", "get d far --cluster west").err, "oprc-pm objects ")
+	o.run(cli.ExitOK, far, "import d -f - --cluster west")
+	said, advice, _ := strings.Cut(o.run(cli.ExitNotFound, "", "get d far --cluster west").err, "oprc-pm objects ")
 	equal(t, fmt.Sprint(strings.Count(said, "far")), "1")
-	contains(t, o.run(exitOK, "", advice).out, "far   a            1 ")
+	contains(t, o.run(cli.ExitOK, "", advice).out, "far   a            1 ")
 }
 
 // failuresByName is how many objects an import names for each reason.

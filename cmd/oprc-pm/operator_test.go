@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 )
 
@@ -15,8 +16,8 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
-	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK)
 	contains(t, r.out, "Placed in:     edge-1\n")
 	if strings.Contains(r.out, "in trouble") {
 		t.Errorf("there is no trouble:\n%s", r.out)
@@ -24,21 +25,21 @@ func TestDescribeTellsOfTrouble(t *testing.T) {
 	edge.SetFaults(sim.Faults{Refuse: true})
 	trouble := regexp.MustCompile(`Clusters in trouble .*:\n.*\n  edge-1    Unhealthy   \w+ +ProbeFailed: cannot connect: connection refused   stays: failover is not enabled\n`)
 	waitFor(t, "describe tells of the lost cluster", func() error {
-		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK); !trouble.MatchString(r.out) {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !trouble.MatchString(r.out) {
 			return fmt.Errorf("%s", r.out)
 		}
 		return nil
 	})
 	waitFor(t, "rollout status tells that it is unreachable", func() error {
-		r := oprc(t, server, "", "rollout", "status", "D").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
 		if strings.Contains(r.out, "  Reachable is False (ClusterUnreachable): 0 of 1 units confirmed; edge-1 unreachable since ") {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
 	})
 	// The CLI uses the same word as the console, and a failed wait names the cluster and the cause.
-	contains(t, oprc(t, server, "", "get", "deployments").want(t, exitOK).out, "RUNNING (unconfirmed)")
-	r = oprc(t, server, strings.ReplaceAll(shopWith("target_envs: [edge-1]"), "img:1", "img:2"), "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable)
+	contains(t, oprc(t, server, "", "get", "deployments").want(t, cli.ExitOK).out, "RUNNING (unconfirmed)")
+	r = oprc(t, server, strings.ReplaceAll(shopWith("target_envs: [edge-1]"), "img:1", "img:2"), "apply", "-f", "-", "--wait=1s").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "; edge-1 unreachable since ", " (cannot connect: connection refused)")
 }
 
@@ -49,49 +50,49 @@ func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	edge := addSim(t, server, "edge-1")
 	brokenImages(edge, "img:bad")
 	good := shopWith("target_envs: [edge-1]")
-	oprc(t, server, good, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	oprc(t, server, strings.Replace(good, "img:1", "img:bad", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, good, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, strings.Replace(good, "img:1", "img:bad", 1), "apply", "-f", "-").want(t, cli.ExitOK)
 	waitFor(t, "the rollout goes on", func() error {
-		if r := oprc(t, server, "", "rollout", "status", "D").want(t, exitOK); !strings.Contains(r.out, "revision 2 runs in 0 of 1 clusters") {
+		if r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "revision 2 runs in 0 of 1 clusters") {
 			return fmt.Errorf("%s", r.out)
 		}
 		return nil
 	})
 	status := inBackground(t, []string{"OPRC_SERVER=" + server}, "rollout", "status", "D", "--wait=1m")
 	waitForText(t, &status.out, "Progressing")
-	oprc(t, server, "", "rollout", "undo", "D").want(t, exitOK)
-	if code := <-status.code; code != exitFailure {
+	oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitOK)
+	if code := <-status.code; code != cli.ExitFailure {
 		t.Errorf("exit code %d\n%s%s", code, status.out.String(), status.err.String())
 	}
 	contains(t, status.err.String(), "error: the change of deployment/D was rolled back: return to revision 1; describe deployment tells why\n")
-	r := oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, r.out, "deployment/D Complete: revision 3 (return to revision 1) runs in 1 of 1 clusters\n")
-	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "Complete: revision 3 (return to revision 1) runs")
-	history := oprc(t, server, "", "rollout", "history", "D").want(t, exitOK).out
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "Complete: revision 3 (return to revision 1) runs")
+	history := oprc(t, server, "", "rollout", "history", "D").want(t, cli.ExitOK).out
 	if !regexp.MustCompile(`REVISION +GENERATION +AGE +GOOD SINCE +CHANGED +CAUSE\n.*\n.*\nD .* deployment +return to revision 1\n`).MatchString(history) {
 		t.Errorf("history does not tell what changed:\n%s", history)
 	}
 	// A person who applies an old document again takes nothing back.
-	oprc(t, server, strings.Replace(good, "img:1", "img:3", 1), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	oprc(t, server, good, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	contains(t, oprc(t, server, "", "rollout", "status", "D").want(t, exitOK).out, "revision 5 (same as revision 3) runs in 1 of 1 clusters\n")
+	oprc(t, server, strings.Replace(good, "img:1", "img:3", 1), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, good, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK).out, "revision 5 (same as revision 3) runs in 1 of 1 clusters\n")
 }
 
 // What is paused does not get on by itself, so nobody waits for it.
 func TestWaitEndsWhenPaused(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)
 	waitFor(t, "a complete rollout says that the next will wait", func() error {
-		r := oprc(t, server, "", "rollout", "status", "D").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
 		if strings.Contains(r.out, "Complete: revision 1 runs in 1 of 1 clusters; paused: changes wait for rollout resume\n") {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
 	})
 	changed := strings.Replace(shopWith("target_envs: [oaas-1]"), "img:1", "img:2", 1)
-	r := oprc(t, server, changed, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r := oprc(t, server, changed, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "error: the rollout of deployment/D is paused: ", "; oprc-pm rollout resume D continues it\n")
 }
 
@@ -103,10 +104,10 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 	edge.SetFaults(sim.Faults{Units: []sim.UnitFault{{Image: "img:bad", Condition: "Down", Message: "no such image"}}})
 	// Within the deadline it has to be heard why the unit does not run.
 	text := strings.Replace(shopWith("target_envs: [edge-1], rollout: {progress_deadline: 5s, on_failure: pause}"), "img:1", "img:bad", 1)
-	r := oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r := oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "edge-1: no such image")
 	waitFor(t, "the rollout has failed", func() error {
-		r := oprc(t, server, "", "rollout", "status", "D").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
 		if regexp.MustCompile(`Failed: revision 1 .*; rollout resume tries it again, rollout undo rolls it back\n  c-\w+ in edge-1 is DOWN: no such image\n`).MatchString(r.out) {
 			return nil
 		}
@@ -115,7 +116,7 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 
 	// A delete that does not end says where it waits.
 	edge.SetFaults(sim.Faults{Refuse: true})
-	r = oprc(t, server, "", "delete", "deployment", "D", "--wait=1s").want(t, exitUnavailable)
+	r = oprc(t, server, "", "delete", "deployment", "D", "--wait=1s").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: after 1s deployment/D still has units in edge-1")
 }
 
@@ -123,23 +124,23 @@ func TestRolloutStatusOfAFailure(t *testing.T) {
 func TestApplyTellsHowToDropAClass(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	without := "name: shop\nclasses: []\n"
-	r := oprc(t, server, without, "apply", "-f", "-").want(t, exitConflict)
+	r := oprc(t, server, without, "apply", "-f", "-").want(t, cli.ExitConflict)
 	contains(t, r.err, `class "C" is missing but deployed (D)`, "--force stores it anyway")
-	oprc(t, server, without, "apply", "--force", "-f", "-").want(t, exitOK)
+	oprc(t, server, without, "apply", "--force", "-f", "-").want(t, cli.ExitOK)
 	// The existing units keep serving, but a change that cannot be planned is still not a success.
 	waitFor(t, "the deployment says that it cannot be planned", func() error {
-		r := oprc(t, server, "", "rollout", "status", "D").want(t, exitOK)
+		r := oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK)
 		if strings.Contains(r.out, "Planned is False (ClassNotFound): ") {
 			return nil
 		}
 		return fmt.Errorf("%s", r.out)
 	})
-	r = oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK)
 	contains(t, r.out, "Condition:     RUNNING\n", "the units of revision 1 run in oaas-1")
 	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m")
-	if r.code == exitOK {
+	if r.code == cli.ExitOK {
 		t.Errorf("a change that cannot be planned ended as a success:\n%s%s", r.out, r.err)
 	}
 }
@@ -150,15 +151,15 @@ func TestDryRunWarnsOfWhatCannotBePlaced(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	nowhere := shopWith("placement: {selector: {zone: none}}")
-	r := oprc(t, server, nowhere, "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, nowhere, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: deployment/D cannot be placed (NoFit): ")
-	r = oprc(t, server, nowhere, "plan", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, nowhere, "plan", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, r.out, "cannot be placed (NoFit): ")
 	if strings.Contains(r.out, "fewer clusters than needed") {
 		t.Errorf("said twice:\n%s", r.out)
 	}
-	r = oprc(t, server, shopWith("target_envs: [mars]"), "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, shopWith("target_envs: [mars]"), "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: deployment/D cannot be placed (UnknownEnvironment): ")
 	text := "clusters:\n  - {name: mars, base_url: \"http://crm.mars\"}\n---\n" + shopWith("target_envs: [mars]")
-	equal(t, oprc(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK).err, "")
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -27,7 +28,7 @@ func addSim(t *testing.T, server, name string, flags ...string) *sim.Server {
 	t.Helper()
 	s := sim.StartFor(t, sim.Config{Name: name})
 	args := append([]string{"create", "cluster", name, "--url", s.URL(), "--wait=1m"}, flags...)
-	r := oprc(t, server, "", args...).want(t, exitOK)
+	r := oprc(t, server, "", args...).want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/"+name+" created\n")
 	contains(t, r.err, "cluster/"+name+" Healthy\n")
 	return s
@@ -37,7 +38,7 @@ func addSim(t *testing.T, server, name string, flags ...string) *sim.Server {
 func clusterOf(t *testing.T, server string) string {
 	t.Helper()
 	var units []model.UnitStatus
-	r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "json").want(t, exitOK)
+	r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &units); err != nil || len(units) == 0 {
 		t.Fatalf("units: %v\n%s", err, r.out)
 	}
@@ -54,42 +55,42 @@ func TestClusterVerbs(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1", "--environment", "edge", "--weight", "50", "--capacity", "7")
-	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other").want(t, exitConflict)
-	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other", "--ignore-existing").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other").want(t, cli.ExitConflict)
+	oprc(t, server, "", "create", "cluster", "edge-1", "--url", "http://other", "--ignore-existing").want(t, cli.ExitOK)
 
-	r := oprc(t, server, "", "get", "clusters").want(t, exitOK)
+	r := oprc(t, server, "", "get", "clusters").want(t, cli.ExitOK)
 	contains(t, r.out, "NAME     STATUS    NODES   AVAILABILITY   UNITS   CIRCUIT   SINCE", "edge-1   Healthy   3/3     0.99           0/7     closed")
-	r = oprc(t, server, "", "get", "cluster/edge-1", "-o", "wide").want(t, exitOK)
+	r = oprc(t, server, "", "get", "cluster/edge-1", "-o", "wide").want(t, cli.ExitOK)
 	contains(t, r.out, "zone=eu-1", "edge", "50", "api", "http://127.0.0.1:")
-	r = oprc(t, server, "", "describe", "cluster", "edge-1").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "cluster", "edge-1").want(t, cli.ExitOK)
 	contains(t, r.out, "Labels:        zone=eu-1\n", "Weight:        50\n", "Capacity:      7 units\n", "Circuit:       closed\n", "Units:\n  none\n", "Events:\n")
 
 	// What get prints can be applied as it is.
-	r = oprc(t, server, "", "get", "cluster", "edge-1", "-o", "yaml").want(t, exitOK)
-	equal(t, oprc(t, server, r.out, "apply", "--strict", "-f", "-").want(t, exitOK).out, "cluster/edge-1 unchanged\n")
-	oprc(t, server, r.out, "diff", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, "", "get", "cluster", "edge-1", "-o", "yaml").want(t, cli.ExitOK)
+	equal(t, oprc(t, server, r.out, "apply", "--strict", "-f", "-").want(t, cli.ExitOK).out, "cluster/edge-1 unchanged\n")
+	oprc(t, server, r.out, "diff", "-f", "-").want(t, cli.ExitOK)
 
-	oprc(t, server, shopWith("target_envs: [edge]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	if got := clusterOf(t, server); got != "edge-1" {
 		t.Fatalf("the unit is in %s", got)
 	}
-	r = oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitConflict)
+	r = oprc(t, server, "", "delete", "cluster", "edge-1").want(t, cli.ExitConflict)
 	contains(t, r.err, "error: delete cluster/edge-1: ")
 
-	equal(t, oprc(t, server, "", "cordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 cordoned\n")
-	contains(t, oprc(t, server, "", "get", "cluster", "edge-1").want(t, exitOK).out, "Healthy,cordoned")
-	equal(t, oprc(t, server, "", "uncordon", "edge-1").want(t, exitOK).out, "cluster/edge-1 uncordoned\n")
+	equal(t, oprc(t, server, "", "cordon", "edge-1").want(t, cli.ExitOK).out, "cluster/edge-1 cordoned\n")
+	contains(t, oprc(t, server, "", "get", "cluster", "edge-1").want(t, cli.ExitOK).out, "Healthy,cordoned")
+	equal(t, oprc(t, server, "", "uncordon", "edge-1").want(t, cli.ExitOK).out, "cluster/edge-1 uncordoned\n")
 
-	oprc(t, server, "", "drain", "edge-1").want(t, exitOK)
+	oprc(t, server, "", "drain", "edge-1").want(t, cli.ExitOK)
 	addSim(t, server, "edge-2", "--environment", "edge") // only now there is a place to go to
-	r = oprc(t, server, "", "drain", "edge-1", "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "drain", "edge-1", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, r.out, "cluster/edge-1 drained\n")
 	if got := clusterOf(t, server); got != "edge-2" {
 		t.Errorf("the unit is in %s", got)
 	}
-	equal(t, oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK).out, "cluster/edge-1 deleted\n")
-	oprc(t, server, "", "get", "cluster", "edge-1").want(t, exitNotFound)
-	equal(t, oprc(t, server, "", "delete", "cluster", "edge-2", "--force").want(t, exitOK).out, "cluster/edge-2 deleted\n")
+	equal(t, oprc(t, server, "", "delete", "cluster", "edge-1").want(t, cli.ExitOK).out, "cluster/edge-1 deleted\n")
+	oprc(t, server, "", "get", "cluster", "edge-1").want(t, cli.ExitNotFound)
+	equal(t, oprc(t, server, "", "delete", "cluster", "edge-2", "--force").want(t, cli.ExitOK).out, "cluster/edge-2 deleted\n")
 }
 
 // A drain that can't get any further ends at once, and says which deployments stay, and why.
@@ -97,12 +98,12 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	addSim(t, server, "edge-1", "--label", "zone=eu-1")
-	oprc(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "drain", "edge-1", "--wait=1h").want(t, exitUnavailable)
+	oprc(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "drain", "edge-1", "--wait=1h").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "without the labels required", "oprc-pm uncordon edge-1")
-	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "being drained, but can't leave: no other cluster fits")
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "being drained, but can't leave: no other cluster fits")
 	waitFor(t, "the deployment says why it stays", func() error {
-		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {
+		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {
 			return errors.New(r.out)
 		}
 		return nil
@@ -115,15 +116,15 @@ func TestApplyClusters(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [made]"))
-	r := oprc(t, server, text, "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, text, "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/made valid (dry run)\npackage/shop valid (dry run)\ndeployment/D valid (dry run)\n")
-	r = oprc(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, text, "apply", "--dry-run=server", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/made: would be created (dry run)\npackage/shop: would be created (dry run)\ndeployment/D: would be created (dry run)\n")
-	oprc(t, server, text, "diff", "-f", "-").want(t, exitFailure)
-	r = oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "diff", "-f", "-").want(t, cli.ExitFailure)
+	r = oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/made created\npackage/shop created\ndeployment/D created\n")
-	oprc(t, server, text, "diff", "-f", "-").want(t, exitOK)
-	r = oprc(t, server, text, "delete", "-f", "-").want(t, exitOK)
+	oprc(t, server, text, "diff", "-f", "-").want(t, cli.ExitOK)
+	r = oprc(t, server, text, "delete", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D deleted\npackage/shop deleted\ncluster/made deleted\n")
 }
 
@@ -139,21 +140,21 @@ func TestApplyWaitsForClusters(t *testing.T) {
 		"other":  {"protocol: grpc, base_url: '" + other.URL() + "'", "error: other: "},
 	} {
 		file := fmt.Sprintf("clusters: [{name: %s, %s}]\n---\n%s", name, test.settings, shopWith("target_envs: [oaas-1]"))
-		oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK)
 		waitFor(t, "the cluster was asked", func() error {
-			if r := oprc(t, server, "", "get", "cluster", name, "-o", "json").want(t, exitOK); !strings.Contains(r.out, `"message"`) {
+			if r := oprc(t, server, "", "get", "cluster", name, "-o", "json").want(t, cli.ExitOK); !strings.Contains(r.out, `"message"`) {
 				return errors.New(r.out)
 			}
 			return nil
 		})
 		// An apply that didn't change the cluster doesn't fail because of it.
-		oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 		file = strings.Replace(file, "{name", "{weight: 7, name", 1)
-		contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1s").want(t, exitUnavailable).err, test.want)
+		contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1s").want(t, cli.ExitUnavailable).err, test.want)
 	}
 	silent.SetFaults(sim.Faults{})
 	file := "clusters: [{name: silent, base_url: '" + silent.URL() + "'}]"
-	contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, exitOK).err, "cluster/silent Healthy\n")
+	contains(t, oprc(t, server, file, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK).err, "cluster/silent Healthy\n")
 }
 
 func TestPlan(t *testing.T) {
@@ -167,18 +168,18 @@ func TestPlan(t *testing.T) {
 		}
 		return nil
 	})
-	r := oprc(t, server, text, "plan", "-f", "-").want(t, exitFailure)
+	r := oprc(t, server, text, "plan", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, r.out, "package/shop: would be created\n", "deployment/D: would be created\n", "CLUSTER   ACTION", "oaas-2    create", "SELECTED", "WHY")
 	equal(t, r.err, "")
 
 	var planned struct{ Deployments []client.Plan }
-	r = oprc(t, server, text, "plan", "-f", "-", "-o", "json").want(t, exitFailure)
+	r = oprc(t, server, text, "plan", "-f", "-", "-o", "json").want(t, cli.ExitFailure)
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)
 	}
-	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	var units []model.UnitStatus
-	r = oprc(t, server, "", "get", "units", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &units); err != nil || len(units) != 1 {
 		t.Fatalf("units: %v\n%s", err, r.out)
 	}
@@ -187,19 +188,19 @@ func TestPlan(t *testing.T) {
 	}
 
 	// What runs already needs nothing.
-	r = oprc(t, server, text, "plan", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, text, "plan", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.out, "deployment/D: nothing would change\n", "keep")
-	r = oprc(t, server, "", "plan", "D").want(t, exitOK)
+	r = oprc(t, server, "", "plan", "D").want(t, cli.ExitOK)
 	contains(t, r.out, "deployment/D: nothing would change\n")
 	// A package alone tells what it would roll.
-	r = oprc(t, server, strings.Replace(shopPackage, "img:1", "img:2", 1), "plan", "-f", "-", "-o", "wide").want(t, exitFailure)
+	r = oprc(t, server, strings.Replace(shopPackage, "img:1", "img:2", 1), "plan", "-f", "-", "-o", "wide").want(t, cli.ExitFailure)
 	contains(t, r.out, "package/shop: would be updated\n", "deployment/D: stays, its units would change\n", "change ", "its data grid stays", units[0].ID)
-	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-", "-o", "yaml").want(t, exitFailure)
+	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-", "-o", "yaml").want(t, cli.ExitFailure)
 	contains(t, r.out, "reason: UnknownEnvironment\n")
-	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, "key: E\npackage_name: shop\nclass_key: C\ntarget_envs: [mars]\n", "plan", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, r.out, "cannot be placed (UnknownEnvironment)")
-	oprc(t, server, "key: E\npackage_name: none\nclass_key: C\n", "plan", "-f", "-").want(t, exitNotFound)
-	oprc(t, server, "", "plan", "none").want(t, exitNotFound)
+	oprc(t, server, "key: E\npackage_name: none\nclass_key: C\n", "plan", "-f", "-").want(t, cli.ExitNotFound)
+	oprc(t, server, "", "plan", "none").want(t, cli.ExitNotFound)
 }
 
 func TestRolloutVerbs(t *testing.T) {
@@ -209,33 +210,33 @@ func TestRolloutVerbs(t *testing.T) {
 		return shopWith("target_envs: [oaas-1, oaas-2], functions: [{function_key: F, provision_config: {container_image: \"" + image + "\"}}]")
 	}
 	for _, image := range []string{"img:7", "img:8"} {
-		oprc(t, server, text(image), "apply", "-f", "-").want(t, exitOK)
-		r := oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+		oprc(t, server, text(image), "apply", "-f", "-").want(t, cli.ExitOK)
+		r := oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 		contains(t, r.out, "deployment/D Complete: revision ", " runs in 2 of 2 clusters")
 	}
-	contains(t, oprc(t, server, "", "rollout", "status", "D").want(t, exitOK).out, "deployment/D Complete: revision 2 runs in 2 of 2 clusters")
-	r := oprc(t, server, "", "rollout", "history", "D").want(t, exitOK)
+	contains(t, oprc(t, server, "", "rollout", "status", "D").want(t, cli.ExitOK).out, "deployment/D Complete: revision 2 runs in 2 of 2 clusters")
+	r := oprc(t, server, "", "rollout", "history", "D").want(t, cli.ExitOK)
 	contains(t, r.out, "DEPLOYMENT   REVISION   GENERATION", "D            1 ", "D            2 ")
-	r = oprc(t, server, "", "get", "revisions", "--deployment", "D", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "revisions", "--deployment", "D", "-o", "json").want(t, cli.ExitOK)
 	var revisions []model.Revision
 	if err := json.Unmarshal([]byte(r.out), &revisions); err != nil || len(revisions) != 2 {
 		t.Errorf("revisions: %v\n%s", err, r.out)
 	}
-	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "rollout", "undo", "D", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D rolled back to revision 1\n")
 	const stays = "until its own file is applied again.\n"
 	contains(t, r.err, stays)
-	r = oprc(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, exitOK)
+	r = oprc(t, server, "", "rollout", "undo", "D", "--to-revision=3").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D unchanged: it is at revision 3\n")
 	equal(t, r.err, "")
-	r = oprc(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployment", "D", "-o", "yaml").want(t, cli.ExitOK)
 	contains(t, r.out, "img:7")
 
-	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D paused\n")
-	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK).out, "deployment/D unchanged\n")
-	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
-	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=99").want(t, exitNotFound)
-	oprc(t, server, "", "rollout", "history", "none").want(t, exitNotFound)
+	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK).out, "deployment/D paused\n")
+	equal(t, oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK).out, "deployment/D unchanged\n")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK).out, "deployment/D resumed\n")
+	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=99").want(t, cli.ExitNotFound)
+	oprc(t, server, "", "rollout", "history", "none").want(t, cli.ExitNotFound)
 }
 
 // Events, records and runtimes are listed, also when a cluster does not answer.
@@ -243,28 +244,28 @@ func TestEventsAndRecords(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	edge := addSim(t, server, "edge-1")
-	oprc(t, server, shopWith("target_envs: [edge-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--name", "D").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [edge-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--name", "D").want(t, cli.ExitOK)
 	contains(t, r.out, "AGE", "deployment/D", "Placed", "DeploymentRunning")
-	r = oprc(t, server, "", "get", "events", "--reason", "Placed", "--since", "1h", "--limit", "1", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "events", "--reason", "Placed", "--since", "1h", "--limit", "1", "-o", "json").want(t, cli.ExitOK)
 	var events []model.Event
 	if err := json.Unmarshal([]byte(r.out), &events); err != nil || len(events) != 1 || events[0].Name != "D" {
 		t.Errorf("events: %v\n%s", err, r.out)
 	}
 	for _, kind := range []string{"records", "runtimes"} {
-		r = oprc(t, server, "", "get", kind).want(t, exitOK)
+		r = oprc(t, server, "", "get", kind).want(t, cli.ExitOK)
 		contains(t, r.out, "CLUSTER   ID", "edge-1    c-", "oaas-2    c-")
 		equal(t, r.err, "")
-		r = oprc(t, server, "", "get", kind, "--cluster", "edge-1", "--package", "shop", "-o", "json").want(t, exitOK)
+		r = oprc(t, server, "", "get", kind, "--cluster", "edge-1", "--package", "shop", "-o", "json").want(t, cli.ExitOK)
 		var records []model.DeploymentRecord
 		if err := json.Unmarshal([]byte(r.out), &records); err != nil || len(records) != 1 {
 			t.Fatalf("%s: %v\n%s", kind, err, r.out)
 		}
-		r = oprc(t, server, "", "get", strings.TrimSuffix(kind, "s")+"/"+records[0].ID).want(t, exitOK)
+		r = oprc(t, server, "", "get", strings.TrimSuffix(kind, "s")+"/"+records[0].ID).want(t, cli.ExitOK)
 		contains(t, r.out, records[0].ID)
 	}
 	edge.SetFaults(sim.Faults{Refuse: true})
-	r = oprc(t, server, "", "get", "records").want(t, exitOK)
+	r = oprc(t, server, "", "get", "records").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: cluster edge-1 did not answer (")
 	if strings.Contains(r.out, "edge-1") || !strings.Contains(r.out, "oaas-2") {
 		t.Errorf("records without edge-1:\n%s", r.out)
@@ -285,7 +286,7 @@ func TestWatchClusters(t *testing.T) {
 		}
 		return fmt.Errorf("%s", watch.out.String())
 	})
-	oprc(t, server, "", "delete", "cluster", "edge-1").want(t, exitOK)
+	oprc(t, server, "", "delete", "cluster", "edge-1").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, "deleted")
 	watch.end(t)
 }
@@ -293,16 +294,16 @@ func TestWatchClusters(t *testing.T) {
 func TestDeleteDeploymentFromOneCluster(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-1", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1, oaas-2]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-1", "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/D deleted from cluster oaas-1\n")
 	if got := clusterOf(t, server); got != "oaas-2" {
 		t.Errorf("the unit that is left is in %s", got)
 	}
-	r = oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1").want(t, exitNotFound)
+	r = oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oas-1").want(t, cli.ExitNotFound)
 	contains(t, r.err, `cluster "oas-1" does not exist`)
-	oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-2", "--wait=1m").want(t, exitOK)
-	oprc(t, server, "", "get", "deployment", "D").want(t, exitNotFound)
+	oprc(t, server, "", "delete", "deployment", "D", "--cluster", "oaas-2", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, "", "get", "deployment", "D").want(t, cli.ExitNotFound)
 }
 
 // Whoever applies a file again does not end a pause, a cordon or a drain.
@@ -311,23 +312,23 @@ func TestApplyKeepsSwitches(t *testing.T) {
 	server := startNode(t)
 	crm := sim.StartFor(t, sim.Config{Name: "made"})
 	text := fmt.Sprintf("clusters:\n  - {name: made, url: %q, labels: {zone: z}}\n---\n%s", crm.URL(), shopWith("target_envs: [oaas-1], rollout: {wave: 1}"))
-	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	oprc(t, server, "", "rollout", "pause", "D").want(t, exitOK)
-	oprc(t, server, "", "cordon", "made").want(t, exitOK)
-	oprc(t, server, "", "drain", "made").want(t, exitOK)
-	equal(t, oprc(t, server, text, "diff", "-f", "-").want(t, exitOK).out, "")
-	r := oprc(t, server, text, "apply", "-f", "-", "--dry-run=server").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, "", "rollout", "pause", "D").want(t, cli.ExitOK)
+	oprc(t, server, "", "cordon", "made").want(t, cli.ExitOK)
+	oprc(t, server, "", "drain", "made").want(t, cli.ExitOK)
+	equal(t, oprc(t, server, text, "diff", "-f", "-").want(t, cli.ExitOK).out, "")
+	r := oprc(t, server, text, "apply", "-f", "-", "--dry-run=server").want(t, cli.ExitOK)
 	contains(t, r.out, "cluster/made: nothing would change", "deployment/D: nothing would change")
-	r = oprc(t, server, strings.Replace(text, "zone: z", "zone: y", 1), "apply", "-f", "-").want(t, exitOK)
+	r = oprc(t, server, strings.Replace(text, "zone: z", "zone: y", 1), "apply", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
 	equal(t, r.err, "cluster/made stays cordoned, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"cluster/made stays draining, although the file does not say so; to undo that, run oprc-pm uncordon made\n"+
 		"deployment/D stays paused, although the file does not say so; to undo that, run oprc-pm rollout resume D\n")
-	contains(t, oprc(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, exitOK).out, "draining", "zone=y")
+	contains(t, oprc(t, server, "", "get", "cluster", "made", "-o", "wide").want(t, cli.ExitOK).out, "draining", "zone=y")
 
-	oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK)
-	oprc(t, server, "", "uncordon", "made").want(t, exitOK)
-	r = oprc(t, server, text, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK)
+	oprc(t, server, "", "uncordon", "made").want(t, cli.ExitOK)
+	r = oprc(t, server, text, "apply", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out+r.err, "cluster/made updated\npackage/shop unchanged\ndeployment/D unchanged\n")
 }
 
@@ -335,14 +336,14 @@ func TestApplyKeepsSwitches(t *testing.T) {
 func TestNewestEvents(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "1").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "1").want(t, cli.ExitOK)
 	contains(t, r.out, "DeploymentRunning")
 	if strings.Contains(r.out, "Placed") {
 		t.Errorf("the newest event:\n%s", r.out)
 	}
 	equal(t, r.err, "there are older ones; --limit 1 was reached\n")
-	r = oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "2").want(t, exitOK)
+	r = oprc(t, server, "", "get", "events", "--kind", "deployment", "--limit", "2").want(t, cli.ExitOK)
 	contains(t, r.out, "Placed", "DeploymentRunning")
 	equal(t, r.err, "")
 }
@@ -379,19 +380,19 @@ func TestWaitTellsAFailedRollout(t *testing.T) {
 			return fmt.Errorf("%s", r.out)
 		})
 	}
-	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	r := oprc(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	oprc(t, server, shopWith("target_envs: [edge-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	r := oprc(t, server, text("img:bad", "pause"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "error: the rollout of deployment/D has failed: ")
-	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitFailure)
-	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
+	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitFailure)
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "DEPLOYING", "no such image", "Next:          rollout resume tries it again, rollout undo rolls it back\n")
 
 	// Resume comes first: once its only unit runs, the rollout completes by itself.
-	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, exitOK).out, "deployment/D resumed\n")
+	equal(t, oprc(t, server, "", "rollout", "resume", "D").want(t, cli.ExitOK).out, "deployment/D resumed\n")
 	edge.SetFaults(sim.Faults{})
 	complete()
 
 	brokenImages(edge, "img:worse")
-	r = oprc(t, server, text("img:worse", "rollback"), "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r = oprc(t, server, text("img:worse", "rollback"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	contains(t, r.err, "error: deployment/D is rolled back: ")
 	complete() // with what ran before
 	if got := clusterOf(t, server); got != "edge-1" {
@@ -411,7 +412,7 @@ func TestWaitWarnsOfWhatIsMissing(t *testing.T) {
 		}
 		return fmt.Errorf("%s", r.out)
 	})
-	r := oprc(t, server, shopWith("placement: {clusters: 4}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	r := oprc(t, server, shopWith("placement: {clusters: 4}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	contains(t, r.err, "warning: deployment/D runs, but not as asked for (NoFit): 3 of 4 clusters")
 }
 
@@ -422,43 +423,43 @@ func TestOrchestrationUsage(t *testing.T) {
 		code int
 		err  string
 	}{
-		"create":                   {exitOK, ""},
-		"create cluster":           {exitUsage, "use: oprc-pm create cluster NAME --url URL"},
-		"create cluster x":         {exitUsage, "--url URL is missing"},
-		"create cluster x --url y": {exitUsage, "base_url"},
-		"create cluster x --url http://y --protocol z":   {exitUsage, "protocol"},
-		"create cluster x --url http://y --auth basic":   {exitUsage, "auth.username"},
-		"create cluster x --url http://y --label zone":   {exitUsage, "zone must be formatted as key=value"},
-		"create cluster x --url http://y --ca-file /no":  {exitUsage, "--ca-file: "},
-		"create cluster x --url http://y --weight heavy": {exitUsage, "--weight"},
-		"create thing":                        {exitUsage, `unknown command "thing"`},
-		"cordon":                              {exitUsage, "use: oprc-pm cordon CLUSTER..."},
-		"cordon none":                         {exitNotFound, "error: cordon cluster/none: "},
-		"drain none --wait=1s":                {exitNotFound, "none"},
-		"plan":                                {exitUsage, "say what to plan"},
-		"plan x -f y":                         {exitUsage, "give names or -f, not both"},
-		"plan x -o xml":                       {exitUsage, `--output "xml"`},
-		"rollout":                             {exitOK, ""},
-		"rollout status":                      {exitUsage, "use: oprc-pm rollout status DEPLOYMENT"},
-		"rollout status a b":                  {exitUsage, `unexpected "a b"`},
-		"rollout status none --wait 5s":       {exitUsage, "5s is read as a name; for a time to wait write --wait=5s"},
-		"drain oaas-1 --wait 5m":              {exitUsage, "write --wait=5m"},
-		"delete deployment none --wait 1m30s": {exitUsage, "write --wait=1m30s"},
-		"rollout status none":                 {exitNotFound, "none"},
-		"rollout pause none":                  {exitNotFound, "none"},
-		"rollout undo none":                   {exitNotFound, "none"},
-		"rollout undo none --to-revision=x":   {exitUsage, "must be a whole number"},
-		"rollout undo none --to-revision=99999999999999999999": {exitUsage, "too large"},
-		"get revisions --kind x":                               {exitUsage, "--kind does not apply to revisions"},
-		"get events --type Loud":                               {exitUsage, "type"},
-		"get records --cluster none":                           {exitUsage, "none"},
-		"get records -w":                                       {exitUsage, "records cannot be watched"},
-		"get record none":                                      {exitNotFound, "none"},
-		"delete package x --cluster y":                         {exitUsage, "--cluster applies to deployments only"},
-		"delete deployment x --force":                          {exitUsage, "--force applies to clusters only"},
-		"delete deployment none --cluster y":                   {exitNotFound, "none"},
-		"describe cluster none":                                {exitNotFound, "none"},
-		"delete cluster none --ignore-not-found":               {exitOK, ""},
+		"create":                   {cli.ExitOK, ""},
+		"create cluster":           {cli.ExitUsage, "use: oprc-pm create cluster NAME --url URL"},
+		"create cluster x":         {cli.ExitUsage, "--url URL is missing"},
+		"create cluster x --url y": {cli.ExitUsage, "base_url"},
+		"create cluster x --url http://y --protocol z":   {cli.ExitUsage, "protocol"},
+		"create cluster x --url http://y --auth basic":   {cli.ExitUsage, "auth.username"},
+		"create cluster x --url http://y --label zone":   {cli.ExitUsage, "zone must be formatted as key=value"},
+		"create cluster x --url http://y --ca-file /no":  {cli.ExitUsage, "--ca-file: "},
+		"create cluster x --url http://y --weight heavy": {cli.ExitUsage, "--weight"},
+		"create thing":                        {cli.ExitUsage, `unknown command "thing"`},
+		"cordon":                              {cli.ExitUsage, "use: oprc-pm cordon CLUSTER..."},
+		"cordon none":                         {cli.ExitNotFound, "error: cordon cluster/none: "},
+		"drain none --wait=1s":                {cli.ExitNotFound, "none"},
+		"plan":                                {cli.ExitUsage, "say what to plan"},
+		"plan x -f y":                         {cli.ExitUsage, "give names or -f, not both"},
+		"plan x -o xml":                       {cli.ExitUsage, `--output "xml"`},
+		"rollout":                             {cli.ExitOK, ""},
+		"rollout status":                      {cli.ExitUsage, "use: oprc-pm rollout status DEPLOYMENT"},
+		"rollout status a b":                  {cli.ExitUsage, `unexpected "a b"`},
+		"rollout status none --wait 5s":       {cli.ExitUsage, "5s is read as a name; for a time to wait write --wait=5s"},
+		"drain oaas-1 --wait 5m":              {cli.ExitUsage, "write --wait=5m"},
+		"delete deployment none --wait 1m30s": {cli.ExitUsage, "write --wait=1m30s"},
+		"rollout status none":                 {cli.ExitNotFound, "none"},
+		"rollout pause none":                  {cli.ExitNotFound, "none"},
+		"rollout undo none":                   {cli.ExitNotFound, "none"},
+		"rollout undo none --to-revision=x":   {cli.ExitUsage, "must be a whole number"},
+		"rollout undo none --to-revision=99999999999999999999": {cli.ExitUsage, "too large"},
+		"get revisions --kind x":                               {cli.ExitUsage, "--kind does not apply to revisions"},
+		"get events --type Loud":                               {cli.ExitUsage, "type"},
+		"get records --cluster none":                           {cli.ExitUsage, "none"},
+		"get records -w":                                       {cli.ExitUsage, "records cannot be watched"},
+		"get record none":                                      {cli.ExitNotFound, "none"},
+		"delete package x --cluster y":                         {cli.ExitUsage, "--cluster applies to deployments only"},
+		"delete deployment x --force":                          {cli.ExitUsage, "--force applies to clusters only"},
+		"delete deployment none --cluster y":                   {cli.ExitNotFound, "none"},
+		"describe cluster none":                                {cli.ExitNotFound, "none"},
+		"delete cluster none --ignore-not-found":               {cli.ExitOK, ""},
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()

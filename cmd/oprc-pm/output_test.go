@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 func TestEqualWarningsAreFolded(t *testing.T) {
@@ -12,7 +14,7 @@ func TestEqualWarningsAreFolded(t *testing.T) {
 	for i := range 300 {
 		fmt.Fprintf(&files, "---\nname: p%d\nsalt: 1\n", i)
 	}
-	r := oprc(t, "", files.String()+"---\nname: q\npepper: 1\n---\nname: r\npepper: 1\n", "apply", "--dry-run=client", "-f", "-").want(t, exitOK)
+	r := oprc(t, "", files.String()+"---\nname: q\npepper: 1\n---\nname: r\npepper: 1\n", "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.err, `WARNING: standard input: document 1: salt: is not a known field and is ignored
 WARNING: standard input: document 301: pepper: is not a known field and is ignored
 WARNING: 299 more (standard input: document 2, standard input: document 3, standard input: document 4, …): salt: is not a known field and is ignored

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
@@ -24,9 +25,9 @@ type planOptions struct {
 	output string
 }
 
-func (p *program) planCommand() *cobra.Command {
+func (p commands) planCommand() *cobra.Command {
 	var o planOptions
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "plan -f FILE|DIR|- | plan DEPLOYMENT...",
 		Short: "Show where deployments would run, why, and what would change",
 		Long: `Show where the deployments in the files would run: which clusters are selected and why,
@@ -45,19 +46,19 @@ The command exits with 0 if nothing would change, and with 1 if something would.
 	sourceFlags(cmd, &o.source)
 	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages even if they drop deployed classes")
 	takeOverFlag(cmd, &o.take)
-	p.outputFlag(cmd, &o.output)
+	p.OutputFlag(cmd, &o.output)
 	return cmd
 }
 
-func (p *program) plan(ctx context.Context, names []string, o planOptions) error {
-	if err := checkOutput(o.output); err != nil {
+func (p commands) plan(ctx context.Context, names []string, o planOptions) error {
+	if err := cli.CheckOutput(o.output); err != nil {
 		return err
 	}
 	if len(names) > 0 && len(o.files) > 0 {
-		return usagef("give names or -f, not both")
+		return cli.Usagef("give names or -f, not both")
 	}
 	if len(names)+len(o.files) == 0 {
-		return usagef("say what to plan: names of deployments, or -f FILE")
+		return cli.Usagef("say what to plan: names of deployments, or -f FILE")
 	}
 	var set manifests
 	if len(names) == 0 {
@@ -66,10 +67,10 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 			return err
 		}
 		p.warnIneffective(set)
-		p.endWarnings()
+		p.EndWarnings()
 	}
 	set.force, set.takeOver = o.force, o.take
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -100,13 +101,13 @@ func (p *program) plan(ctx context.Context, names []string, o planOptions) error
 			}
 		}
 	}
-	if o.output == outputJSON || o.output == outputYAML {
-		err = p.printStructured(o.output, found)
+	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
+		err = p.PrintStructured(o.output, found)
 	} else {
-		p.printPlans(found, o.output == outputWide)
+		p.printPlans(found, o.output == cli.OutputWide)
 	}
 	if err == nil && found.changed() {
-		return &exitError{exitFailure, errSilent}
+		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return err
 }
@@ -130,7 +131,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 	for _, name := range names {
 		planned, err := c.GetPlan(ctx, name)
 		if err != nil {
-			return found, fmt.Errorf("plan deployment/%s: %w", name, orFile(err, name))
+			return found, fmt.Errorf("plan deployment/%s: %w", name, cli.OrFile(err, name))
 		}
 		found.Deployments = append(found.Deployments, planned)
 	}
@@ -171,26 +172,26 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 }
 
 // printPlans prints plans as text.
-func (p *program) printPlans(found plans, wide bool) {
+func (p commands) printPlans(found plans, wide bool) {
 	for _, pkg := range found.Packages {
-		p.printf("package/%s: %s\n", pkg.ID, wouldText(pkg.Would))
+		p.Printf("package/%s: %s\n", pkg.ID, wouldText(pkg.Would))
 		for _, d := range pkg.Deployments {
 			if d.Changed() || d.Reason != "" {
-				p.printf("\ndeployment/%s: %s\n", d.ID, wouldText(d.Would))
+				p.Printf("\ndeployment/%s: %s\n", d.ID, wouldText(d.Would))
 				p.printPlanProblems(d)
 				p.printSecrets(d)
 				p.printChanges(d)
 			}
 		}
 		if pkg.Omitted > 0 {
-			p.printf("\n%d further deployments of the package were not checked\n", pkg.Omitted)
+			p.Printf("\n%d further deployments of the package were not checked\n", pkg.Omitted)
 		}
 	}
 	for i, d := range found.Deployments {
 		if i > 0 || len(found.Packages) > 0 {
-			p.printf("\n")
+			p.Printf("\n")
 		}
-		p.printf("deployment/%s: %s\n", d.ID, wouldText(d.Would))
+		p.Printf("deployment/%s: %s\n", d.ID, wouldText(d.Would))
 		p.printPlanProblems(d)
 		p.printRequirements(d)
 		p.printSecrets(d)
@@ -211,34 +212,34 @@ func wouldText(would string) string {
 	return "nothing would change"
 }
 
-func (p *program) printPlanProblems(d client.Plan) {
+func (p commands) printPlanProblems(d client.Plan) {
 	if d.Reason != "" {
-		p.printf("  cannot be placed (%s): %s\n", d.Reason, cell(d.Message))
+		p.Printf("  cannot be placed (%s): %s\n", d.Reason, cli.Cell(d.Message))
 	}
 	if d.Shortfall != "" && !strings.Contains(d.Message, d.Shortfall) {
-		p.printf("  fewer clusters than needed: %s\n", cell(d.Shortfall))
+		p.Printf("  fewer clusters than needed: %s\n", cli.Cell(d.Shortfall))
 	}
 	if len(d.UnknownEnvs) > 0 {
-		p.printf("  unknown environments: %s\n", strings.Join(d.UnknownEnvs, ", "))
+		p.Printf("  unknown environments: %s\n", strings.Join(d.UnknownEnvs, ", "))
 	}
 	if len(d.Stranded) > 0 {
-		p.printf("  can't leave %s: %s\n", strings.Join(d.Stranded, ", "), cell(cmp.Or(d.Stays, "no other cluster fits")))
+		p.Printf("  can't leave %s: %s\n", strings.Join(d.Stranded, ", "), cli.Cell(cmp.Or(d.Stays, "no other cluster fits")))
 	}
 	if d.Objects != "" {
-		p.printf("  objects: %s\n", cell(d.Objects))
+		p.Printf("  objects: %s\n", cli.Cell(d.Objects))
 	}
 	if d.Warning != "" {
-		p.printf("  warning: %s\n", cell(d.Warning))
+		p.Printf("  warning: %s\n", cli.Cell(d.Warning))
 	}
 	if d.Waits != "" {
-		p.printf("  waits: %s\n", cell(d.Waits))
+		p.Printf("  waits: %s\n", cli.Cell(d.Waits))
 		for _, way := range d.Ways {
-			p.printf("    %s\n", cell(way))
+			p.Printf("    %s\n", cli.Cell(way))
 		}
 	}
 }
 
-func (p *program) printRequirements(d client.Plan) {
+func (p commands) printRequirements(d client.Plan) {
 	r := d.Requirements
 	if len(d.Units) == 0 {
 		return
@@ -247,44 +248,44 @@ func (p *program) printRequirements(d client.Plan) {
 	if r.Quorum {
 		needs = "a majority of the clusters up"
 	}
-	p.printf("  availability %s of %s wanted (%s), %d of %d clusters\n",
-		shareText(r.AchievedAvailability), shareText(r.Availability), needs, len(d.Units), r.Clusters)
+	p.Printf("  availability %s of %s wanted (%s), %d of %d clusters\n",
+		cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
 	if r.MinScale > 0 {
-		p.printf("  at least %d replicas of each function in each cluster\n", r.MinScale)
+		p.Printf("  at least %d replicas of each function in each cluster\n", r.MinScale)
 	}
 	for _, note := range r.Notes {
-		p.printf("  %s\n", cell(note))
+		p.Printf("  %s\n", cli.Cell(note))
 	}
 }
 
-func (p *program) printChanges(d client.Plan) {
+func (p commands) printChanges(d client.Plan) {
 	if len(d.Changes) == 0 {
 		return
 	}
-	t := table{header: []string{"CLUSTER", "ACTION", "UNIT", "REPLACES", "REASON"}}
+	t := cli.Table{Header: []string{"CLUSTER", "ACTION", "UNIT", "REPLACES", "REASON"}}
 	for _, c := range d.Changes {
-		t.rows = append(t.rows, []string{cell(c.Cluster), cell(string(c.Action)), cell(c.Unit), cell(c.Replaces), cell(c.Reason)})
+		t.Rows = append(t.Rows, []string{cli.Cell(c.Cluster), cli.Cell(string(c.Action)), cli.Cell(c.Unit), cli.Cell(c.Replaces), cli.Cell(c.Reason)})
 	}
-	p.printIndented(t)
+	p.PrintIndented(t)
 }
 
 // maxVerdicts is how many unselected clusters are shown, except with -o wide.
 const maxVerdicts = 20
 
-func (p *program) printVerdicts(d client.Plan, wide bool) {
+func (p commands) printVerdicts(d client.Plan, wide bool) {
 	t := verdictTable(d.Verdicts, wide)
-	if len(t.rows) == 0 {
+	if len(t.Rows) == 0 {
 		return
 	}
-	p.printIndented(t)
-	if hidden := len(d.Verdicts) - len(t.rows); hidden > 0 {
-		p.printf("  %d further clusters were not selected; -o wide shows them\n", hidden)
+	p.PrintIndented(t)
+	if hidden := len(d.Verdicts) - len(t.Rows); hidden > 0 {
+		p.Printf("  %d further clusters were not selected; -o wide shows them\n", hidden)
 	}
 }
 
 // verdictTable shows the selected clusters, then the others, the best first.
-func verdictTable(verdicts []plan.Verdict, all bool) table {
-	t := table{header: []string{"CLUSTER", "SELECTED", "SCORE", "WHY"}}
+func verdictTable(verdicts []plan.Verdict, all bool) cli.Table {
+	t := cli.Table{Header: []string{"CLUSTER", "SELECTED", "SCORE", "WHY"}}
 	sorted := slices.Clone(verdicts)
 	slices.SortStableFunc(sorted, func(a, b plan.Verdict) int {
 		switch {
@@ -306,13 +307,13 @@ func verdictTable(verdicts []plan.Verdict, all bool) table {
 		if v.Score != 0 {
 			score = strconv.FormatFloat(v.Score, 'f', 2, 64)
 		}
-		t.rows = append(t.rows, []string{cell(v.Cluster), yesNo(v.Selected), cell(score), cell(strings.Join(v.Reasons, "; "))})
+		t.Rows = append(t.Rows, []string{cli.Cell(v.Cluster), cli.YesNo(v.Selected), cli.Cell(score), cli.Cell(strings.Join(v.Reasons, "; "))})
 	}
 	return t
 }
 
 // dryRunManifests prints what apply would do to each resource.
-func (p *program) dryRunManifests(ctx context.Context, c *client.Client, set manifests) error {
+func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set manifests) error {
 	for _, cluster := range set.Clusters {
 		before, err := serverForm(ctx, c, client.Resource(client.Clusters, cluster.Name), model.ParseCluster, manifest.EncodeCluster)
 		if err != nil {
@@ -326,14 +327,14 @@ func (p *program) dryRunManifests(ctx context.Context, c *client.Client, set man
 		if before == "" {
 			would = "create"
 		}
-		p.printf("cluster/%s: %s (dry run)\n", cluster.Name, wouldText(would))
+		p.Printf("cluster/%s: %s (dry run)\n", cluster.Name, wouldText(would))
 	}
 	found, err := askPlans(ctx, c, nil, set)
 	if err != nil {
 		return err
 	}
 	for _, pkg := range found.Packages {
-		p.printf("package/%s: %s (dry run)\n", pkg.ID, wouldText(pkg.Would))
+		p.Printf("package/%s: %s (dry run)\n", pkg.ID, wouldText(pkg.Would))
 		for _, d := range pkg.Deployments {
 			if d.Changed() {
 				p.dryRunDeployment(d, set)
@@ -348,15 +349,15 @@ func (p *program) dryRunManifests(ctx context.Context, c *client.Client, set man
 
 // dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
 // specified. The same files may supply what it lacks.
-func (p *program) dryRunDeployment(d client.Plan, set manifests) {
-	p.printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
+func (p commands) dryRunDeployment(d client.Plan, set manifests) {
+	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):
 		// The files supply these clusters, but the plan was made without them.
 	case d.Reason != "":
-		_, _ = fmt.Fprintf(p.err, "warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cell(d.Reason), cell(d.Message))
+		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", d.ID, cli.Cell(d.Reason), cli.Cell(d.Message))
 	case d.Shortfall != "":
-		_, _ = fmt.Fprintf(p.err, "warning: deployment/%s would run in fewer clusters than needed: %s\n", d.ID, cell(d.Shortfall))
+		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s would run in fewer clusters than needed: %s\n", d.ID, cli.Cell(d.Shortfall))
 	}
 	p.warnOfStakes(d)
 }

@@ -24,13 +24,13 @@ func TestVerdictTable(t *testing.T) {
 	}
 	got := verdictTable(d.Verdicts, false)
 	want := [][]string{{"c", "yes", "-", "named"}, {"b", "no", "0.90", "near; big"}, {"d", "no", "0.50", "-"}, {"a", "no", "0.10", "far"}}
-	if diff := cmp.Diff(want, got.rows[:4]); diff != "" {
+	if diff := cmp.Diff(want, got.Rows[:4]); diff != "" {
 		t.Errorf("first rows (-want +got):\n%s", diff)
 	}
-	if len(got.rows) != 1+maxVerdicts {
-		t.Errorf("%d rows", len(got.rows))
+	if len(got.Rows) != 1+maxVerdicts {
+		t.Errorf("%d rows", len(got.Rows))
 	}
-	if all := verdictTable(d.Verdicts, true); len(all.rows) != 34 {
-		t.Errorf("%d rows of all", len(all.rows))
+	if all := verdictTable(d.Verdicts, true); len(all.Rows) != 34 {
+		t.Errorf("%d rows of all", len(all.Rows))
 	}
 }

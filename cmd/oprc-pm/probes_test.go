@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // portsTried makes freePort give each port once.
@@ -73,11 +75,11 @@ func TestProbesBeforeTheStore(t *testing.T) {
 	second := inBackground(t, []string{"METRICS_PORT=" + port}, serverArgs(other)...)
 	awaitReadyFile(t, filepath.Join(other, "ready.json"))
 	waitForText(t, &second.err, "metrics and probes have no port yet")
-	if code := second.end(t); code != exitOK {
+	if code := second.end(t); code != cli.ExitOK {
 		t.Errorf("the second node ended with %d", code)
 	}
 
-	if code := before.end(t); code != exitOK {
+	if code := before.end(t); code != cli.ExitOK {
 		t.Errorf("the first node ended with %d", code)
 	}
 	awaitReadyFile(t, again)
@@ -90,7 +92,7 @@ func TestProbesBeforeTheStore(t *testing.T) {
 	if err := get("/api/v1/packages", 404, "the API has another port"); err != nil {
 		t.Error(err)
 	}
-	if code := node.end(t); code != exitOK {
+	if code := node.end(t); code != cli.ExitOK {
 		t.Errorf("the node ended with %d", code)
 	}
 }
@@ -102,7 +104,7 @@ func TestMetricsPortOfAnother(t *testing.T) {
 	node := inBackground(t, []string{"METRICS_PORT=" + port}, serverArgs(dir, "--http-addr", "127.0.0.1:"+port)...)
 	awaitReadyFile(t, filepath.Join(dir, "ready.json"))
 	waitForText(t, &node.err, "another setting has this port")
-	if code := node.end(t); code != exitOK {
+	if code := node.end(t); code != cli.ExitOK {
 		t.Errorf("the node ended with %d", code)
 	}
 }

@@ -27,12 +27,12 @@ type projectFilter struct {
 
 // projectFilter returns the filter for a kind, if --project was typed. OPRC_PROJECT only chooses
 // where changes go. Clusters and members are in no project.
-func (p *program) projectFilter(cmd *cobra.Command, c *client.Client, k *kind, query url.Values) (*projectFilter, error) {
+func (p commands) projectFilter(cmd *cobra.Command, c *client.Client, k *kind, query url.Values) (*projectFilter, error) {
 	var f *projectFilter
-	if !cmd.Flags().Changed("project") || p.project == "" || p.project == model.AllProjects || k.collection == client.Clusters || k.collection == client.Members {
+	if !cmd.Flags().Changed("project") || p.Project == "" || p.Project == model.AllProjects || k.collection == client.Clusters || k.collection == client.Members {
 		return f, nil
 	}
-	f = &projectFilter{name: p.project, fresh: pick(query, "consistency"), owners: map[string]bool{}}
+	f = &projectFilter{name: p.Project, fresh: pick(query, "consistency"), owners: map[string]bool{}}
 	if f.name == model.DefaultProject {
 		return f, nil
 	}

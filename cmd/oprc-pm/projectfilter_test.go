@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // lacks returns an error if text does not contain want.
@@ -28,29 +30,29 @@ deployments: [{key: X-d, class_key: C, target_envs: [edge]}]
 ---
 runtime_states: [{key: X-s, class_key: C, deployment_id: X-d}]
 `, "X", name)
-		oprc(t, server, text, "apply", "-f", "-", "--project", team, "--wait=1m").want(t, exitOK)
+		oprc(t, server, text, "apply", "-f", "-", "--project", team, "--wait=1m").want(t, cli.ExitOK)
 	}
-	oprc(t, server, "", "project", "create", "shop").want(t, exitOK)
+	oprc(t, server, "", "project", "create", "shop").want(t, cli.ExitOK)
 	apply("default", "bank")
 	apply("shop", "shop")
 	apply("default", "zoo")
 	for _, kind := range []string{"packages", "deployments", "classes", "functions", "units", "revisions", "events", "records", "runtimes", "runtime-states"} {
 		for _, limit := range []string{"0", "1"} {
-			got := oprc(t, server, "", "get", kind, "--project", "shop", "-o", "json", "--limit", limit).want(t, exitOK).out
+			got := oprc(t, server, "", "get", kind, "--project", "shop", "-o", "json", "--limit", limit).want(t, cli.ExitOK).out
 			if !strings.Contains(got, "shop-") || strings.Contains(got, "bank-") || strings.Contains(got, "zoo-") {
 				t.Errorf("%s in shop, limit %s:\n%s", kind, limit, got)
 			}
 		}
-		got := oprc(t, server, "", "get", kind, "--project", "default", "-o", "json").want(t, exitOK).out
+		got := oprc(t, server, "", "get", kind, "--project", "default", "-o", "json").want(t, cli.ExitOK).out
 		if strings.Contains(got, "shop-") || !strings.Contains(got, "bank-") {
 			t.Errorf("%s in default:\n%s", kind, got)
 		}
 	}
-	contains(t, oprc(t, server, "", "get", "clusters", "--project", "shop").want(t, exitOK).out, "edge")
-	contains(t, runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_PROJECT=shop"}, "", "get", "packages").want(t, exitOK).out, "bank-p")
-	contains(t, oprc(t, server, "", "get", "packages", "--project", "shpo").want(t, exitNotFound).err, `project "shpo" does not exist`)
-	oprc(t, server, "", "get", "package", "shop-p", "--project", "shop").want(t, exitOK)
-	contains(t, oprc(t, server, "", "get", "package", "bank-p", "--project", "shop").want(t, exitNotFound).err, "does not exist in project shop")
+	contains(t, oprc(t, server, "", "get", "clusters", "--project", "shop").want(t, cli.ExitOK).out, "edge")
+	contains(t, runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_PROJECT=shop"}, "", "get", "packages").want(t, cli.ExitOK).out, "bank-p")
+	contains(t, oprc(t, server, "", "get", "packages", "--project", "shpo").want(t, cli.ExitNotFound).err, `project "shpo" does not exist`)
+	oprc(t, server, "", "get", "package", "shop-p", "--project", "shop").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "get", "package", "bank-p", "--project", "shop").want(t, cli.ExitNotFound).err, "does not exist in project shop")
 
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "units", "--project", "shop", "--watch")
 	waitForText(t, &watch.out, "shop-d")
@@ -68,10 +70,10 @@ runtime_states: [{key: X-s, class_key: C, deployment_id: X-d}]
 func TestExportInOneProject(t *testing.T) {
 	t.Parallel()
 	server := withTeams(t)
-	r := oprc(t, server, "", "export", "--project", "bank").want(t, exitOK)
+	r := oprc(t, server, "", "export", "--project", "bank").want(t, cli.ExitOK)
 	contains(t, r.out, "name: shop-p\n", "name: bank-p\n")
 	contains(t, r.err, "warning: the export holds all projects, not only bank")
-	equal(t, oprc(t, server, "", "export").want(t, exitOK).err, "")
-	got := oprc(t, server, "name: shop-p\n", "import", "-f", "-", "--project", "bank").want(t, exitFailure).err
+	equal(t, oprc(t, server, "", "export").want(t, cli.ExitOK).err, "")
+	got := oprc(t, server, "name: shop-p\n", "import", "-f", "-", "--project", "bank").want(t, cli.ExitFailure).err
 	contains(t, got, "it is in shop, and the request is limited to bank by --project")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -17,7 +18,7 @@ import (
 // limitFlags are the limits of a project; "" leaves a limit unchanged.
 type limitFlags struct{ packages, deployments, bytes string }
 
-func (p *program) projectSetCommand() *cobra.Command {
+func (p commands) projectSetCommand() *cobra.Command {
 	var f limitFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
@@ -28,30 +29,30 @@ Limits that you don't give stay unchanged, and the value none removes a limit. Y
 also limit the project named default.`,
 		Example: `  oprc-pm project set shop --max-packages 20 --max-deployments 50 --max-bytes 64Mi
   oprc-pm project set shop --max-bytes none`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := p.setLimits(cmd.Context(), args[0], f); err != nil {
 			return fmt.Errorf("project set: %w", err)
 		}
-		p.printf("project/%s updated\n", args[0])
+		p.Printf("project/%s updated\n", args[0])
 		return nil
 	}
 	cmd.Flags().StringVar(&f.packages, "max-packages", "", "maximum `NUMBER` of packages, or none")
 	cmd.Flags().StringVar(&f.deployments, "max-deployments", "", "maximum `NUMBER` of deployments, or none")
 	cmd.Flags().StringVar(&f.bytes, "max-bytes", "", "maximum total `SIZE` of the documents, such as 64Mi, or none")
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
-func (p *program) setLimits(ctx context.Context, name string, f limitFlags) error {
+func (p commands) setLimits(ctx context.Context, name string, f limitFlags) error {
 	if f == (limitFlags{}) {
-		return usagef("say what to limit: --max-packages, --max-deployments or --max-bytes")
+		return cli.Usagef("say what to limit: --max-packages, --max-deployments or --max-bytes")
 	}
 	if err := f.set(&model.ProjectLimits{}); err != nil {
 		return err
 	}
 	var projects []model.Project
-	if err := p.ask(ctx, http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
+	if err := p.Ask(ctx, http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
 		return err
 	}
 	project := model.Project{Name: name}
@@ -59,7 +60,7 @@ func (p *program) setLimits(ctx context.Context, name string, f limitFlags) erro
 	case i >= 0:
 		project = projects[i]
 	case name != model.DefaultProject:
-		return &exitError{exitNotFound, fmt.Errorf("project %q does not exist", name)}
+		return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("project %q does not exist", name))
 	}
 	limits := model.ProjectLimits{}
 	if project.Limits != nil {
@@ -68,7 +69,7 @@ func (p *program) setLimits(ctx context.Context, name string, f limitFlags) erro
 	if err := f.set(&limits); err != nil {
 		return err
 	}
-	return p.ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
+	return p.Ask(ctx, http.MethodPut, client.Resource("projects", name), map[string]any{"limits": limits}, nil)
 }
 
 // set changes the limits that were given.
@@ -88,7 +89,7 @@ func (f limitFlags) set(limits *model.ProjectLimits) error {
 		case bound.text == "none":
 			*bound.limit = 0
 		case err != nil:
-			return usagef("%s must be %s, or none, not %q", bound.flag, bound.wanted, bound.text)
+			return cli.Usagef("%s must be %s, or none, not %q", bound.flag, bound.wanted, bound.text)
 		default:
 			*bound.limit = n
 		}

@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
-func (p *program) projectMoveCommand() *cobra.Command {
+func (p commands) projectMoveCommand() *cobra.Command {
 	var to string
 	var dryRun bool
 	cmd := &cobra.Command{
@@ -22,11 +23,11 @@ the Secrets of the new project. Packages that depend on each other must move tog
 because a package can depend only on packages in its own project or in shared.`,
 		Example: `  oprc-pm project move shop --to shop
   oprc-pm project move base site --to web --dry-run`,
-		Args: usageArgs(cobra.MinimumNArgs(1)),
+		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if to == "" {
-			return usagef("--to must name a project")
+			return cli.Usagef("--to must name a project")
 		}
 		path := client.Resource("projects", to, "packages")
 		if dryRun {
@@ -37,7 +38,7 @@ because a package can depend only on packages in its own project or in shared.`,
 			Packages, Deployments []string
 			Secrets               map[string][]string
 		}
-		if err := p.ask(cmd.Context(), http.MethodPost, path, map[string]any{"packages": args}, &moved); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, path, map[string]any{"packages": args}, &moved); err != nil {
 			return fmt.Errorf("project move: %w", err)
 		}
 		does := "moved to project " + to
@@ -48,20 +49,20 @@ because a package can depend only on packages in its own project or in shared.`,
 			does = "would move to project " + to
 		}
 		for _, name := range moved.Packages {
-			p.printf("package/%s %s\n", name, does)
+			p.Printf("package/%s %s\n", name, does)
 		}
 		for _, key := range moved.Deployments {
-			p.printf("deployment/%s %s\n", key, does)
+			p.Printf("deployment/%s %s\n", key, does)
 			if names := moved.Secrets[key]; len(names) > 0 {
-				p.printf("  its Secrets there: %s\n", cell(strings.Join(names, ", ")))
+				p.Printf("  its Secrets there: %s\n", cli.Cell(strings.Join(names, ", ")))
 			}
 		}
 		if len(moved.Secrets) > 0 {
-			p.printf("Other Secrets start a rollout. Create them in each cluster; until they exist, the old pods go on.\n")
+			p.Printf("Other Secrets start a rollout. Create them in each cluster; until they exist, the old pods go on.\n")
 		}
 		return nil
 	}
-	p.ownerFlags(cmd)
+	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `PROJECT` to move them to")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would move, and change nothing")
 	return cmd

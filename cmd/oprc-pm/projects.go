@@ -8,12 +8,13 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) projectCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) projectCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "project",
 		Short: "Manage projects, which give each team a part of the platform",
 		Long: `A project gives a team its own part of the platform. Each package is in one project,
@@ -26,7 +27,7 @@ resources in that project, and nothing else.`,
 	return cmd
 }
 
-func (p *program) projectCreateCommand() *cobra.Command {
+func (p commands) projectCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a project",
@@ -36,52 +37,52 @@ you create goes into it. Otherwise choose it with --project NAME.
 A project named shared is special: anyone who can read any project can read it, and
 packages of all projects can depend on its packages.`,
 		Example: `  oprc-pm project create shop`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := p.ask(cmd.Context(), http.MethodPost, client.Resource("projects"), map[string]any{"name": args[0]}, nil); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("projects"), map[string]any{"name": args[0]}, nil); err != nil {
 			return fmt.Errorf("project create: %w", err)
 		}
-		p.printf("project/%s created\n", args[0])
+		p.Printf("project/%s created\n", args[0])
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
-func (p *program) projectListCommand() *cobra.Command {
+func (p commands) projectListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List projects, and how full they are",
 		Long:    `List the projects that you can read, with their usage. A limit is shown after a slash.`,
 		Example: `  oprc-pm project list`,
-		Args:    usageArgs(cobra.NoArgs),
+		Args:    cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkOutput(output); err != nil {
+		if err := cli.CheckOutput(output); err != nil {
 			return err
 		}
 		var projects []model.Project
-		if err := p.ask(cmd.Context(), http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodGet, client.Resource("projects"), nil, &projects); err != nil {
 			return fmt.Errorf("project list: %w", err)
 		}
-		if output == outputJSON || output == outputYAML {
-			return p.printStructured(output, projects)
+		if output == cli.OutputJSON || output == cli.OutputYAML {
+			return p.PrintStructured(output, projects)
 		}
-		t := table{header: []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}}
+		t := cli.Table{Header: []string{"NAME", "PACKAGES", "DEPLOYMENTS", "SIZE", "AGE", "BY"}}
 		for _, project := range projects {
-			t.rows = append(t.rows, p.projectRow(project))
+			t.Rows = append(t.Rows, p.projectRow(project))
 		}
-		t.write(p.out)
+		t.Write(p.Out)
 		return nil
 	}
-	p.ownerFlags(cmd)
-	p.outputFlag(cmd, &output)
+	p.OwnerFlags(cmd)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
 // projectRow returns the table row of a project.
-func (p *program) projectRow(project model.Project) []string {
+func (p commands) projectRow(project model.Project) []string {
 	used, limits := model.ProjectUsage{}, model.ProjectLimits{}
 	if project.Usage != nil {
 		used = *project.Usage
@@ -91,11 +92,11 @@ func (p *program) projectRow(project model.Project) []string {
 	}
 	made := "-"
 	if !project.CreatedAt.IsZero() {
-		made = age(p.now(), &project.CreatedAt)
+		made = cli.Age(p.Now(), &project.CreatedAt)
 	}
 	return []string{
 		project.Name, full(used.Packages, limits.Packages, decimal), full(used.Deployments, limits.Deployments, decimal),
-		full(used.Bytes, limits.Bytes, humanize.IBytes), made, cell(project.CreatedBy),
+		full(used.Bytes, limits.Bytes, humanize.IBytes), made, cli.Cell(project.CreatedBy),
 	}
 }
 
@@ -109,21 +110,21 @@ func full(used, limit uint64, text func(uint64) string) string {
 	return text(used) + " / " + text(limit)
 }
 
-func (p *program) projectDeleteCommand() *cobra.Command {
+func (p commands) projectDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete an empty project",
 		Long: `Delete a project and the tokens that were created for it. First delete its packages and
 deployments, and revoke all other roles in it.`,
 		Example: `  oprc-pm project delete shop`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := p.ask(cmd.Context(), http.MethodDelete, client.Resource("projects", args[0]), nil, nil); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodDelete, client.Resource("projects", args[0]), nil, nil); err != nil {
 			return fmt.Errorf("project delete: %w", err)
 		}
-		p.printf("project/%s deleted\n", args[0])
+		p.Printf("project/%s deleted\n", args[0])
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }

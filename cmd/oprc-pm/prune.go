@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -37,10 +38,10 @@ type surplus struct {
 
 // surplusOf finds the surplus of a set. Without --yes it only prints the surplus and returns an
 // empty one. With dryRun it both prints and returns it.
-func (p *program) surplusOf(ctx context.Context, c *client.Client, set manifests, o pruneOptions, dryRun bool) (surplus, error) {
+func (p commands) surplusOf(ctx context.Context, c *client.Client, set manifests, o pruneOptions, dryRun bool) (surplus, error) {
 	if !o.on {
 		if o.yes || len(o.tags) > 0 {
-			return surplus{}, usagef("--yes and --prune-tag belong to --prune")
+			return surplus{}, cli.Usagef("--yes and --prune-tag belong to --prune")
 		}
 		return surplus{}, nil
 	}
@@ -79,12 +80,12 @@ func (p *program) surplusOf(ctx context.Context, c *client.Client, set manifests
 	if o.yes && !dryRun {
 		return found, nil
 	}
-	found.each(func(name string) { p.printf("%s would be deleted\n", name) })
+	found.each(func(name string) { p.Printf("%s would be deleted\n", name) })
 	if dryRun {
 		return found, nil
 	}
 	if len(found.deployments)+len(found.packages) > 0 {
-		_, _ = fmt.Fprintln(p.err, "nothing is deleted without --yes")
+		_, _ = fmt.Fprintln(p.Err, "nothing is deleted without --yes")
 	}
 	return surplus{}, nil
 }
@@ -101,7 +102,7 @@ func (s surplus) each(fn func(name string)) {
 
 // deleteSurplus deletes what is left of a surplus. It keeps a deployment that has moved to another
 // package in the meantime.
-func (p *program) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
+func (p commands) deleteSurplus(ctx context.Context, c *client.Client, s surplus) error {
 	for _, key := range slices.Sorted(maps.Keys(s.deployments)) {
 		_, err := deleteOwn(ctx, c, key, s.deployments[key], client.WriteOptions{})
 		var foreign *foreignError
@@ -111,13 +112,13 @@ func (p *program) deleteSurplus(ctx context.Context, c *client.Client, s surplus
 		if err != nil && !client.NotFound(err) {
 			return fmt.Errorf("prune deployment/%s: %w", key, err)
 		}
-		p.printf("deployment/%s deleted\n", key)
+		p.Printf("deployment/%s deleted\n", key)
 	}
 	for _, pkg := range slices.Backward(s.packages) {
 		if _, err := c.DeletePackage(ctx, pkg.Name, client.WriteOptions{}); err != nil && !client.NotFound(err) {
 			return fmt.Errorf("prune package/%s: %w", pkg.Name, err)
 		}
-		p.printf("package/%s deleted\n", pkg.Name)
+		p.Printf("package/%s deleted\n", pkg.Name)
 	}
 	return nil
 }

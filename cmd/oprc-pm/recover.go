@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -21,7 +22,7 @@ type recoverOptions struct {
 	acceptLoss, yes        bool
 }
 
-func (p *program) clusterRecoverCommand() *cobra.Command {
+func (p commands) clusterRecoverCommand() *cobra.Command {
 	var o recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover",
@@ -43,7 +44,7 @@ with its old log could become a second leader, under the old configuration.`,
 		Example: `  oprc-pm cluster recover --data-dir /var/lib/oprc-pm
   oprc-pm cluster recover --data-dir /var/lib/oprc-pm --compare n2.json --yes
   oprc-pm cluster recover --data-dir /var/lib/oprc-pm --peers peers.json --compare n2.json --yes`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(_ *cobra.Command, _ []string) error { return p.recoverCluster(o) },
 	}
 	flags := cmd.Flags()
@@ -52,47 +53,47 @@ with its old log could become a second leader, under the old configuration.`,
 	flags.StringSliceVar(&o.others, "compare", nil, "`DIR|FILE,...` with the logs of other voters, or with their log positions")
 	flags.BoolVar(&o.acceptLoss, "accept-data-loss", false, "proceed even if logs differ or are unknown")
 	flags.BoolVar(&o.yes, "yes", false, "make the change")
-	p.outputFlag(cmd, &o.output)
+	p.OutputFlag(cmd, &o.output)
 	return cmd
 }
 
-func (p *program) recoverCluster(o recoverOptions) error {
-	if err := checkOutput(o.output); err != nil {
+func (p commands) recoverCluster(o recoverOptions) error {
+	if err := cli.CheckOutput(o.output); err != nil {
 		return err
 	}
 	if o.dataDir == "" {
-		return usagef("--data-dir must be given")
+		return cli.Usagef("--data-dir must be given")
 	}
 	options := datadir.RecoverOptions{DataDir: o.dataDir, AcceptDataLoss: o.acceptLoss, Do: o.yes}
 	if o.peers != "" {
 		// Strict, because a misspelled non_voter would create a voter.
 		if err := readJSONFile(o.peers, &options.Peers, true); err != nil {
-			return usagef("--peers: %w", err)
+			return cli.Usagef("--peers: %w", err)
 		}
 		if len(options.Peers) == 0 {
-			return usagef("--peers: %s lists no nodes", o.peers)
+			return cli.Usagef("--peers: %s lists no nodes", o.peers)
 		}
 	}
 	for _, other := range o.others {
 		position, err := positionFrom(other)
 		if err != nil {
-			return usagef("--compare %s: %w", other, err)
+			return cli.Usagef("--compare %s: %w", other, err)
 		}
 		options.Others = append(options.Others, position)
 	}
 	report, err := datadir.Recover(options)
 	if err != nil && !errors.Is(err, datadir.ErrObjections) {
-		return damaged(fmt.Errorf("cluster recover: %w", err))
+		return cli.Damaged(fmt.Errorf("cluster recover: %w", err))
 	}
-	if o.output == outputJSON || o.output == outputYAML {
-		if perr := p.printStructured(o.output, report); perr != nil {
+	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
+		if perr := p.PrintStructured(o.output, report); perr != nil {
 			return perr
 		}
 	} else {
 		p.printRecovery(report, err != nil)
 	}
 	if err != nil {
-		return &exitError{exitConflict, errSilent}
+		return cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
 	}
 	return nil
 }
@@ -138,20 +139,20 @@ func readJSONFile(path string, v any, strict bool) error {
 	return nil
 }
 
-func (p *program) printRecovery(r datadir.RecoverReport, refused bool) {
-	p.printf("server %s of cluster %s\nlog ends at index %d, term %d\n", r.ServerID, r.ClusterID, r.LastIndex, r.LastTerm)
-	p.printf("configuration now:   %s\n", peersText(r.Before))
-	p.printf("configuration after: %s\n", peersText(r.After))
+func (p commands) printRecovery(r datadir.RecoverReport, refused bool) {
+	p.Printf("server %s of cluster %s\nlog ends at index %d, term %d\n", r.ServerID, r.ClusterID, r.LastIndex, r.LastTerm)
+	p.Printf("configuration now:   %s\n", peersText(r.Before))
+	p.Printf("configuration after: %s\n", peersText(r.After))
 	for _, objection := range r.Objections {
-		p.printf("objection: %s\n", objection)
+		p.Printf("objection: %s\n", objection)
 	}
 	switch {
 	case refused:
-		p.printf("refused; --accept-data-loss overrides the objections\n")
+		p.Printf("refused; --accept-data-loss overrides the objections\n")
 	case r.Done:
-		p.printf("done; a copy of the old raft directory is in %s\n", r.Backup)
+		p.Printf("done; a copy of the old raft directory is in %s\n", r.Backup)
 	default:
-		p.printf("nothing was changed; use --yes to make the change\n")
+		p.Printf("nothing was changed; use --yes to make the change\n")
 	}
 }
 

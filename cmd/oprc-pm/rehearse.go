@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/rehearse"
@@ -28,10 +29,10 @@ type rehearseOptions struct {
 	output string
 }
 
-func (p *program) rehearseCommand() *cobra.Command {
+func (p commands) rehearseCommand() *cobra.Command {
 	var o rehearseOptions
 	defaults := rehearse.DefaultConfig()
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "rehearse [-f FILE|DIR|-] [--drain CLUSTER] [--lose CLUSTER]",
 		Short: "Try a change, or the loss of clusters, on a simulated copy of the platform",
 		Long: `Copy the current state into a simulation of the same clusters, make the change there, and
@@ -55,7 +56,7 @@ is stuck.`,
   oprc-pm rehearse -f change.yml --lose edge-7
   oprc-pm rehearse --lose edge-7 --lose edge-8 -o json
   oprc-pm rehearse --drain edge-1 --from-backup monday.backup`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.rehearse(cmd.Context(), o) },
 	})
 	sourceFlags(cmd, &o.source)
@@ -69,14 +70,14 @@ is stuck.`,
 	flags.StringVar(&o.config, "config", "", "`FILE` with the settings of the nodes")
 	flags.DurationVar(&o.unitStart, "unit-start", defaults.ToRunning, "how long a unit takes to come up")
 	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step")
-	p.outputFlag(cmd, &o.output)
+	p.OutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
-		flagCompletion(cmd, name, p.completeNames(client.Clusters))
+		cli.FlagCompletion(cmd, name, p.completeNames(client.Clusters))
 	}
 	return cmd
 }
 
-func (p *program) rehearse(ctx context.Context, o rehearseOptions) error {
+func (p commands) rehearse(ctx context.Context, o rehearseOptions) error {
 	if err := o.check(); err != nil {
 		return err
 	}
@@ -90,7 +91,7 @@ func (p *program) rehearse(ctx context.Context, o rehearseOptions) error {
 			return err
 		}
 		p.warnIneffective(set)
-		p.endWarnings()
+		p.EndWarnings()
 		set.force, set.takeOver = o.force, o.take
 	}
 	state, err := p.rehearsalState(ctx, o)
@@ -118,24 +119,24 @@ func (p *program) rehearse(ctx context.Context, o rehearseOptions) error {
 	if err != nil {
 		return fmt.Errorf("rehearse: %w%s", err, forceHint(err, o.force))
 	}
-	if o.output == outputJSON || o.output == outputYAML {
-		err = p.printStructured(o.output, report)
+	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
+		err = p.PrintStructured(o.output, report)
 	} else {
-		p.printRehearsal(report, o.output == outputWide)
+		p.printRehearsal(report, o.output == cli.OutputWide)
 	}
 	if err == nil && report.Harm {
-		return &exitError{exitFailure, errSilent}
+		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return err
 }
 
 // locateForRehearsal gives the modules in the files the URLs that apply would give them.
-func (p *program) locateForRehearsal(ctx context.Context, o rehearseOptions, state *rehearse.State, set manifests) error {
+func (p commands) locateForRehearsal(ctx context.Context, o rehearseOptions, state *rehearse.State, set manifests) error {
 	if o.fromBackup != "" || o.fromExport != "" {
 		set.modules.locateStored(ctx, state, set.Set)
 		return nil
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -146,24 +147,24 @@ func (p *program) locateForRehearsal(ctx context.Context, o rehearseOptions, sta
 func (o rehearseOptions) check() error {
 	switch {
 	case len(o.files)+len(o.drain)+len(o.lose) == 0:
-		return usagef("say what to rehearse: -f FILE, --drain CLUSTER or --lose CLUSTER")
+		return cli.Usagef("say what to rehearse: -f FILE, --drain CLUSTER or --lose CLUSTER")
 	case o.fromBackup != "" && o.fromExport != "":
-		return usagef("give --from-backup or --from-export, not both")
+		return cli.Usagef("give --from-backup or --from-export, not both")
 	case o.unitStart < 0:
-		return usagef("--unit-start must not be negative")
+		return cli.Usagef("--unit-start must not be negative")
 	case o.lookAhead <= 0:
-		return usagef("--look-ahead must be longer than 0")
+		return cli.Usagef("--look-ahead must be longer than 0")
 	}
-	return checkOutput(o.output)
+	return cli.CheckOutput(o.output)
 }
 
-func (p *program) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
+func (p commands) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
 	cfg := rehearse.DefaultConfig()
 	cfg.ToRunning, cfg.Ahead = o.unitStart, o.lookAhead
 	if o.config == "" {
 		return cfg, nil
 	}
-	settings, err := p.serverConfig(o.config)
+	settings, err := p.ServerConfig(o.config)
 	if err != nil {
 		return cfg, err
 	}
@@ -184,10 +185,10 @@ const progressEvery = 2 * time.Second
 
 // runRehearsal runs the rehearsal and reports its progress. The reporter must run outside the
 // rehearsal, because time is simulated inside it.
-func (p *program) runRehearsal(ctx context.Context, state *rehearse.State, cfg rehearse.Config, plan rehearse.Plan) (rehearse.Report, error) {
+func (p commands) runRehearsal(ctx context.Context, state *rehearse.State, cfg rehearse.Config, plan rehearse.Plan) (rehearse.Report, error) {
 	var stage atomic.Pointer[string]
 	cfg.Tell = func(step string, passed time.Duration) {
-		text := fmt.Sprintf("%s: %s later", step, humanDuration(passed))
+		text := fmt.Sprintf("%s: %s later", step, cli.HumanDuration(passed))
 		stage.Store(&text)
 	}
 	ended, told := make(chan struct{}), make(chan struct{})
@@ -203,7 +204,7 @@ func (p *program) runRehearsal(ctx context.Context, state *rehearse.State, cfg r
 			}
 			if text := stage.Load(); text != nil && *text != last {
 				last = *text
-				p.errorf("%s\n", last)
+				p.Errorf("%s\n", last)
 			}
 		}
 	}()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 )
@@ -43,31 +44,31 @@ func TestRehearse(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	here := shopWith("target_envs: [oaas-1, oaas-2]")
-	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	changed := strings.Replace(here, "img:1", "img:2", 1)
 	server := readOnly(t, node)
 
-	r := oprc(t, server, changed, "rehearse", "-f", "-").want(t, exitOK)
+	r := oprc(t, server, changed, "rehearse", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.out, "apply: done after ", "DEPLOYMENT   UNIT      CLUSTER", "D            changes   oaas-1", "This does no harm.\n")
-	r = oprc(t, server, changed, "rehearse", "-f", "-", "--lose", "oaas-2").want(t, exitFailure)
+	r = oprc(t, server, changed, "rehearse", "-f", "-", "--lose", "oaas-2").want(t, cli.ExitFailure)
 	contains(t, r.out, "lose oaas-2: done after ", "D            lost   oaas-2", "1 deployment runs in fewer places than wanted:\n", "1 of 2", "This does harm.\n")
-	r = oprc(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
+	r = oprc(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, cli.ExitFailure)
 	var report rehearse.Report
 	if err := json.Unmarshal([]byte(r.out), &report); err != nil || len(report.Steps) != 1 || len(report.Steps[0].Units) != 1 || !report.Harm {
 		t.Errorf("JSON: %v\n%s", err, r.out)
 	}
 
 	file := filepath.Join(t.TempDir(), "pm.backup")
-	oprc(t, node, "", "cluster", "snapshot", "save", file).want(t, exitOK)
-	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-backup", file).want(t, exitOK).out, "D            changes   oaas-1")
+	oprc(t, node, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
+	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-backup", file).want(t, cli.ExitOK).out, "D            changes   oaas-1")
 	wishes := tempFile(t, "all.yaml", "clusters:\n  - {name: oaas-1, url: \"http://a.invalid\"}\n---\n"+shopWith("target_envs: [oaas-1]"))
-	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-export", wishes).want(t, exitFailure).out, "not registered: oaas-2")
+	contains(t, oprc(t, "", changed, "rehearse", "-f", "-", "--from-export", wishes).want(t, cli.ExitFailure).out, "not registered: oaas-2")
 
 	for _, wrong := range [][]string{
 		{}, {"--lose", "nowhere"}, {"--lose", "oaas-1", "--look-ahead", "0s"}, {"--lose", "oaas-1", "--from-backup", wishes},
 		{"--lose", "oaas-1", "--from-backup", file, "--from-export", wishes},
 	} {
-		oprc(t, server, "", append([]string{"rehearse"}, wrong...)...).want(t, exitUsage)
+		oprc(t, server, "", append([]string{"rehearse"}, wrong...)...).want(t, cli.ExitUsage)
 	}
 }
 
@@ -77,20 +78,20 @@ func TestRehearseAsReader(t *testing.T) {
 	dir := t.TempDir()
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce")...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
+	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, cli.ExitOK).out)
 	with := func(token, stdin string, args ...string) result {
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + token}, stdin, args...)
 	}
 	for _, name := range []string{"edge-1", "edge-2"} {
 		s := sim.StartFor(t, sim.Config{Name: name})
-		with(admin, "", "create", "cluster", name, "--url", s.URL(), "--wait=1m").want(t, exitOK)
+		with(admin, "", "create", "cluster", name, "--url", s.URL(), "--wait=1m").want(t, cli.ExitOK)
 	}
-	with(admin, shopWith("target_envs: [edge-1], failover: {enabled: true}"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
-	viewer := strings.TrimSpace(with(admin, "", "token", "create", "ci", "--role", "viewer").want(t, exitOK).out)
+	with(admin, shopWith("target_envs: [edge-1], failover: {enabled: true}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
+	viewer := strings.TrimSpace(with(admin, "", "token", "create", "ci", "--role", "viewer").want(t, cli.ExitOK).out)
 
 	var reports [2]rehearse.Report
 	for i, token := range []string{admin, viewer} {
-		r := with(token, "", "rehearse", "--lose", "edge-1", "-o", "json").want(t, exitOK)
+		r := with(token, "", "rehearse", "--lose", "edge-1", "-o", "json").want(t, cli.ExitOK)
 		if err := json.Unmarshal([]byte(r.out), &reports[i]); err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +113,7 @@ func TestRehearseBesideANode(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	here := shopWith("target_envs: [oaas-1, oaas-2]")
-	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, node, here, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	changed := strings.Replace(here, "img:1", "img:2", 1)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, node+"/api/v1/rehearse?lose=oaas-2", strings.NewReader(changed))
 	if err != nil {
@@ -129,7 +130,7 @@ func TestRehearseBesideANode(t *testing.T) {
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	r := oprc(t, node, changed, "rehearse", "-f", "-", "--lose", "oaas-2", "-o", "json").want(t, exitFailure)
+	r := oprc(t, node, changed, "rehearse", "-f", "-", "--lose", "oaas-2", "-o", "json").want(t, cli.ExitFailure)
 	var beside, alone rehearse.Report
 	if err := errors.Join(json.Unmarshal(body, &beside), json.Unmarshal([]byte(r.out), &alone)); err != nil {
 		t.Fatalf("%v: %s", err, body)

@@ -13,6 +13,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/aside"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/httpapi"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
@@ -35,7 +36,7 @@ func rehearseInChild(ctx context.Context, r httpapi.Rehearsal, cfg config.Config
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"rehearse", "--output", outputJSON, "--from-backup", aside.File(0), "--config", aside.File(1)}
+	args := []string{"rehearse", "--output", cli.OutputJSON, "--from-backup", aside.File(0), "--config", aside.File(1)}
 	if len(r.Text) > 0 {
 		args = append(args, "--filename", "-")
 	}
@@ -60,7 +61,7 @@ func rehearseInChild(ctx context.Context, r httpapi.Rehearsal, cfg config.Config
 		return nil, model.Errorf(model.CodeUnavailable, "the rehearsal was stopped: %v (%d MiB); run oprc-pm rehearse elsewhere, or give the node more memory", err, memory>>20)
 	case err != nil:
 		return nil, err
-	case result.Code > exitFailure || !json.Valid(result.Stdout):
+	case result.Code > cli.ExitFailure || !json.Valid(result.Stdout):
 		return nil, model.Errorf(codeOfExit(result.Code), "the rehearsal failed: %s", lastWords(result.Stderr))
 	}
 	return result.Stdout, nil
@@ -82,11 +83,11 @@ func memoryFor(sources ...func() (uint64, error)) uint64 {
 // codeOfExit maps an exit code to an API error code.
 func codeOfExit(code int) model.Code {
 	switch code {
-	case exitUsage:
+	case cli.ExitUsage:
 		return model.CodeInvalid
-	case exitNotFound:
+	case cli.ExitNotFound:
 		return model.CodeNotFound
-	case exitConflict:
+	case cli.ExitConflict:
 		return model.CodeConflict
 	}
 	return model.CodeInternal

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/rehearse"
@@ -16,7 +17,7 @@ import (
 )
 
 // rehearsalState reads the initial state of a rehearsal. It never writes to a server.
-func (p *program) rehearsalState(ctx context.Context, o rehearseOptions) (state *rehearse.State, err error) {
+func (p commands) rehearsalState(ctx context.Context, o rehearseOptions) (state *rehearse.State, err error) {
 	if o.fromExport != "" {
 		return p.exportedState(ctx, o.fromExport)
 	}
@@ -28,23 +29,23 @@ func (p *program) rehearsalState(ctx context.Context, o rehearseOptions) (state 
 	case err == nil:
 		return state, nil
 	case o.fromBackup != "":
-		return nil, &exitError{exitUsage, fmt.Errorf("%s: %w", o.fromBackup, err)}
+		return nil, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", o.fromBackup, err))
 	case model.CodeOf(err) == model.CodeForbidden:
-		p.errorf("this token can't read backups; rehearsing with what it can read\n")
+		p.Errorf("this token can't read backups; rehearsing with what it can read\n")
 		return p.readableState(ctx)
 	}
 	return nil, fmt.Errorf("read the state: %w", err)
 }
 
 // exportedState builds the state from an export.
-func (p *program) exportedState(ctx context.Context, file string) (state *rehearse.State, err error) {
+func (p commands) exportedState(ctx context.Context, file string) (state *rehearse.State, err error) {
 	documents, err := p.loadDocuments(ctx, source{files: []string{file}})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, documents.Close()) }()
 	if documents.doubt != "" {
-		p.errorf("warning: %s\n", documents.doubt)
+		p.Errorf("warning: %s\n", documents.doubt)
 	}
 	set := manifests{}
 	for _, kind := range export.Kinds {
@@ -59,13 +60,13 @@ func (p *program) exportedState(ctx context.Context, file string) (state *rehear
 const readingAtOnce = 8
 
 // readableState builds the state from what the caller may read.
-func (p *program) readableState(ctx context.Context) (*rehearse.State, error) {
-	c, err := p.client()
+func (p commands) readableState(ctx context.Context) (*rehearse.State, error) {
+	c, err := p.Client()
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	r := rehearse.Records{At: p.now()}
+	r := rehearse.Records{At: p.Now()}
 	infos, err := c.ListClusters(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read clusters: %w", err)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -12,71 +13,71 @@ import (
 const maxRehearsed = 40
 
 // printRehearsal prints the result of a rehearsal as text.
-func (p *program) printRehearsal(r rehearse.Report, all bool) {
+func (p commands) printRehearsal(r rehearse.Report, all bool) {
 	for _, s := range r.Steps {
 		took := time.Duration(s.Seconds * float64(time.Second))
 		switch {
 		case !s.Rested:
-			p.printf("%s: units are still changing at the end of the simulated time (--look-ahead)\n", s.Step)
+			p.Printf("%s: units are still changing at the end of the simulated time (--look-ahead)\n", s.Step)
 		case len(s.Units) == 0:
-			p.printf("%s: no unit changes\n", s.Step)
+			p.Printf("%s: no unit changes\n", s.Step)
 		default:
-			p.printf("%s: done after %s\n", s.Step, humanDuration(took))
+			p.Printf("%s: done after %s\n", s.Step, cli.HumanDuration(took))
 		}
-		units := table{header: []string{"DEPLOYMENT", "UNIT", "CLUSTER", "ID", "WHY"}}
+		units := cli.Table{Header: []string{"DEPLOYMENT", "UNIT", "CLUSTER", "ID", "WHY"}}
 		for _, u := range s.Units {
 			where := u.Cluster
 			if u.From != "" {
 				where = u.From + " -> " + u.Cluster
 			}
-			units.rows = append(units.rows, []string{cell(u.Deployment), string(u.Action), cell(where), cell(u.Unit), cell(u.Reason)})
+			units.Rows = append(units.Rows, []string{cli.Cell(u.Deployment), string(u.Action), cli.Cell(where), cli.Cell(u.Unit), cli.Cell(u.Reason)})
 		}
 		p.printSome(units, all)
 		switch s.Brake {
 		case rehearse.BrakeOn:
-			p.printf("  most clusters look lost, so the brake holds: no deployment is moved off them\n")
+			p.Printf("  most clusters look lost, so the brake holds: no deployment is moved off them\n")
 		case rehearse.BrakeReleased:
-			p.printf("  the failover brake was on for a while\n")
+			p.Printf("  the failover brake was on for a while\n")
 		case rehearse.BrakeOff:
 		}
 		if len(s.Objects) > 0 {
-			p.printf("\n  objects are lost:\n")
-			objects := table{header: []string{"DEPLOYMENT", "CLUSTER", "ID", "WHY"}}
+			p.Printf("\n  objects are lost:\n")
+			objects := cli.Table{Header: []string{"DEPLOYMENT", "CLUSTER", "ID", "WHY"}}
 			for _, o := range s.Objects {
-				objects.rows = append(objects.rows, []string{cell(o.Deployment), cell(o.Cluster), cell(o.Unit), cell(o.Reason)})
+				objects.Rows = append(objects.Rows, []string{cli.Cell(o.Deployment), cli.Cell(o.Cluster), cli.Cell(o.Unit), cli.Cell(o.Reason)})
 			}
 			p.printSome(objects, all)
 		}
-		p.printf("\n")
+		p.Printf("\n")
 	}
 	p.printOutcome(r, all)
 }
 
 // printOutcome prints the final state.
-func (p *program) printOutcome(r rehearse.Report, all bool) {
-	short := table{header: []string{"DEPLOYMENT", "RUNS IN", "SINCE BEFORE", "WHY"}}
+func (p commands) printOutcome(r rehearse.Report, all bool) {
+	short := cli.Table{Header: []string{"DEPLOYMENT", "RUNS IN", "SINCE BEFORE", "WHY"}}
 	for _, d := range r.Short {
 		places := strconv.Itoa(d.Running) + " of " + strconv.Itoa(d.Wanted)
-		short.rows = append(short.rows, []string{cell(d.Deployment), places, yesNo(d.Before), cell(d.Reason)})
+		short.Rows = append(short.Rows, []string{cli.Cell(d.Deployment), places, cli.YesNo(d.Before), cli.Cell(d.Reason)})
 	}
-	if len(short.rows) > 0 {
-		p.printf("%s in fewer places than wanted:\n", runs(len(short.rows)))
+	if len(short.Rows) > 0 {
+		p.Printf("%s in fewer places than wanted:\n", runs(len(short.Rows)))
 		p.printSome(short, all)
-		p.printf("\n")
+		p.Printf("\n")
 	}
-	stuck := table{header: []string{"DEPLOYMENT", "STATE", "SINCE BEFORE", "WHY"}}
+	stuck := cli.Table{Header: []string{"DEPLOYMENT", "STATE", "SINCE BEFORE", "WHY"}}
 	for _, d := range r.Unfinished {
-		stuck.rows = append(stuck.rows, []string{cell(d.Deployment), cell(d.Reason), yesNo(d.Before), cell(d.Message)})
+		stuck.Rows = append(stuck.Rows, []string{cli.Cell(d.Deployment), cli.Cell(d.Reason), cli.YesNo(d.Before), cli.Cell(d.Message)})
 	}
-	if len(stuck.rows) > 0 {
-		p.printf("waiting for you to act:\n")
+	if len(stuck.Rows) > 0 {
+		p.Printf("waiting for you to act:\n")
 		p.printSome(stuck, all)
-		p.printf("\n")
+		p.Printf("\n")
 	}
 	if r.Harm {
-		p.printf("This does harm.\n")
+		p.Printf("This does harm.\n")
 	} else {
-		p.printf("This does no harm.\n")
+		p.Printf("This does no harm.\n")
 	}
 }
 
@@ -89,16 +90,16 @@ func runs(n int) string {
 }
 
 // printSome prints a table under a heading, truncated unless all is set.
-func (p *program) printSome(t table, all bool) {
+func (p commands) printSome(t cli.Table, all bool) {
 	hidden := 0
-	if !all && len(t.rows) > maxRehearsed {
-		hidden = len(t.rows) - maxRehearsed
-		t.rows = t.rows[:maxRehearsed]
+	if !all && len(t.Rows) > maxRehearsed {
+		hidden = len(t.Rows) - maxRehearsed
+		t.Rows = t.Rows[:maxRehearsed]
 	}
-	if len(t.rows) > 0 {
-		p.printIndented(t)
+	if len(t.Rows) > 0 {
+		p.PrintIndented(t)
 	}
 	if hidden > 0 {
-		p.printf("  and %d more; -o wide shows them\n", hidden)
+		p.Printf("  and %d more; -o wide shows them\n", hidden)
 	}
 }

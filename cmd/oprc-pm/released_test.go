@@ -21,6 +21,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Interfaces that programs and scripts rely on must stay. Each list in testdata/released records
@@ -101,9 +103,9 @@ func TestReleasedExitCodes(t *testing.T) {
 	t.Parallel()
 	today := map[string]bool{}
 	for what, code := range map[string]int{
-		"success": exitOK, "failure or a difference": exitFailure, "wrong usage or invalid input": exitUsage, "not found": exitNotFound,
-		"conflict": exitConflict, "unavailable or out of time": exitUnavailable, "damaged data directory": exitDamaged,
-		"a fault stopped the node": exitFault, "interrupted": exitInterrupted,
+		"success": cli.ExitOK, "failure or a difference": cli.ExitFailure, "wrong usage or invalid input": cli.ExitUsage, "not found": cli.ExitNotFound,
+		"conflict": cli.ExitConflict, "unavailable or out of time": cli.ExitUnavailable, "damaged data directory": cli.ExitDamaged,
+		"a fault stopped the node": cli.ExitFault, "interrupted": cli.ExitInterrupted,
 	} {
 		today[fmt.Sprintf("%d %s", code, what)] = true
 	}
@@ -183,7 +185,7 @@ func TestReleasedRoutesAndAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	oprc(t, server, string(text)+"    odgm: {log: warn}\n", "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, string(text)+"    odgm: {log: warn}\n", "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	ask := func(method, path, body string) (int, string) { return askNode(t, server, "", method, path, body) }
 	_, description := ask(http.MethodGet, "/openapi.yaml", "")
 	var api struct {
@@ -269,7 +271,7 @@ func closedAnswers(t *testing.T, answers map[string]bool) {
 	dir := t.TempDir()
 	inBackground(t, nil, serverArgs(dir, "--auth-mode", "enforce")...)
 	server := "http://" + awaitReadyFile(t, filepath.Join(dir, "ready.json")).HTTPAddr
-	token := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, exitOK).out)
+	token := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", filepath.Join(dir, "data")).want(t, cli.ExitOK).out)
 	for _, rq := range [][3]string{
 		{http.MethodPost, "/api/v1/projects", `{"name":"web","limits":{"packages":7}}`},
 		{http.MethodPost, "/api/v1/access/tokens", `{"name":"ci","role":"developer"}`},
@@ -390,8 +392,8 @@ func TestReleasedExports(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			server := startNode(t)
-			oprc(t, server, "", "import", "-f", file).want(t, exitOK)
-			oprc(t, server, "", "diff", "-f", file).want(t, exitOK)
+			oprc(t, server, "", "import", "-f", file).want(t, cli.ExitOK)
+			oprc(t, server, "", "diff", "-f", file).want(t, cli.ExitOK)
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/node"
@@ -39,11 +40,11 @@ func startConfigured(t *testing.T, text string) *configured {
 	n := &configured{t: t, dir: t.TempDir()}
 	n.file = filepath.Join(n.dir, "config.yaml")
 	n.write(text)
-	p := &program{environ: []string{
+	p := commands{&cli.Env{Environ: []string{
 		"OPRC_HTTP_ADDR=127.0.0.1:0", "OPRC_CLUSTER_ADDR=127.0.0.1:0", "OPRC_GOSSIP_ADDR=127.0.0.1:0",
 		"OPRC_NODE_NAME=n1", "OPRC_DATA_DIR=" + filepath.Join(n.dir, "data"),
-	}}
-	read := func() (config.Config, error) { return p.settings("", n.file) }
+	}}}
+	read := func() (config.Config, error) { return p.Settings("", n.file) }
 	cfg, err := read()
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +175,7 @@ func (n *configured) hold(count int, path, metric string) {
 func (n *configured) ended() string {
 	ctx, stop := context.WithCancel(n.t.Context())
 	stop()
-	p := &program{out: io.Discard, err: io.Discard}
+	p := commands{&cli.Env{Out: io.Discard, Err: io.Discard}}
 	_ = p.serve(ctx, n.Service, "", nil)
 	return n.log.String()
 }

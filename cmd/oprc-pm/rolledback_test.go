@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // A deployment that was rolled back doesn't take a new version of its package. An apply of the
@@ -16,24 +18,24 @@ func TestPackageOfWhatWasRolledBack(t *testing.T) {
 	}
 	const deployment = "---\n{key: D, package_name: p, class_key: C, target_envs: [oaas-1]}\n"
 	for _, image := range []string{"img:1", "img:2"} {
-		oprc(t, server, pkg(image)+deployment, "apply", "-f", "-").want(t, exitOK)
-		oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
+		oprc(t, server, pkg(image)+deployment, "apply", "-f", "-").want(t, cli.ExitOK)
+		oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
 	}
-	equal(t, oprc(t, server, pkg("img:3"), "apply", "-f", "-").want(t, exitOK).err, "")
-	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, exitOK)
-	oprc(t, server, "", "rollout", "undo", "D").want(t, exitOK)
+	equal(t, oprc(t, server, pkg("img:3"), "apply", "-f", "-").want(t, cli.ExitOK).err, "")
+	oprc(t, server, "", "rollout", "status", "D", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, "", "rollout", "undo", "D").want(t, cli.ExitOK)
 	const want = "warning: deployment/D: was rolled back to revision 2, and keeps that revision's functions until its own file is applied again\n"
 	for _, verb := range []string{"plan", "diff"} {
-		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, exitFailure).err, want)
-		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, exitFailure).err, "")
+		equal(t, oprc(t, server, pkg("img:4"), verb, "-f", "-").want(t, cli.ExitFailure).err, want)
+		equal(t, oprc(t, server, pkg("img:4")+deployment, verb, "-f", "-").want(t, cli.ExitFailure).err, "")
 	}
-	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, exitOK).out, "it was rolled back to revision 2, and keeps")
-	equal(t, oprc(t, server, pkg("img:4"), "apply", "-f", "-").want(t, exitOK).err, want)
-	if r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "yaml").want(t, exitOK); strings.Contains(r.out, "img:4") {
+	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "it was rolled back to revision 2, and keeps")
+	equal(t, oprc(t, server, pkg("img:4"), "apply", "-f", "-").want(t, cli.ExitOK).err, want)
+	if r := oprc(t, server, "", "get", "units", "--deployment", "D", "-o", "yaml").want(t, cli.ExitOK); strings.Contains(r.out, "img:4") {
 		t.Errorf("it follows its package:\n%s", r.out)
 	}
-	equal(t, oprc(t, server, pkg("img:5")+deployment, "apply", "-f", "-").want(t, exitOK).err, "")
-	equal(t, oprc(t, server, pkg("img:6"), "apply", "-f", "-").want(t, exitOK).err, "")
+	equal(t, oprc(t, server, pkg("img:5")+deployment, "apply", "-f", "-").want(t, cli.ExitOK).err, "")
+	equal(t, oprc(t, server, pkg("img:6"), "apply", "-f", "-").want(t, cli.ExitOK).err, "")
 }
 
 // Fault: no list showed that a deployment keeps the functions of an earlier revision.
@@ -43,7 +45,7 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 	server := startNode(t)
 	pinned := func() string {
 		t.Helper()
-		header, row, _ := strings.Cut(oprc(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, exitOK).out, "\n")
+		header, row, _ := strings.Cut(oprc(t, server, "", "get", "deployment", "D", "-o", "wide").want(t, cli.ExitOK).out, "\n")
 		at := strings.Index(header, "PINNED TO")
 		if at < 0 {
 			t.Fatalf("the column is missing: %s", header)
@@ -52,11 +54,11 @@ func TestPinnedRevisionIsListed(t *testing.T) {
 	}
 	file := shopWith("target_envs: [oaas-1]")
 	for _, image := range []string{"img:1", "img:2"} {
-		oprc(t, server, file, "apply", "-f", "-", "--image", image, "--wait=1m").want(t, exitOK)
+		oprc(t, server, file, "apply", "-f", "-", "--image", image, "--wait=1m").want(t, cli.ExitOK)
 	}
 	equal(t, pinned(), "-\n")
-	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, exitOK)
+	oprc(t, server, "", "rollout", "undo", "D", "--to-revision=1").want(t, cli.ExitOK)
 	equal(t, pinned(), "revision 1\n")
-	oprc(t, server, file, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, file, "apply", "-f", "-").want(t, cli.ExitOK)
 	equal(t, pinned(), "-\n")
 }

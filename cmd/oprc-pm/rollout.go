@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
-func (p *program) rolloutCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) rolloutCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "rollout",
 		Short: "Follow, pause and roll back changes to deployments",
 		Example: `  oprc-pm rollout status Record --wait
@@ -23,7 +24,7 @@ func (p *program) rolloutCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) rolloutActionCommand(action string) *cobra.Command {
+func (p commands) rolloutActionCommand(action string) *cobra.Command {
 	var lose bool
 	cmd := &cobra.Command{
 		Use:   "pause DEPLOYMENT...",
@@ -47,10 +48,10 @@ objects import when the rollout is complete.`,
 		}
 		loseObjectsFlag(cmd, &lose)
 	}
-	cmd.Args = usageArgs(cobra.MinimumNArgs(1))
+	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = p.completeNames(client.Deployments)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := p.client()
+		c, err := p.Client()
 		if err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ objects import when the rollout is complete.`,
 				return fmt.Errorf("%s deployment/%s: %w", action, key, err)
 			}
 			if !allowed || result.Status != "unchanged" { // the permission alone has released the change
-				p.printWritten("deployment", key, result)
+				p.PrintWritten("deployment", key, result)
 			}
 			if action != client.Resume {
 				continue
@@ -79,45 +80,45 @@ objects import when the rollout is complete.`,
 		}
 		return nil
 	}
-	return p.clientFlags(cmd)
+	return p.ClientFlags(cmd)
 }
 
 // loseObjects allows the currently planned change of a deployment to lose objects. It prints a
 // confirmation only if the change needed the permission: most changes lose no objects.
-func (p *program) loseObjects(ctx context.Context, c *client.Client, key string) (allowed bool, _ error) {
+func (p commands) loseObjects(ctx context.Context, c *client.Client, key string) (allowed bool, _ error) {
 	result, err := c.ActOnDeployment(ctx, key, client.LoseObjects, client.WriteOptions{})
 	if err != nil {
 		return false, fmt.Errorf("let deployment/%s lose objects: %w", key, err)
 	}
 	if allowed = result.Status != "unchanged"; allowed {
-		p.printf("deployment/%s may lose objects by this change\n", key)
+		p.Printf("deployment/%s may lose objects by this change\n", key)
 	}
 	return allowed, nil
 }
 
-func (p *program) rolloutHistoryCommand() *cobra.Command {
+func (p commands) rolloutHistoryCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "history DEPLOYMENT",
 		Short: "List the revisions of a deployment",
 		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
 undo rolls back to one of them.`,
 		Example: `  oprc-pm rollout history Record
   oprc-pm rollout history Record -o yaml`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.printList(cmd.Context(), client.Revisions, url.Values{"deployment": {args[0]}}, output)
 		},
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) rolloutUndoCommand() *cobra.Command {
+func (p commands) rolloutUndoCommand() *cobra.Command {
 	var revision uint64
 	var wait time.Duration
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "undo DEPLOYMENT",
 		Short: "Roll back to an earlier revision",
 		Long: `Roll a deployment back to an earlier revision. The default is the newest revision that ran
@@ -129,19 +130,19 @@ lifts a pause. The deployment keeps the functions of that revision, even if its 
 differs, until you apply the deployment's own file again.`,
 		Example: `  oprc-pm rollout undo Record
   oprc-pm rollout undo Record --to-revision=3 --wait`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.rolloutUndo(cmd.Context(), args[0], revision, wait)
 		},
 	})
 	cmd.Flags().Uint64Var(&revision, "to-revision", 0, "`NUMBER` of the revision (0: the last good one)")
-	waitFlag(cmd, &wait, "wait up to this long until the deployment is running")
+	cli.WaitFlag(cmd, &wait, "wait up to this long until the deployment is running")
 	return cmd
 }
 
-func (p *program) rolloutUndo(ctx context.Context, key string, revision uint64, wait time.Duration) error {
-	c, err := p.client()
+func (p commands) rolloutUndo(ctx context.Context, key string, revision uint64, wait time.Duration) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -150,13 +151,13 @@ func (p *program) rolloutUndo(ctx context.Context, key string, revision uint64, 
 	if err != nil {
 		return fmt.Errorf("undo deployment/%s: %w", key, err)
 	}
-	text := "deployment/" + key + " rolled back to revision " + uintText(result.Revision)
+	text := "deployment/" + key + " rolled back to revision " + cli.UintText(result.Revision)
 	if result.Status == "unchanged" {
-		text = "deployment/" + key + " unchanged: it is at revision " + uintText(result.Revision)
+		text = "deployment/" + key + " unchanged: it is at revision " + cli.UintText(result.Revision)
 	}
-	p.printf("%s\n", text)
+	p.Printf("%s\n", text)
 	if result.Status != "unchanged" {
-		p.errorf("It keeps the functions of that revision, whatever its package says, until its own file is applied again.\n")
+		p.Errorf("It keeps the functions of that revision, whatever its package says, until its own file is applied again.\n")
 	}
 	if wait == 0 {
 		return nil

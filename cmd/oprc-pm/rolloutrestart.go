@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) rolloutRestartCommand() *cobra.Command {
+func (p commands) rolloutRestartCommand() *cobra.Command {
 	var functions bool
 	var limit time.Duration
 	cmd := p.rolloutActionCommand(client.Restart)
@@ -42,12 +43,12 @@ shard compiles WebAssembly modules. A deployment with objects in memory is refus
 		case functions:
 			return p.restartFunctions(cmd.Context(), args, limit)
 		case limit != 0:
-			return usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
+			return cli.Usagef("--wait needs --functions; to follow the restart of a data grid, run oprc-pm get units")
 		}
 		return restartGrids(cmd, args)
 	}
 	cmd.Flags().BoolVar(&functions, "functions", false, "replace the pods of the functions, and leave the data grids alone")
-	waitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
+	cli.WaitFlag(cmd, &limit, "with --functions, wait up to this long until no old pod is left")
 	return cmd
 }
 
@@ -58,7 +59,7 @@ func (r restartPlace) String() string { return "deployment/" + r.key + " in clus
 
 // functionRestart follows the restart of the functions of some deployments.
 type functionRestart struct {
-	p *program
+	p commands
 	c *client.Client
 	// refused holds the places that did not accept the restart. They would later look done, because
 	// their old pods run well.
@@ -69,8 +70,8 @@ type functionRestart struct {
 	waiting map[string][]string
 }
 
-func (p *program) restartFunctions(ctx context.Context, keys []string, limit time.Duration) error {
-	c, err := p.client()
+func (p commands) restartFunctions(ctx context.Context, keys []string, limit time.Duration) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -108,13 +109,13 @@ func (r *functionRestart) begin(ctx context.Context, key string) (failures []str
 		return nil, err
 	}
 	if restart.State == model.RestartNoPods {
-		r.p.printf("deployment/%s has no pods to restart: its functions are WebAssembly modules\n", key)
+		r.p.Printf("deployment/%s has no pods to restart: its functions are WebAssembly modules\n", key)
 		return nil, nil
 	}
 	for _, one := range restart.Clusters {
 		place := restartPlace{key, one.Cluster}
 		r.said[place] = restartLine(place, one)
-		r.p.printf("%s\n", r.said[place])
+		r.p.Printf("%s\n", r.said[place])
 		switch one.State {
 		case model.RestartFailed:
 			r.refused[place] = true
@@ -140,7 +141,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 			switch {
 			case err == nil, ctx.Err() != nil:
 			case slices.Contains([]model.Code{model.CodeUnavailable, model.CodeUnknownOutcome, model.CodeThrottled}, model.CodeOf(err)):
-				r.say(restartPlace{}, "note: "+message(err.Error())+"; trying again")
+				r.say(restartPlace{}, "note: "+cli.Message(err.Error())+"; trying again")
 				open = append(open, err.Error())
 			default:
 				return fmt.Errorf("wait for deployment/%s: %w", key, err)
@@ -153,7 +154,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 		case wait.For(ctx, pause):
 		case errors.Is(context.Cause(ctx), errWaitOver):
 			// A line may end with a command to paste.
-			return timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "\n"))
+			return cli.Timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "\n"))
 		default:
 			return ctx.Err()
 		}
@@ -188,12 +189,12 @@ func (r *functionRestart) look(ctx context.Context, key string) error {
 func (r *functionRestart) say(place restartPlace, line string) {
 	if r.said[place] != line {
 		r.said[place] = line
-		r.p.errorf("%s\n", line)
+		r.p.Errorf("%s\n", line)
 	}
 }
 
 func restartLine(place restartPlace, one model.ClusterRestart) string {
-	text := message(one.Message)
+	text := cli.Message(one.Message)
 	switch {
 	case one.State == model.RestartFailed:
 		text = "not restarted"

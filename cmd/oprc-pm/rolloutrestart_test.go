@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
 )
@@ -24,26 +25,26 @@ func TestRestartFunctions(t *testing.T) {
 		r := oprc(t, server, "", strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
-	contains(t, run(exitConflict, "rollout restart box"), "in memory", "oprc-pm rollout restart box --functions")
-	contains(t, run(exitUsage, "rollout restart box --wait"), "--wait needs --functions")
-	contains(t, run(exitNotFound, "rollout restart none --functions"), "does not exist")
-	contains(t, run(exitOK, "rollout restart counter --functions --wait"), "deployment/counter has no pods to restart")
+	contains(t, run(cli.ExitConflict, "rollout restart box"), "in memory", "oprc-pm rollout restart box --functions")
+	contains(t, run(cli.ExitUsage, "rollout restart box --wait"), "--wait needs --functions")
+	contains(t, run(cli.ExitNotFound, "rollout restart none --functions"), "does not exist")
+	contains(t, run(cli.ExitOK, "rollout restart counter --functions --wait"), "deployment/counter has no pods to restart")
 
-	contains(t, run(exitOK, "invoke box put --object b"), `"calls":1`)
-	contains(t, run(exitOK, "rollout restart box mixed --functions --wait=1m"),
+	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":1`)
+	contains(t, run(cli.ExitOK, "rollout restart box mixed --functions --wait=1m"),
 		"deployment/box in cluster edge: all pods are replaced", "deployment/mixed in cluster edge: all pods are replaced")
-	contains(t, run(exitOK, "invoke box put --object b"), `"calls":2`)
+	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":2`)
 
 	edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "box:1", Waiting: "CrashLoopBackOff"}}})
-	run(exitOK, "rollout restart box --functions")
+	run(cli.ExitOK, "rollout restart box --functions")
 	waitFor(t, "the wait tells why", func() error {
-		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, exitUnavailable)
+		r := oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=500ms").want(t, cli.ExitUnavailable)
 		return lacks(r.err, "old pods may still run: deployment/box in cluster edge: container crashed")
 	})
-	contains(t, run(exitOK, "invoke box put --object b"), `"calls":3`)
+	contains(t, run(cli.ExitOK, "invoke box put --object b"), `"calls":3`)
 	edge.SetFaults(sim.Faults{})
-	run(exitOK, "rollout restart box --functions --wait=1m")
-	if history := run(exitOK, "rollout history box"); strings.Count(history, "\n") != 2 {
+	run(cli.ExitOK, "rollout restart box --functions --wait=1m")
+	if history := run(cli.ExitOK, "rollout history box"); strings.Count(history, "\n") != 2 {
 		t.Errorf("got this history, want one revision:\n%s", history)
 	}
 }
@@ -53,8 +54,8 @@ func TestRestartFunctions(t *testing.T) {
 func TestRestartFunctionsNamesTheClusterThatFails(t *testing.T) {
 	t.Parallel()
 	server, _ := startCallable(t)
-	oprc(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, exitOK)
-	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, exitFailure).err,
+	oprc(t, server, strings.Replace(callableShop, "Box, target_envs: [edge]", "Box, target_envs: [edge, oaas-1]", 1), "apply", "-f", "-", "--lose-objects", "--wait=1m").want(t, cli.ExitOK)
+	contains(t, oprc(t, server, "", "rollout", "restart", "box", "--functions", "--wait=1m").want(t, cli.ExitFailure).err,
 		"deployment/box in cluster edge: all pods are replaced", "not all functions were restarted: deployment/box in cluster oaas-1: there is no access")
 	c, err := client.New(client.Config{Servers: []string{server}})
 	if err != nil {
@@ -92,7 +93,7 @@ func TestRestartFunctionsWaitsThroughAnOutage(t *testing.T) {
 	down.Store(false)
 	waitForText(t, &waiting.err, "in cluster edge: no answer in time")
 	waitForText(t, &waiting.err, "all pods are replaced")
-	if code := <-waiting.code; code != exitOK {
+	if code := <-waiting.code; code != cli.ExitOK {
 		t.Errorf("got exit code %d, want 0", code)
 	}
 }
@@ -105,6 +106,6 @@ func TestRestartFunctionsEndsWithWholeCommands(t *testing.T) {
 		fmt.Fprintf(w, `{"clusters":[{"cluster":"east","state":"restarting","message":%[1]q},{"cluster":"west","state":"restarting","message":%[1]q}]}`, lacksDB)
 	}))
 	defer node.Close()
-	r := oprc(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, exitUnavailable)
+	r := oprc(t, node.URL, "", "rollout", "restart", "box", "--functions", "--wait=1ms").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "may still run: deployment/box in cluster east: "+lacksDB+"\n", "west: "+lacksDB+"\n")
 }

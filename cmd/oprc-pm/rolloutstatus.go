@@ -11,14 +11,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p *program) rolloutStatusCommand() *cobra.Command {
+func (p commands) rolloutStatusCommand() *cobra.Command {
 	var wait time.Duration
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "status DEPLOYMENT",
 		Short: "Show the progress of a rollout",
 		Long: `Show the phase of a rollout and how many clusters run the new revision.
@@ -27,18 +28,18 @@ With --wait the command follows the rollout to its end. It exits with 0 when the
 is complete, with 1 if it failed, was rolled back or is paused, and with 5 on timeout.`,
 		Example: `  oprc-pm rollout status Record
   oprc-pm rollout status Record --wait=10m`,
-		Args:              usageArgs(cobra.ExactArgs(1)),
+		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.rolloutStatus(cmd.Context(), args[0], wait)
 		},
 	})
-	waitFlag(cmd, &wait, "wait up to this long for the rollout to finish")
+	cli.WaitFlag(cmd, &wait, "wait up to this long for the rollout to finish")
 	return cmd
 }
 
-func (p *program) rolloutStatus(ctx context.Context, key string, wait time.Duration) error {
-	c, err := p.client()
+func (p commands) rolloutStatus(ctx context.Context, key string, wait time.Duration) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (p *program) rolloutStatus(ctx context.Context, key string, wait time.Durat
 		if err != nil {
 			return err
 		}
-		p.printf("deployment/%s %s\n", key, rolloutLine(d, revision.Cause))
+		p.Printf("deployment/%s %s\n", key, rolloutLine(d, revision.Cause))
 		p.printDoubts(d)
 		return p.printNotRunning(ctx, c, d)
 	}
@@ -70,16 +71,16 @@ func rolloutLine(d model.Deployment, cause string) string {
 
 // printDoubts prints what the rollout state does not show: that the deployment runs with less than
 // was requested, or that the state of its units is unknown.
-func (p *program) printDoubts(d model.Deployment) {
+func (p commands) printDoubts(d model.Deployment) {
 	for _, c := range d.Conditions {
 		if (c.Type == model.ConditionPlanned || c.Type == model.ConditionReachable) && c.Status == model.ConditionFalse {
-			p.printf("  %s is False (%s): %s\n", c.Type, cell(c.Reason), cell(c.Message))
+			p.Printf("  %s is False (%s): %s\n", c.Type, cli.Cell(c.Reason), cli.Cell(c.Message))
 		}
 	}
 }
 
 // printNotRunning lists the units of a rollout that do not run, and why.
-func (p *program) printNotRunning(ctx context.Context, c *client.Client, d model.Deployment) error {
+func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model.Deployment) error {
 	if d.RolloutStatus == nil || d.RolloutStatus.Phase == model.RolloutComplete {
 		return nil
 	}
@@ -89,14 +90,14 @@ func (p *program) printNotRunning(ctx context.Context, c *client.Client, d model
 	}
 	for _, u := range units {
 		if text := unitText(u); u.Revision == d.RolloutStatus.Revision && u.Phase != model.UnitRunning && text != "" {
-			p.printf("  %s in %s is %s: %s\n", u.ID, u.Cluster, u.Phase, cell(text))
+			p.Printf("  %s in %s is %s: %s\n", u.ID, u.Cluster, u.Phase, cli.Cell(text))
 		}
 	}
 	return nil
 }
 
 // followRollout prints the state of a rollout whenever it changes, to its end.
-func (p *program) followRollout(ctx context.Context, c *client.Client, key string, wait time.Duration) (err error) {
+func (p commands) followRollout(ctx context.Context, c *client.Client, key string, wait time.Duration) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
 	var last model.Deployment
@@ -105,7 +106,7 @@ func (p *program) followRollout(ctx context.Context, c *client.Client, key strin
 	var secrets missingSecrets
 	defer func() { err = secrets.explain(err) }()
 	err = follow(ctx, c, 0, []storage.Kind{storage.KindDeployment, storage.KindUnit}, func(index uint64) (bool, uint64, error) {
-		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {uintText(index)}})
+		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Deployments, key), url.Values{"min_index": {cli.UintText(index)}})
 		if err != nil {
 			return false, 0, err
 		}
@@ -121,13 +122,13 @@ func (p *program) followRollout(ctx context.Context, c *client.Client, key strin
 		}
 		if line := rolloutLine(last, revision.Cause); line != said {
 			said = line
-			p.printf("deployment/%s %s\n", key, line)
+			p.Printf("deployment/%s %s\n", key, line)
 		}
 		if namesSecrets(revision.Deployment) {
 			if err := secrets.look(ctx, c, key, meta.Index); err != nil {
 				return false, 0, err
 			}
-			p.printf("%s", secrets.news())
+			p.Printf("%s", secrets.news())
 		}
 		return rolloutOver(last), meta.Index, nil
 	}, func(change client.Change) bool {
@@ -135,11 +136,11 @@ func (p *program) followRollout(ctx context.Context, c *client.Client, key strin
 	})
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errWaitOver):
-		return timeoutf("after %v the rollout of deployment/%s is not over: %s", wait, key, cell(cmp.Or(last.Summary().Why, "no reason is given")))
+		return cli.Timeoutf("after %v the rollout of deployment/%s is not over: %s", wait, key, cli.Cell(cmp.Or(last.Summary().Why, "no reason is given")))
 	case err != nil:
 		return err
 	case last.RolloutStatus.Phase != model.RolloutComplete:
-		return &exitError{exitFailure, errSilent}
+		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	case last.Generation > first:
 		// A rollback is a separate rollout, and that one succeeds.
 		revision, err := currentRevision(ctx, c, last)

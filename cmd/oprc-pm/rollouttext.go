@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -16,7 +17,7 @@ func currentRevision(ctx context.Context, c *client.Client, d model.Deployment) 
 	if d.RolloutStatus == nil || d.RolloutStatus.Revision == 0 {
 		return model.Revision{}, nil
 	}
-	number := uintText(d.RolloutStatus.Revision)
+	number := cli.UintText(d.RolloutStatus.Revision)
 	revision, err := client.Get[model.Revision](ctx, c, client.Resource(client.Deployments, d.Key, "revisions", number), url.Values{})
 	if err != nil && !client.NotFound(err) {
 		return model.Revision{}, fmt.Errorf("read revision %s of deployment/%s: %w", number, d.Key, err)
@@ -39,11 +40,11 @@ func rolloutText(d model.Deployment, cause string) string {
 		return fmt.Sprintf("generation %d cannot be planned; revision %d stays where it is", d.Generation, r.Revision)
 	}
 	if cause != "" {
-		cause = " (" + cell(cause) + ")"
+		cause = " (" + cli.Cell(cause) + ")"
 	}
 	text := fmt.Sprintf("%s: revision %d%s runs in %d of %d clusters", r.Phase, r.Revision, cause, r.Updated, r.Total)
 	if r.Message != "" {
-		text += ": " + cell(r.Message)
+		text += ": " + cli.Cell(r.Message)
 	}
 	return text
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
@@ -19,7 +21,7 @@ or timed out · 65 damaged data directory · 70 a fault stopped the node · 130 
 
 // run is main without the process. It returns the exit code.
 func run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer, environ []string) int {
-	return execute(ctx, rootCommand, args, in, out, errOut, environ)
+	return cli.Run(ctx, rootCommand, args, in, out, errOut, environ)
 }
 
 // helpGroups gives the section of the help for each command that is not under "Use".
@@ -29,14 +31,15 @@ var helpGroups = map[string]string{
 }
 
 // rootCommand returns the tree of all commands.
-func rootCommand(p *program) *cobra.Command {
-	root := group(&cobra.Command{
+func rootCommand(env *cli.Env) *cobra.Command {
+	p := commands{env}
+	root := cli.Group(&cobra.Command{
 		Use:   "oprc-pm",
 		Short: "Package Manager of an Object-as-a-Service platform",
 		Long:  rootLong,
 		Example: `  oprc-pm dev --apply deploy/examples/echo.yml
   oprc-pm get deployments`,
-		Version: version(),
+		Version: cli.Version(),
 	})
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -48,7 +51,7 @@ func rootCommand(p *program) *cobra.Command {
 				return err
 			}
 		}
-		return usagef("%s (see %s --help)", flagText(err), cmd.CommandPath())
+		return cli.Usagef("%s (see %s --help)", cli.FlagText(err), cmd.CommandPath())
 	})
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
 	root.SetHelpCommandGroupID("other")
@@ -63,7 +66,7 @@ func rootCommand(p *program) *cobra.Command {
 		p.serveCommands(),
 		p.takeoverCommands(),
 		p.benchcmdCommands(),
-		[]*cobra.Command{p.versionCommand()},
+		[]*cobra.Command{env.VersionCommand()},
 	) {
 		cmd.GroupID = cmp.Or(helpGroups[cmd.Name()], "client")
 		root.AddCommand(cmd)

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // strangeTexts are what people write into descriptions and values, and what a reader of YAML
@@ -34,7 +36,7 @@ func (m documentMaker) stream(t *testing.T, packages int) string {
 	t.Helper()
 	var stream strings.Builder
 	add := func(v any) {
-		text, err := indentedJSON(v, "")
+		text, err := cli.IndentedJSON(v, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,10 +74,10 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 			t.Parallel()
 			made := documentMaker{rand.New(rand.NewPCG(seed, 0))}.stream(t, 12)
 			first, second := startServer(t, "memory"), startServer(t, "memory")
-			oprc(t, first, made, "import", "-f", "-").want(t, exitOK)
+			oprc(t, first, made, "import", "-f", "-").want(t, cli.ExitOK)
 			want := exportOf(t, first)
 
-			oprc(t, second, oprc(t, first, "", "export").want(t, exitOK).out, "import", "--prune", "-f", "-").want(t, exitOK)
+			oprc(t, second, oprc(t, first, "", "export").want(t, cli.ExitOK).out, "import", "--prune", "-f", "-").want(t, cli.ExitOK)
 			equal(t, exportOf(t, second), want)
 			for name, line := range userLines(t, first) {
 				equal(t, name+userLines(t, second)[name], name+line)
@@ -83,9 +85,9 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 			for _, kind := range []string{"package", "deployment"} {
 				for _, name := range names(t, first, kind) {
 					for _, format := range []string{"yaml", "json"} {
-						text := oprc(t, first, "", "get", kind, name, "-o", format).want(t, exitOK).out
-						oprc(t, first, text, "diff", "-f", "-").want(t, exitOK)
-						r := oprc(t, first, text, "apply", "-f", "-").want(t, exitOK)
+						text := oprc(t, first, "", "get", kind, name, "-o", format).want(t, cli.ExitOK).out
+						oprc(t, first, text, "diff", "-f", "-").want(t, cli.ExitOK)
+						r := oprc(t, first, text, "apply", "-f", "-").want(t, cli.ExitOK)
 						equal(t, r.out, kind+"/"+name+" unchanged\n")
 					}
 				}
@@ -99,7 +101,7 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 func names(t *testing.T, server, kind string) []string {
 	t.Helper()
 	var found []struct{ Name, Key string }
-	if err := json.Unmarshal([]byte(oprc(t, server, "", "get", kind, "-o", "json").want(t, exitOK).out), &found); err != nil {
+	if err := json.Unmarshal([]byte(oprc(t, server, "", "get", kind, "-o", "json").want(t, cli.ExitOK).out), &found); err != nil {
 		t.Fatal(err)
 	}
 	list := make([]string, len(found))

@@ -10,7 +10,7 @@ import (
 // checkRunnable refuses values that no cluster can run, unless they are already stored (by an older
 // release, or by force). The server would refuse them too, but only after part of the set was
 // stored.
-func (p *program) checkRunnable(ctx context.Context, c manifest.Stored, set manifests) error {
+func (p commands) checkRunnable(ctx context.Context, c manifest.Stored, set manifests) error {
 	if !set.force {
 		added, err := set.Unrunnable(ctx, c)
 		if err != nil {
@@ -22,7 +22,7 @@ func (p *program) checkRunnable(ctx context.Context, c manifest.Stored, set mani
 	}
 	if set.modules != nil {
 		for _, unread := range set.modules.unread {
-			p.warnOfMistake(unread.problem.Path, unread.message+"; the value stays as it is, and no cluster can run it")
+			p.WarnOfMistake(unread.problem.Path, unread.message+"; the value stays as it is, and no cluster can run it")
 		}
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 )
 
@@ -63,7 +64,7 @@ func TestCVE202128235SecretsShowNowhere(t *testing.T) {
 	}))
 	t.Cleanup(echo.Close)
 	grants := filepath.Join(dir, "grants.yaml")
-	admin := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", grants).want(t, exitOK).out)
+	admin := strings.TrimSpace(oprc(t, "", "", "token", "create", "admin", "--role", "admin", "--grants-file", grants).want(t, cli.ExitOK).out)
 	words["configured token"] = admin
 	settings := filepath.Join(dir, "pm.yaml")
 	collector := testotlp.New(t)
@@ -89,16 +90,16 @@ crm:
 		return runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_TOKEN=" + admin}, input, args...)
 	}
 	waitFor(t, "the configured admin is known", func() error {
-		if r := with("", "access", "list"); r.code != exitOK {
+		if r := with("", "access", "list"); r.code != cli.ExitOK {
 			return fmt.Errorf("%d: %s", r.code, r.err)
 		}
 		return nil
 	})
-	made := with("", "token", "create", "ci").want(t, exitOK).out
+	made := with("", "token", "create", "ci").want(t, cli.ExitOK).out
 	words["token"] = strings.TrimSpace(made)
-	rotated := with("", "token", "rotate", strings.Split(made, "_")[1]).want(t, exitOK).out
+	rotated := with("", "token", "rotate", strings.Split(made, "_")[1]).want(t, cli.ExitOK).out
 	words["rotated token"] = strings.TrimSpace(rotated)
-	with("name: canvas\nclasses: [{key: c}]\ndeployments: [{key: canvas, class_key: c, target_envs: [canvas, other]}]\n", "apply", "-f", "-").want(t, exitOK)
+	with("name: canvas\nclasses: [{key: c}]\ndeployments: [{key: canvas, class_key: c, target_envs: [canvas, other]}]\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	// What the CRMs threw back has been taken in.
 	waitFor(t, "the clusters are in trouble", func() error {
 		if out := with("", "get", "clusters", "-o", "yaml").out; strings.Count(out, "refused") < 2 {
@@ -113,7 +114,7 @@ crm:
 		r := with("", strings.Fields(args)...)
 		words.search(t, "oprc-pm "+args, r.out+r.err)
 	}
-	words.search(t, "--print-config", oprc(t, "", "", serverArgs(dir, "--config", settings, "--print-config")...).want(t, exitOK).out)
+	words.search(t, "--print-config", oprc(t, "", "", serverArgs(dir, "--config", settings, "--print-config")...).want(t, cli.ExitOK).out)
 	searchAnswers(t, words, server, admin)
 	node.end(t)
 	words.search(t, "the log", node.err.String())

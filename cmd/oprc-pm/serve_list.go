@@ -3,6 +3,6 @@ package main
 import "github.com/spf13/cobra"
 
 // serveCommands returns the top-level commands of this package.
-func (p *program) serveCommands() []*cobra.Command {
+func (p commands) serveCommands() []*cobra.Command {
 	return []*cobra.Command{p.serverCommand(), p.devCommand(), p.gitopsCommand(), p.crmSimCommand()}
 }

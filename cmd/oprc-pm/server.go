@@ -10,6 +10,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	profiles "github.com/oprc/oprc-pm/deploy/config"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/namedfile"
@@ -24,10 +25,10 @@ type serverOptions struct {
 	printConfig bool
 }
 
-func (p *program) serverCommand() *cobra.Command {
+func (p commands) serverCommand() *cobra.Command {
 	var o serverOptions
 	cmd := &cobra.Command{
-		Use:   serverVerb,
+		Use:   cli.ServerVerb,
 		Short: "Run a node of the control plane",
 		Long: `Run a node. Settings come from flags, environment variables, a file, a profile and the
 defaults, in that order of precedence. deploy/config/reference.yaml explains them all.
@@ -47,14 +48,14 @@ repairs it.`,
   oprc-pm server --config /etc/oprc-pm.yaml --print-config
   oprc-pm server --profile production --join n1,n2,n3
   oprc-pm server --node-name n2 --join n1:7946,n3:7946 --bootstrap-expect 3`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	settings := settingFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return p.server(cmd, o, settings) }
 	flags := cmd.Flags()
 	flags.StringVar(&o.configFile, "config", "", "`FILE` with settings, in YAML, TOML or JSON")
-	flags.StringVar(&o.profile, "profile", p.getenv("OPRC_PROFILE"), "`NAME` of the profile that supplies the base settings, development or production (OPRC_PROFILE)")
-	fixedCompletion(cmd, "profile", profiles.Profiles()...)
+	flags.StringVar(&o.profile, "profile", p.Getenv("OPRC_PROFILE"), "`NAME` of the profile that supplies the base settings, development or production (OPRC_PROFILE)")
+	cli.FixedCompletion(cmd, "profile", profiles.Profiles()...)
 	flags.BoolVar(&o.printConfig, "print-config", false, "print the effective settings, with secrets masked, and exit")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
@@ -69,14 +70,14 @@ func settingFlags(cmd *cobra.Command) []*config.Flag {
 			flag.NoOptDefVal = "true"
 		}
 		if len(f.Choices) > 0 {
-			fixedCompletion(cmd, f.Name, f.Choices...)
+			cli.FixedCompletion(cmd, f.Name, f.Choices...)
 		}
 	}
 	return settings
 }
 
-func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config.Flag) error {
-	cfg, err := p.settings(o.profile, o.configFile, settings...)
+func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config.Flag) error {
+	cfg, err := p.Settings(o.profile, o.configFile, settings...)
 	if err != nil {
 		return err
 	}
@@ -85,11 +86,11 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 		if err != nil {
 			return err
 		}
-		p.printf("%s", text)
+		p.Printf("%s", text)
 		return nil
 	}
-	defer outliveLogReader()()
-	out := node.NewLogWriter(p.err)
+	defer cli.OutliveLogReader()()
+	out := node.NewLogWriter(p.Err)
 	defer out.Close()
 	logger, err := node.NewLog(out, cfg.Observability)
 	if err != nil {
@@ -103,12 +104,12 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 	}
 	defer useProcessors(cfg.Server.Workers)()
 	defer p.tuneGarbage()()
-	again := node.NewReloader(cfg, logger, func() (config.Config, error) { return p.settings(o.profile, o.configFile, settings...) })
-	ctx, done := onHangup(cmd.Context(), logger.Logger, again.Reload)
+	again := node.NewReloader(cfg, logger, func() (config.Config, error) { return p.Settings(o.profile, o.configFile, settings...) })
+	ctx, done := cli.OnHangup(cmd.Context(), logger.Logger, again.Reload)
 	defer done()
 	s, err := startService(ctx, cfg, logger)
 	if err != nil {
-		return damaged(err)
+		return cli.Damaged(err)
 	}
 	again.Attach(s)
 	defer context.AfterFunc(ctx, func() { tellManager(logger.Logger, daemon.SdNotifyStopping) })()
@@ -117,12 +118,12 @@ func (p *program) server(cmd *cobra.Command, o serverOptions, settings []*config
 
 // startService starts a node of this program.
 func startService(ctx context.Context, cfg config.Config, log *node.Log) (*node.Service, error) {
-	return node.Start(ctx, cfg, node.Deps{Log: log, Build: buildInfo(), Rehearse: rehearseInChild})
+	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild})
 }
 
 // serve runs a node until it must stop. Once the node is up, serve writes the ready file, if there
 // is one, and calls ready, if that is not nil. An error from either stops the node.
-func (p *program) serve(ctx context.Context, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
+func (p commands) serve(ctx context.Context, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
 	return s.Run(ctx, func() error {
 		if readyFile != "" {
 			data, err := json.Marshal(readiness{Addresses: s.Addresses(), PID: os.Getpid()})

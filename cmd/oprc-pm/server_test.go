@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 )
@@ -48,11 +49,11 @@ func TestServerKeepsItsDataOverARestart(t *testing.T) {
 			t.Errorf("ready file: %+v", ready)
 		}
 		server := "http://" + ready.HTTPAddr
-		r := oprc(t, server, "name: kept\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
+		r := oprc(t, server, "name: kept\nversion: 1\n", "apply", "-f", "-").want(t, cli.ExitOK)
 		equal(t, r.out, "package/kept "+want+"\n")
-		r = oprc(t, server, "", "cluster", "members").want(t, exitOK)
+		r = oprc(t, server, "", "cluster", "members").want(t, cli.ExitOK)
 		contains(t, r.out, "n1     leader   yes     yes     "+ready.HTTPAddr)
-		if code := node.end(t); code != exitOK {
+		if code := node.end(t); code != cli.ExitOK {
 			t.Fatalf("round %d: exit code %d\n%s", round, code, node.err.String())
 		}
 		contains(t, node.err.String(), `"msg":"node is up"`, `"msg":"stopped"`)
@@ -70,7 +71,7 @@ func TestServerRefusesATakenPort(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = taken.Close() })
 	dir := t.TempDir()
-	r := oprc(t, "", "", serverArgs(dir, "--http-addr", taken.Addr().String())...).want(t, exitFailure)
+	r := oprc(t, "", "", serverArgs(dir, "--http-addr", taken.Addr().String())...).want(t, cli.ExitFailure)
 	contains(t, r.err, "error: open the API: listen on "+taken.Addr().String())
 	if _, err := os.Stat(filepath.Join(dir, "data")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the data directory was touched: %v", err)
@@ -92,8 +93,8 @@ func TestServerEndsOnAFault(t *testing.T) {
 	}
 	s.Fail(errors.New("the disk is gone"))
 	var errOut buffer
-	p := &program{out: &errOut, err: &errOut}
-	if code, want := p.finish(t.Context(), p.serve(t.Context(), s, "", nil)), exitFault; code != want {
+	p := commands{&cli.Env{Out: &errOut, Err: &errOut}}
+	if code, want := p.Finish(t.Context(), p.serve(t.Context(), s, "", nil)), cli.ExitFault; code != want {
 		t.Errorf("exit code: got %d, want %d", code, want)
 	}
 	contains(t, errOut.String(), "error: the node was stopped by a fault: the disk is gone\n")
@@ -104,7 +105,7 @@ func TestPrintConfig(t *testing.T) {
 	file := tempFile(t, "config.yaml", "server: {port: 1111}\ncluster:\n  node_name: from-file\n  data_dir: /from/file\n"+
 		"crm: {clusters: {edge: {base_url: 'http://edge', authentication: {auth_type: Bearer, token: '${TOKEN}'}}}}\n")
 	r := runIn(t.Context(), []string{"TOKEN=canary-1", "OPRC_NODE_NAME=from-env", "OPRC_DATA_DIR=/from/env"}, "",
-		"server", "--config", file, "--data-dir", "/from/flag", "--print-config").want(t, exitOK)
+		"server", "--config", file, "--data-dir", "/from/flag", "--print-config").want(t, cli.ExitOK)
 	contains(t, r.out, "http_addr: 0.0.0.0:1111\n", "node_name: from-env\n", "data_dir: /from/flag\n", "auth_type: bearer\n", `token: '********'`)
 	if strings.Contains(r.out, "canary") {
 		t.Errorf("a secret is shown:\n%s", r.out)
@@ -114,10 +115,10 @@ func TestPrintConfig(t *testing.T) {
 func TestServerConfigErrors(t *testing.T) {
 	t.Parallel()
 	file := tempFile(t, "config.yaml", "sever: {}\ncluster:\n  bootstrap_expct: 3\n")
-	r := oprc(t, "", "", "server", "--config", file).want(t, exitUsage)
+	r := oprc(t, "", "", "server", "--config", file).want(t, cli.ExitUsage)
 	contains(t, r.err, "error: the configuration cannot be read:\n", "config.yaml: line 1: sever: unknown key, did you mean server?\n",
 		"config.yaml: line 3: cluster.bootstrap_expct: unknown key, did you mean bootstrap_expect?\n")
-	r = oprc(t, "", "", "server", "--http-addr", "x", "--bootstrap-expect", "3", "--node-name", "a b").want(t, exitUsage)
+	r = oprc(t, "", "", "server", "--http-addr", "x", "--bootstrap-expect", "3", "--node-name", "a b").want(t, cli.ExitUsage)
 	contains(t, r.err, "error: the configuration is invalid:\n", "server.http_addr: ", "cluster.node_name: ", "cluster.join: must name a node")
 }
 
@@ -137,7 +138,7 @@ func TestCRMConfigRefusesWhatMakesNoCluster(t *testing.T) {
 			change(&one)
 			cfg.CRM.Clusters = map[string]config.CRMCluster{"edge": one}
 			_, err := node.CRMConfig(cfg)
-			if err == nil || exitCode(t.Context(), err) != exitUsage || !strings.Contains(err.Error(), want) {
+			if err == nil || cli.ExitCode(t.Context(), err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want a usage error with %q", err, want)
 			}
 		})
@@ -187,7 +188,7 @@ func TestDev(t *testing.T) {
 	waitForText(t, &node.out, "package/example created\ndeployment/Record created\n", "Record       RUNNING     oaas-1    record-",
 		"\nThe node is up.", "API      http://127.0.0.1:")
 	begun := time.Now()
-	if code := node.end(t); code != exitOK {
+	if code := node.end(t); code != cli.ExitOK {
 		t.Errorf("exit code %d\n%s", code, node.err.String())
 	}
 	if took := time.Since(begun); took > 5*time.Second {
@@ -197,7 +198,7 @@ func TestDev(t *testing.T) {
 	node = inBackground(t, nil, args...)
 	waitForText(t, &node.out, "\nThe node is up.")
 	server := "http://" + awaitReadyFile(t, ready).HTTPAddr
-	r := oprc(t, server, "", "get", "deployments").want(t, exitOK)
+	r := oprc(t, server, "", "get", "deployments").want(t, cli.ExitOK)
 	contains(t, r.out, "Record   example   Record   RUNNING")
 }
 
@@ -205,7 +206,7 @@ func TestDev(t *testing.T) {
 func TestDevChecksBeforeItStarts(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	oprc(t, "", "", "dev", "--data-dir", dir, "--apply", tempFile(t, "bad.yml", "name: ''\nversion: 1\n")).want(t, exitUsage)
+	oprc(t, "", "", "dev", "--data-dir", dir, "--apply", tempFile(t, "bad.yml", "name: ''\nversion: 1\n")).want(t, cli.ExitUsage)
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the data directory was touched: %v", err)
 	}
@@ -227,7 +228,7 @@ func TestCRMSim(t *testing.T) {
 		}
 		return nil
 	})
-	if code := simulated.end(t); code != exitOK {
+	if code := simulated.end(t); code != cli.ExitOK {
 		t.Errorf("exit code %d\n%s", code, simulated.err.String())
 	}
 }
@@ -251,7 +252,7 @@ func TestNamedEtcdIsTheStore(t *testing.T) {
 		"and a flag":       {[]string{"ETCD_ENDPOINTS=e:2379"}, []string{"--storage", "raft"}, "raft"},
 		"and a node's own": {[]string{"ETCD_ENDPOINTS=e:2379"}, []string{"--data-dir", used}, "raft"},
 	} {
-		r := runIn(t.Context(), test.environ, "", append([]string{"server", "--print-config"}, test.args...)...).want(t, exitOK)
+		r := runIn(t.Context(), test.environ, "", append([]string{"server", "--print-config"}, test.args...)...).want(t, cli.ExitOK)
 		if !strings.Contains(r.out, "\n  type: "+test.want+"\n") {
 			t.Errorf("%s: want storage.type %s in\n%s", name, test.want, r.out)
 		}
@@ -289,10 +290,10 @@ func TestPasswordsInURLsAreHidden(t *testing.T) {
 func TestProfiles(t *testing.T) {
 	t.Parallel()
 	file := tempFile(t, "config.toml", "[cluster]\njoin = ['n1', 'n2']\n[observability]\nlog_format = 'text'\n")
-	r := oprc(t, "", "", "server", "--profile", "production", "--config", file, "--print-config").want(t, exitOK)
+	r := oprc(t, "", "", "server", "--profile", "production", "--config", file, "--print-config").want(t, cli.ExitOK)
 	contains(t, r.out, "data_dir: /var/lib/oprc-pm\n", "bootstrap_expect: 3\n", "- n1\n", "log_format: text\n")
-	r = runIn(t.Context(), []string{"OPRC_PROFILE=Development", "LOG_LEVEL=warn"}, "", "server", "--print-config").want(t, exitOK)
+	r = runIn(t.Context(), []string{"OPRC_PROFILE=Development", "LOG_LEVEL=warn"}, "", "server", "--print-config").want(t, cli.ExitOK)
 	contains(t, r.out, "http_addr: 127.0.0.1:8080\n", "log_level: warn\n")
-	r = oprc(t, "", "", "server", "--profile", "staging", "--print-config").want(t, exitUsage)
+	r = oprc(t, "", "", "server", "--profile", "staging", "--print-config").want(t, cli.ExitUsage)
 	contains(t, r.err, `there is no profile "staging", only development and production`)
 }

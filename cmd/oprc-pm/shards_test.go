@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -37,7 +38,7 @@ func startTwoGrids(t *testing.T) twoGrids {
 		if err := errors.Join(os.Mkdir(filepath.Join(secrets, name), 0o700), cluster.WriteKubeconfig(filepath.Join(secrets, name, "kubeconfig"))); err != nil {
 			t.Fatal(err)
 		}
-		oprc(t, w.server, "", "create", "cluster", name, "--url", cluster.GRPCURL(), "--kubernetes").want(t, exitOK)
+		oprc(t, w.server, "", "create", "cluster", name, "--url", cluster.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)
 		w.clusters[name] = cluster
 	}
 	c, err := client.New(client.Config{Servers: []string{w.server}})
@@ -98,7 +99,7 @@ const fourShards = "odgm: {collections: [a, b], partition_count: 2"
 func TestPartitionsAreReadWhereTheyAreHeld(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	w.apply("target_envs: [east, west], "+fourShards+", replica_count: 1}").want(t, exitOK)
+	w.apply("target_envs: [east, west], "+fourShards+", replica_count: 1}").want(t, cli.ExitOK)
 	whole := w.fill("o")
 	equal(t, w.export(), whole)
 	if got := w.run("objects export d --cluster west"); got.out != whole || strings.Contains(got.err, "warning") {
@@ -120,23 +121,23 @@ func TestClustersThatHoldTheSamePartitions(t *testing.T) {
 	t.Run("copies", func(t *testing.T) {
 		t.Parallel()
 		w := startTwoGrids(t)
-		w.apply("target_envs: [east, west], "+fourShards+"}").want(t, exitOK)
+		w.apply("target_envs: [east, west], "+fourShards+"}").want(t, cli.ExitOK)
 		whole := w.fill("o", client.InCluster("west"))
 		equal(t, w.export(), whole)
 		w.cutOff("east")
 		contains(t, w.export(), "cluster east", "add --cluster west")
 		equal(t, w.export(client.InCluster("west")), whole)
-		contains(t, w.run("objects export d --cluster west").want(t, exitOK).err, "only the copies in cluster west", "east")
+		contains(t, w.run("objects export d --cluster west").want(t, cli.ExitOK).err, "only the copies in cluster west", "east")
 	})
 	t.Run("apart", func(t *testing.T) {
 		t.Parallel()
 		w := startTwoGrids(t)
-		w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, exitOK)
+		w.apply("target_envs: [east, west], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
 		east, west := w.fill("e", client.InCluster("east")), w.fill("w", client.InCluster("west"))
 		contains(t, w.export(), "east, west each have their own objects", "--cluster", "an export of its own")
 		equal(t, w.export(client.InCluster("east")), east)
 		equal(t, w.export(client.InCluster("west")), west)
-		contains(t, w.run("objects export d --cluster east").want(t, exitOK).err, "lacks the objects in west", "--cluster")
+		contains(t, w.run("objects export d --cluster east").want(t, cli.ExitOK).err, "lacks the objects in west", "--cluster")
 		w.cutOff("east")
 		contains(t, w.export(), "cluster east", "add --cluster west")
 	})
@@ -151,32 +152,32 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 	refused := func(w twoGrids, whole string) {
 		w.Helper()
 		equal(w.T, w.export(client.InCluster("east")), whole)
-		got := oprc(w.T, w.server, `{"id":"late"}`, "objects", "import", "d", "-f", "-", "--cluster", "east").want(w.T, exitConflict)
+		got := oprc(w.T, w.server, `{"id":"late"}`, "objects", "import", "d", "-f", "-", "--cluster", "east").want(w.T, cli.ExitConflict)
 		contains(w.T, got.err, "a change will end the data grid in cluster east")
 	}
 	t.Run("paused", func(t *testing.T) {
 		t.Parallel()
 		w := startTwoGrids(t)
-		w.apply("target_envs: [east], "+apart+"}").want(t, exitOK)
+		w.apply("target_envs: [east], "+apart+"}").want(t, cli.ExitOK)
 		whole := w.fill("o")
-		w.run("rollout pause d").want(t, exitOK)
+		w.run("rollout pause d").want(t, cli.ExitOK)
 		contains(t, w.apply("target_envs: [east], "+apart+", zenoh_mode: client}", "--lose-objects").out, "may lose objects")
 		refused(w, whole)
-		w.run("rollout resume d").want(t, exitOK)
-		w.run("rollout status d --wait=1m").want(t, exitOK)
+		w.run("rollout resume d").want(t, cli.ExitOK)
+		w.run("rollout status d --wait=1m").want(t, cli.ExitOK)
 		equal(t, w.fill("o"), whole)
 	})
 	t.Run("drained", func(t *testing.T) {
 		t.Parallel()
 		w := startTwoGrids(t)
-		w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, exitOK)
+		w.apply("target_envs: [east], available_envs: [east, west], "+apart+"}").want(t, cli.ExitOK)
 		whole := w.fill("o")
 		w.clusters["west"].SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: "f:1", Waiting: "ImagePullBackOff"}}})
-		w.run("drain east").want(t, exitOK)
+		w.run("drain east").want(t, cli.ExitOK)
 		waitFor(t, "the move waits", func() error { return lacks(w.run("get deployment d -o json").out, model.ReasonObjectsAtStake) })
 		equal(t, w.export(), whole)
-		oprc(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, exitOK)
-		w.run("rollout resume d --lose-objects").want(t, exitOK)
+		oprc(t, w.server, whole, "objects", "import", "d", "-f", "-").want(t, cli.ExitOK)
+		w.run("rollout resume d --lose-objects").want(t, cli.ExitOK)
 		refused(w, whole)
 		w.clusters["west"].SetFaults(sim.Faults{})
 		// The unit's record may still have the fault, and --wait would end at that.
@@ -191,14 +192,14 @@ func TestAnImportRefusesADataGridThatWillEnd(t *testing.T) {
 func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	w.apply("target_envs: [east], "+fourShards+"}").want(t, exitOK)
+	w.apply("target_envs: [east], "+fourShards+"}").want(t, cli.ExitOK)
 	// The dispatcher can never compare the two data grids.
 	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true})
-	w.apply("target_envs: [west], "+fourShards+"}").want(t, exitOK)
+	w.apply("target_envs: [west], "+fourShards+"}").want(t, cli.ExitOK)
 	w.clusters["east"].SetFaults(sim.Faults{SlowStats: true, Calls: []string{"kube-list"}, Status: 500})
-	oprc(t, w.server, `{"id":"o"}`, "objects", "import", "d", "-f", "-").want(t, exitOK)
+	oprc(t, w.server, `{"id":"o"}`, "objects", "import", "d", "-f", "-").want(t, cli.ExitOK)
 	contains(t, w.export(), "cluster east", "add --cluster west")
-	contains(t, w.run("objects export d --cluster west").want(t, exitOK).err, "only the copies in cluster west")
+	contains(t, w.run("objects export d --cluster west").want(t, cli.ExitOK).err, "only the copies in cluster west")
 }
 
 // Fault: a move to another cluster, with other collections, waits for --lose-objects. The old
@@ -207,14 +208,14 @@ func TestObjectsBesideAUnitThatCannotLeave(t *testing.T) {
 func TestObjectsWhileAChangeWaits(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	w.apply("target_envs: [east], "+fourShards+", shard_type: none}").want(t, exitOK)
+	w.apply("target_envs: [east], "+fourShards+", shard_type: none}").want(t, cli.ExitOK)
 	whole := w.fill("o")
-	oprc(t, w.server, "", "cordon", "east").want(t, exitOK)
+	oprc(t, w.server, "", "cordon", "east").want(t, cli.ExitOK)
 	waiting := w.apply("target_envs: [west], odgm: {collections: [c], shard_type: none}")
 	contains(t, waiting.out+waiting.err, "--lose-objects")
 	equal(t, w.export(), whole)
 
-	w.apply("target_envs: [west], "+fourShards+", shard_type: none}", "--lose-objects").want(t, exitOK)
+	w.apply("target_envs: [west], "+fourShards+", shard_type: none}", "--lose-objects").want(t, cli.ExitOK)
 	w.fill("o")
 	equal(t, w.export(client.InCluster("west")), whole)
 }
@@ -224,7 +225,7 @@ func TestObjectsWhileAChangeWaits(t *testing.T) {
 func TestAnExportEndsWithoutACountIfItsPodGoes(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
-	w.apply("target_envs: [east], "+fourShards+"}").want(t, exitOK)
+	w.apply("target_envs: [east], "+fourShards+"}").want(t, cli.ExitOK)
 	w.fill("o")
 	east := w.clusters["east"]
 	broken := func(got, why string) {
@@ -252,8 +253,8 @@ func TestObjectsNeedAccessToKubernetes(t *testing.T) {
 	t.Parallel()
 	w := startTwoGrids(t)
 	plain := sim.StartFor(t, sim.Config{Name: "plain"})
-	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, exitOK)
-	w.apply("target_envs: [plain]").want(t, exitOK)
+	oprc(t, w.server, "", "create", "cluster", "plain", "--url", plain.GRPCURL()).want(t, cli.ExitOK)
+	w.apply("target_envs: [plain]").want(t, cli.ExitOK)
 	_, err := w.objects.Export(t.Context(), "d", io.Discard)
 	contains(t, fmt.Sprint(err), "no access to the Kubernetes of cluster plain", "oprc-pm clusters access plain")
 }

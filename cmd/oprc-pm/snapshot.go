@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/internal/node/backups"
@@ -26,8 +27,8 @@ import (
 // restoreWait is how long a restore may take.
 const restoreWait = 15 * time.Minute
 
-func (p *program) snapshotCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) snapshotCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "snapshot",
 		Short: "Back up and restore the whole state",
 		Example: `  oprc-pm cluster snapshot save monday.backup
@@ -38,9 +39,9 @@ func (p *program) snapshotCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) snapshotSaveCommand() *cobra.Command {
+func (p commands) snapshotSaveCommand() *cobra.Command {
 	var stale bool
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "save [FILE]",
 		Short: "Write a backup of the whole state to a file",
 		Long: `Write a backup of the whole state to FILE, or to standard output for -. The default file
@@ -55,7 +56,7 @@ together. A backup to standard output has no modules, and a warning says so.`,
 		Example: `  oprc-pm cluster snapshot save
   oprc-pm cluster snapshot save /backup/pm.backup
   oprc-pm cluster snapshot save - > pm.backup`,
-		Args: usageArgs(cobra.MaximumNArgs(1)),
+		Args: cli.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.snapshotSave(cmd.Context(), strings.Join(args, ""), stale)
 		},
@@ -64,8 +65,8 @@ together. A backup to standard output has no modules, and a warning says so.`,
 	return cmd
 }
 
-func (p *program) snapshotSave(ctx context.Context, file string, stale bool) error {
-	c, err := p.client()
+func (p commands) snapshotSave(ctx context.Context, file string, stale bool) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -74,22 +75,22 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 	if stale {
 		query.Set("consistency", "stale")
 	}
-	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot"), Query: query}, snapshotStall)
+	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot"), Query: query}, cli.SnapshotStall)
 	if err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }() // a close error loses nothing
-	source := &meter{Reader: response.Body, out: unescaping(p.err), now: p.now}
-	if file != "" && p.isOutput(file) {
-		_, named, err := copyBackup(p.out, source)
-		source.end()
+	source := &cli.Meter{Reader: response.Body, Out: cli.Unescaping(p.Err), Now: p.Now}
+	if file != "" && p.IsOutput(file) {
+		_, named, err := copyBackup(p.Out, source)
+		source.End()
 		if err == nil {
 			p.warnOfUnsavedModules(named)
 		}
 		return err
 	}
 	if file == "" {
-		file = "oprc-" + p.now().UTC().Format("20060102T150405Z") + "-" + response.Header.Get("X-Oprc-Index") + ".backup"
+		file = "oprc-" + p.Now().UTC().Format("20060102T150405Z") + "-" + response.Header.Get("X-Oprc-Index") + ".backup"
 	}
 	var h backup.Header
 	var named []string
@@ -97,11 +98,11 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 		h, named, err = copyBackup(w, source)
 		return err
 	})
-	source.end()
+	source.End()
 	if err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
-	p.printf("saved %s: index %d, %d keys, %d bytes, content %s\n", file, h.Index, h.Keys, source.n, h.ContentDigest)
+	p.Printf("saved %s: index %d, %d keys, %d bytes, content %s\n", file, h.Index, h.Keys, source.N, h.ContentDigest)
 	if isRegular(file) {
 		return p.saveModulesOf(ctx, c, file, named)
 	}
@@ -112,14 +113,14 @@ func (p *program) snapshotSave(ctx context.Context, file string, stale bool) err
 // isRegular reports whether a path is a file in a directory, and no pipe, device or descriptor.
 func isRegular(path string) bool {
 	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular() && !isDescriptor(path)
+	return err == nil && info.Mode().IsRegular() && !cli.IsDescriptor(path)
 }
 
 // copyBackup copies a backup and verifies every byte on the way. It also returns the modules that
 // the backup names.
 func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) {
 	var writing error
-	h, named, err := backups.Inspect(io.TeeReader(source, writerFunc(func(b []byte) (int, error) {
+	h, named, err := backups.Inspect(io.TeeReader(source, cli.WriterFunc(func(b []byte) (int, error) {
 		n, err := w.Write(b)
 		writing = errors.Join(writing, err)
 		return n, err
@@ -130,7 +131,7 @@ func copyBackup(w io.Writer, source io.Reader) (backup.Header, []string, error) 
 	return h, named, err
 }
 
-func (p *program) snapshotRestoreCommand() *cobra.Command {
+func (p commands) snapshotRestoreCommand() *cobra.Command {
 	var force, yes bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
@@ -152,33 +153,33 @@ and roles too. A control plane that already has tokens or roles keeps its own, s
 revoked token becomes valid again.`,
 		Example: `  oprc-pm cluster snapshot restore pm.backup --data-dir /var/lib/oprc-pm
   oprc-pm cluster snapshot restore pm.backup --force --yes`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.snapshotRestore(cmd.Context(), args[0], force, yes)
 		},
 	}
-	p.ownerFlags(cmd)
+	p.OwnerFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "restore even if the control plane holds documents, which are then lost")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
 
-func (p *program) snapshotRestore(ctx context.Context, file string, force, yes bool) error {
+func (p commands) snapshotRestore(ctx context.Context, file string, force, yes bool) error {
 	h, named, size, err := inspectFile(file)
 	if err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	if force && !yes {
-		p.errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
+		p.Errorf("This replaces all that the cluster at %s holds with the state of cluster %s at %s (index %d, %s).\nType yes to continue: ",
 			strings.Join(c.Servers(), ", "), h.ClusterID, h.CreatedAt.Format(time.RFC3339), h.Index, documentsText(h.Documents))
 		var answer string
-		if _, err := fmt.Fscanln(p.in, &answer); err != nil || answer != "yes" {
-			return usagef("nothing was restored")
+		if _, err := fmt.Fscanln(p.In, &answer); err != nil || answer != "yes" {
+			return cli.Usagef("nothing was restored")
 		}
 	}
 	// The modules go first, so that restored units find them. A failure does not hold back the
@@ -202,9 +203,9 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 	if err := json.Unmarshal(response.Body, &done); err != nil {
 		return fmt.Errorf("decode answer: %w", err)
 	}
-	p.printf("restored %s: %s, now at index %d, content %s\n", file, documentsText(h.Documents), done.Index, done.Content)
+	p.Printf("restored %s: %s, now at index %d, content %s\n", file, documentsText(h.Documents), done.Index, done.Content)
 	for _, warning := range client.MetaOf(response.Header).Warnings {
-		p.warn(file, warning)
+		p.Warn(file, warning)
 	}
 	if unrestored != nil {
 		return fmt.Errorf("the documents are restored, but not every module: %w", unrestored)
@@ -216,7 +217,7 @@ func (p *program) snapshotRestore(ctx context.Context, file string, force, yes b
 func inspectFile(path string) (h backup.Header, named []string, size int64, err error) {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
-		return h, nil, 0, usagef("%v", err)
+		return h, nil, 0, cli.Usagef("%v", err)
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	info, err := file.Stat()
@@ -224,7 +225,7 @@ func inspectFile(path string) (h backup.Header, named []string, size int64, err 
 		return h, nil, 0, err
 	}
 	if h, named, err = backups.Inspect(file); err != nil {
-		return h, nil, 0, &exitError{exitUsage, fmt.Errorf("%s: %w", path, err)}
+		return h, nil, 0, cli.ExitWith(cli.ExitUsage, fmt.Errorf("%s: %w", path, err))
 	}
 	return h, named, info.Size(), nil
 }
@@ -243,7 +244,7 @@ func documentsText(documents map[string]uint64) string {
 	return strings.Join(parts, ", ")
 }
 
-func (p *program) snapshotInspectCommand() *cobra.Command {
+func (p commands) snapshotInspectCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
@@ -252,25 +253,25 @@ func (p *program) snapshotInspectCommand() *cobra.Command {
 The command exits with 2 if the file is damaged or is not a backup.`,
 		Example: `  oprc-pm cluster snapshot inspect pm.backup
   oprc-pm cluster snapshot inspect pm.backup -o json`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error { return p.snapshotInspect(args[0], output) },
 	}
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) snapshotInspect(file, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) snapshotInspect(file, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
 	h, named, size, err := inspectFile(file)
 	if err != nil {
 		return err
 	}
-	if output == outputJSON || output == outputYAML {
-		return p.printStructured(output, h)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		return p.PrintStructured(output, h)
 	}
-	row := func(name, value string) { p.printf("%-10s %s\n", name, value) }
+	row := func(name, value string) { p.Printf("%-10s %s\n", name, value) }
 	row("Created", h.CreatedAt.Format(time.RFC3339))
 	row("Cluster", h.ClusterID)
 	row("Made by", fmt.Sprintf("%s, release %s, storage %s", h.Node, h.Release, h.Driver))
@@ -284,59 +285,59 @@ func (p *program) snapshotInspect(file, output string) error {
 		found := 0
 		for _, id := range named {
 			if _, _, err := findModule(moduleFoldersOf(file), id); err != nil {
-				p.warn(file, fmt.Sprintf("module %s: %v", id, err))
+				p.Warn(file, fmt.Sprintf("module %s: %v", id, err))
 			} else {
 				found++
 			}
 		}
 		row("Modules", fmt.Sprintf("%d of %d beside the file", found, len(named)))
 	}
-	p.printf("\n%s is intact\n", file)
+	p.Printf("\n%s is intact\n", file)
 	return nil
 }
 
-func (p *program) snapshotListCommand() *cobra.Command {
+func (p commands) snapshotListCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "list",
 		Short: "List the scheduled backups, the newest first",
 		Long: `List the scheduled backups in the backup location of the node at --server
 (backup.directory, backup.s3).`,
 		Example: `  oprc-pm cluster snapshot list
   oprc-pm cluster snapshot list -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.snapshots(cmd.Context(), client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshots")}, output)
 		},
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) snapshotRunCommand() *cobra.Command {
+func (p commands) snapshotRunCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "run",
 		Short: "Run the scheduled backup now",
 		Long: `Make the node at --server run its scheduled backup now: write a backup to the backup
 location, read it back, and remove old backups.`,
 		Example: `  oprc-pm cluster snapshot run`,
-		Args:    usageArgs(cobra.NoArgs),
+		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return p.snapshots(cmd.Context(), client.Request{
 				Method: http.MethodPost, Path: client.Resource("cluster", "snapshots", "run"), Wait: restoreWait, Once: true,
 			}, output)
 		},
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) snapshots(ctx context.Context, request client.Request, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) snapshots(ctx context.Context, request client.Request, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -349,13 +350,13 @@ func (p *program) snapshots(ctx context.Context, request client.Request, output 
 	if err := json.Unmarshal(response.Body, &list); err != nil {
 		return fmt.Errorf("decode snapshots: %w", err)
 	}
-	if output == outputJSON || output == outputYAML {
-		return p.printStructured(output, list)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		return p.PrintStructured(output, list)
 	}
-	t := table{header: []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}}
+	t := cli.Table{Header: []string{"NAME", "INDEX", "SIZE", "AGE", "DESTINATION"}}
 	for _, b := range list {
-		t.rows = append(t.rows, []string{b.Name, strconv.FormatUint(b.Index, 10), strconv.FormatInt(b.Size, 10), age(p.now(), &b.CreatedAt), b.Destination})
+		t.Rows = append(t.Rows, []string{b.Name, strconv.FormatUint(b.Index, 10), strconv.FormatInt(b.Size, 10), cli.Age(p.Now(), &b.CreatedAt), b.Destination})
 	}
-	t.write(p.out)
+	t.Write(p.Out)
 	return nil
 }

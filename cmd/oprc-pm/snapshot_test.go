@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
 	"github.com/oprc/oprc-pm/internal/export"
@@ -46,18 +47,18 @@ func awaitReady(t *testing.T, dir string) string {
 func filled(t *testing.T, server string) {
 	t.Helper()
 	for _, file := range []string{"echo.yml", "shop.yml", "dependencies.yml"} {
-		oprc(t, server, "", "apply", "-f", "../../deploy/examples/"+file).want(t, exitOK)
+		oprc(t, server, "", "apply", "-f", "../../deploy/examples/"+file).want(t, cli.ExitOK)
 	}
-	oprc(t, server, "", "create", "cluster", "far", "--url", "http://127.0.0.1:1", "--label", "zone=z", "--weight", "7").want(t, exitOK)
-	oprc(t, server, "", "cordon", "far").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "far", "--url", "http://127.0.0.1:1", "--label", "zone=z", "--weight", "7").want(t, cli.ExitOK)
+	oprc(t, server, "", "cordon", "far").want(t, cli.ExitOK)
 	oprc(t, server, "runtime_states:\n- key: s1\n  class_key: Cart\n  deployment_id: shop\n  status: \"on\"\n  metrics: {cpu_usage: 0.1}\n",
-		"apply", "-f", "-").want(t, exitOK)
+		"apply", "-f", "-").want(t, cli.ExitOK)
 }
 
 // exportOf is the stream that export writes, without the line that tells from where.
 func exportOf(t *testing.T, server string) string {
 	t.Helper()
-	_, text, _ := strings.Cut(oprc(t, server, "", "export").want(t, exitOK).out, "\n")
+	_, text, _ := strings.Cut(oprc(t, server, "", "export").want(t, cli.ExitOK).out, "\n")
 	return text
 }
 
@@ -65,7 +66,7 @@ func exportOf(t *testing.T, server string) string {
 func userLines(t *testing.T, server string) map[string]string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "all.backup")
-	oprc(t, server, "", "cluster", "snapshot", "save", file).want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
 	in, err := os.Open(file)
 	if err != nil {
 		t.Fatal(err)
@@ -95,13 +96,13 @@ func TestMigration(t *testing.T) {
 	}
 	from := memory
 	for _, to := range []string{raft, etcd} {
-		oprc(t, to, oprc(t, from, "", "export").want(t, exitOK).out, "import", "-f", "-").want(t, exitOK)
+		oprc(t, to, oprc(t, from, "", "export").want(t, cli.ExitOK).out, "import", "-f", "-").want(t, cli.ExitOK)
 		from = to
 		equal(t, exportOf(t, to), want)
 		for name, line := range userLines(t, to) {
 			equal(t, name+" "+line, name+" "+lines[name])
 		}
-		r := oprc(t, to, want, "import", "-f", "-").want(t, exitOK)
+		r := oprc(t, to, want, "import", "-f", "-").want(t, cli.ExitOK)
 		if strings.Count(r.out, "unchanged\n") != strings.Count(r.out, "\n") {
 			t.Errorf("the same import again:\n%s", r.out)
 		}
@@ -110,13 +111,13 @@ func TestMigration(t *testing.T) {
 	// All of it: raft's state into another etcd, and that back into raft.
 	other := startServer(t, "etcd", "ETCD_ENDPOINTS="+strings.Join(servers.Endpoints(), ","), "ETCD_KEY_PREFIX=/b")
 	file := filepath.Join(t.TempDir(), "raft.backup")
-	oprc(t, raft, "", "cluster", "snapshot", "save", file).want(t, exitOK)
-	r := oprc(t, other, "", "cluster", "snapshot", "restore", file).want(t, exitOK)
+	oprc(t, raft, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
+	r := oprc(t, other, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitOK)
 	contains(t, r.out, "restored "+file+": ")
 	equal(t, exportOf(t, other), want)
-	oprc(t, other, "", "cluster", "snapshot", "save", file).want(t, exitOK)
+	oprc(t, other, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
 	oprc(t, raft, "", "delete", "deployment", "--all", "--yes")
-	oprc(t, raft, "yes\n", "cluster", "snapshot", "restore", file, "--force").want(t, exitOK)
+	oprc(t, raft, "yes\n", "cluster", "snapshot", "restore", file, "--force").want(t, cli.ExitOK)
 	equal(t, exportOf(t, raft), want)
 }
 
@@ -126,23 +127,23 @@ func TestSnapshotFiles(t *testing.T) {
 	filled(t, server)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "a.backup")
-	oprc(t, server, "", "cluster", "snapshot", "save", file, "--stale").want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "save", file, "--stale").want(t, cli.ExitOK)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("files: %v, %v, want one", left, err)
 	}
-	r := oprc(t, "", "", "cluster", "snapshot", "inspect", file).want(t, exitOK)
+	r := oprc(t, "", "", "cluster", "snapshot", "inspect", file).want(t, cli.ExitOK)
 	contains(t, r.out, "storage memory", "deployment", "is intact")
 	var h backup.Header
-	r = oprc(t, "", "", "cluster", "snapshot", "inspect", file, "-o", "json").want(t, exitOK)
+	r = oprc(t, "", "", "cluster", "snapshot", "inspect", file, "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &h); err != nil || h.Keys == 0 || h.Node != "n1" {
 		t.Errorf("inspect: %+v, %v", h, err)
 	}
 	// Standard output is the same file.
-	if out := oprc(t, server, "", "cluster", "snapshot", "save", "-").want(t, exitOK).out; !strings.HasPrefix(out, "OPRCBKUP") {
+	if out := oprc(t, server, "", "cluster", "snapshot", "save", "-").want(t, cli.ExitOK).out; !strings.HasPrefix(out, "OPRCBKUP") {
 		t.Errorf("on standard output: %.20q", out)
 	}
 	// An export of the file is one of the server.
-	_, text, _ := strings.Cut(oprc(t, "", "", "export", "--from", file).want(t, exitOK).out, "\n")
+	_, text, _ := strings.Cut(oprc(t, "", "", "export", "--from", file).want(t, cli.ExitOK).out, "\n")
 	equal(t, text, exportOf(t, server))
 
 	// What is damaged is refused here, before it goes anywhere.
@@ -153,15 +154,15 @@ func TestSnapshotFiles(t *testing.T) {
 	data[len(data)/2] ^= 1
 	bad := tempFile(t, "bad.backup", string(data))
 	for _, args := range [][]string{{"inspect", bad}, {"restore", bad}, {"inspect", "/does/not/exist"}} {
-		oprc(t, server, "", append([]string{"cluster", "snapshot"}, args...)...).want(t, exitUsage)
+		oprc(t, server, "", append([]string{"cluster", "snapshot"}, args...)...).want(t, cli.ExitUsage)
 	}
 	// What is there is not lost by mistake.
-	oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, exitConflict)
-	r = oprc(t, server, "no\n", "cluster", "snapshot", "restore", file, "--force").want(t, exitUsage)
+	oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitConflict)
+	r = oprc(t, server, "no\n", "cluster", "snapshot", "restore", file, "--force").want(t, cli.ExitUsage)
 	contains(t, r.err, "This replaces all", "nothing was restored")
-	oprc(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, cli.ExitOK)
 	for _, verb := range []string{"list", "run"} {
-		contains(t, oprc(t, server, "", "cluster", "snapshot", verb).want(t, exitConflict).err, "backup.directory")
+		contains(t, oprc(t, server, "", "cluster", "snapshot", verb).want(t, cli.ExitConflict).err, "backup.directory")
 	}
 }
 
@@ -180,28 +181,28 @@ func TestRestoreTellsOfTokens(t *testing.T) {
 	restore := []string{"cluster", "snapshot", "restore"}
 	file, open := filepath.Join(t.TempDir(), "pm.backup"), filepath.Join(t.TempDir(), "open.backup")
 	server, data := start("enforce")
-	oprc(t, "unix://"+data+"/admin.sock", "", "cluster", "snapshot", "save", open).want(t, exitOK)
-	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out)
-	with(server, admin, "apply", "-f", "-").want(t, exitOK)
-	with(server, admin, "cluster", "snapshot", "save", file).want(t, exitOK)
+	oprc(t, "unix://"+data+"/admin.sock", "", "cluster", "snapshot", "save", open).want(t, cli.ExitOK)
+	admin := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitOK).out)
+	with(server, admin, "apply", "-f", "-").want(t, cli.ExitOK)
+	with(server, admin, "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
 
 	// A new node with an admin of its own keeps it.
 	server, data = start("enforce")
-	other := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, exitOK).out)
-	contains(t, with(server, other, append(restore, file)...).want(t, exitOK).err, "tokens and roles of the backup were not restored, because", "has its own")
-	with(server, admin, "get", "packages").want(t, exitFailure)
+	other := strings.TrimSpace(oprc(t, "", "", "access", "init", "--data-dir", data).want(t, cli.ExitOK).out)
+	contains(t, with(server, other, append(restore, file)...).want(t, cli.ExitOK).err, "tokens and roles of the backup were not restored, because", "has its own")
+	with(server, admin, "get", "packages").want(t, cli.ExitFailure)
 
 	// On an open one nobody is an admin but its owner.
 	server, data = start("off")
-	equal(t, with(server, "", append(restore, open)...).want(t, exitOK).err, "")
-	contains(t, with(server, "", append(restore, file)...).want(t, exitOK).err, "tokens and roles of the backup were not restored, because", "--force --data-dir")
-	equal(t, oprc(t, "", "", append(restore, file, "--force", "--yes", "--data-dir", data)...).want(t, exitOK).err, "")
-	contains(t, oprc(t, "", "", "token", "list", "--data-dir", data).want(t, exitOK).out, "first admin")
+	equal(t, with(server, "", append(restore, open)...).want(t, cli.ExitOK).err, "")
+	contains(t, with(server, "", append(restore, file)...).want(t, cli.ExitOK).err, "tokens and roles of the backup were not restored, because", "--force --data-dir")
+	equal(t, oprc(t, "", "", append(restore, file, "--force", "--yes", "--data-dir", data)...).want(t, cli.ExitOK).err, "")
+	contains(t, oprc(t, "", "", "token", "list", "--data-dir", data).want(t, cli.ExitOK).out, "first admin")
 
 	// The way after a disaster.
 	server, data = start("enforce")
-	equal(t, oprc(t, "", "", append(restore, file, "--data-dir", data)...).want(t, exitOK).err, "")
-	with(server, admin, "get", "packages").want(t, exitOK)
+	equal(t, oprc(t, "", "", append(restore, file, "--data-dir", data)...).want(t, cli.ExitOK).err, "")
+	with(server, admin, "get", "packages").want(t, cli.ExitOK)
 }
 
 // TestFirstStartBeginsWithTheNewestBackup starts a node with what another one left in
@@ -213,8 +214,8 @@ func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 	server := "http://" + s.Addresses().HTTPAddr
 	filled(t, server)
 	want := exportOf(t, server)
-	oprc(t, server, "", "cluster", "snapshot", "run").want(t, exitOK)
-	r := oprc(t, server, "", "cluster", "snapshot", "list", "-o", "json").want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "run").want(t, cli.ExitOK)
+	r := oprc(t, server, "", "cluster", "snapshot", "list", "-o", "json").want(t, cli.ExitOK)
 	var list []model.StoredBackup
 	if err := json.Unmarshal([]byte(r.out), &list); err != nil || len(list) != 1 || list[0].Destination != dir {
 		t.Errorf("list: %s, %v", r.out, err)
@@ -223,7 +224,7 @@ func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 	equal(t, exportOf(t, again), want)
 	// That is told once it is done.
 	waitFor(t, "the event", func() error {
-		if out := oprc(t, again, "", "get", "events").want(t, exitOK).out; !strings.Contains(out, "InitialRestore") {
+		if out := oprc(t, again, "", "get", "events").want(t, cli.ExitOK).out; !strings.Contains(out, "InitialRestore") {
 			return fmt.Errorf("not in:\n%s", out)
 		}
 		return nil
@@ -235,22 +236,22 @@ func TestFirstStartBeginsWithTheNewestBackup(t *testing.T) {
 func TestRestoreLeavesAnEvent(t *testing.T) {
 	t.Parallel()
 	server := startOwned(t)
-	oprc(t, server, "name: p\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: p\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	file := filepath.Join(t.TempDir(), "a.backup")
-	oprc(t, server, "", "cluster", "snapshot", "save", file).want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "save", file).want(t, cli.ExitOK)
 	restores := func() (events []model.Event) {
 		t.Helper()
-		text := oprc(t, server, "", "get", "events", "--reason", "BackupRestored", "-o", "json").want(t, exitOK).out
+		text := oprc(t, server, "", "get", "events", "--reason", "BackupRestored", "-o", "json").want(t, cli.ExitOK).out
 		if err := json.Unmarshal([]byte(text), &events); err != nil {
 			t.Fatal(err)
 		}
 		return events
 	}
-	oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, exitConflict)
+	oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitConflict)
 	if got := restores(); len(got) != 0 {
 		t.Errorf("after a refused restore: got %+v", got)
 	}
-	oprc(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, exitOK)
+	oprc(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, cli.ExitOK)
 	h, _, _, err := inspectFile(file)
 	got := restores()
 	if err != nil || len(got) != 1 || got[0].By == "" || got[0].Name != h.Node {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/node/backups"
@@ -25,10 +26,10 @@ func moduleFoldersOf(file string) []string {
 
 // saveModulesOf downloads the modules that a backup file names. It only warns of one that the
 // control plane can't supply, because a document may name a module on another server.
-func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
+func (p commands) saveModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
 	dir := moduleFoldersOf(file)[0]
 	folder, saved := modules.At(dir), 0
-	defer p.endWarnings()
+	defer p.EndWarnings()
 	// While a node is silent, each missing module would take a whole timeout. So after the first,
 	// only the node's own copies are asked for.
 	var silent error
@@ -40,14 +41,14 @@ func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file stri
 				if refusal.Code == model.CodeUnavailable {
 					silent = err
 				}
-				p.warn(file, fmt.Sprintf("module %s is not saved: %v", id, cmp.Or(silent, err)))
+				p.Warn(file, fmt.Sprintf("module %s is not saved: %v", id, cmp.Or(silent, err)))
 				continue
 			}
 			if err == nil {
-				shown := &meter{Reader: module, out: unescaping(p.err), now: p.now, of: " of module " + id[:12]}
+				shown := &cli.Meter{Reader: module, Out: cli.Unescaping(p.Err), Now: p.Now, Of: " of module " + id[:12]}
 				_, err = folder.Put(id, shown)
 				err = errors.Join(err, module.Close())
-				shown.end()
+				shown.End()
 			}
 			if err != nil {
 				return fmt.Errorf("save module %s: %w", id, err)
@@ -56,31 +57,31 @@ func (p *program) saveModulesOf(ctx context.Context, c *client.Client, file stri
 		saved++
 	}
 	if saved > 0 {
-		p.printf("saved %s: %s\n", dir, model.Counted(saved, "module"))
+		p.Printf("saved %s: %s\n", dir, model.Counted(saved, "module"))
 	}
 	return nil
 }
 
 // warnOfUnsavedModules is for a backup that went to a pipe or a device, which has no folder beside it.
-func (p *program) warnOfUnsavedModules(named []string) {
+func (p commands) warnOfUnsavedModules(named []string) {
 	if len(named) > 0 {
-		p.warn("backup", "it names "+model.Counted(len(named), "module")+" and holds none: only a backup to a file gets the folder FILE.modules")
+		p.Warn("backup", "it names "+model.Counted(len(named), "module")+" and holds none: only a backup to a file gets the folder FILE.modules")
 	}
 }
 
 // restoreModulesOf uploads the modules that a backup file names, and warns of each that is not
 // beside it. The error tells of failed uploads.
-func (p *program) restoreModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
+func (p commands) restoreModulesOf(ctx context.Context, c *client.Client, file string, named []string) error {
 	folders := moduleFoldersOf(file)
 	var failed []error
 	restored := 0
 	for _, id := range named {
 		path, size, err := findModule(folders, id)
 		if err != nil {
-			p.warn(file, fmt.Sprintf("module %s is not restored: %v. Unless the control plane still has it, apply or build it again", id, err))
+			p.Warn(file, fmt.Sprintf("module %s is not restored: %v. Unless the control plane still has it, apply or build it again", id, err))
 			continue
 		}
-		if err := p.uploadModule(ctx, c, id, path, size); err != nil {
+		if err := p.UploadModule(ctx, c, id, path, size); err != nil {
 			failed = append(failed, fmt.Errorf("module %s: %w", id, err))
 			if model.CodeOf(err) == model.CodeUnavailable { // each further one would take a whole timeout too
 				break
@@ -90,7 +91,7 @@ func (p *program) restoreModulesOf(ctx context.Context, c *client.Client, file s
 		restored++
 	}
 	if restored > 0 {
-		p.printf("uploaded %s\n", model.Counted(restored, "module"))
+		p.Printf("uploaded %s\n", model.Counted(restored, "module"))
 	}
 	return errors.Join(failed...)
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 )
 
@@ -26,23 +27,23 @@ func TestBackupsHoldModules(t *testing.T) {
 	const module = wasmHeader + "counter"
 	id := modules.IDOf([]byte(module))
 	old := startServer(t, "raft", "OPRC_BACKUP_DIRECTORY="+scheduled)
-	oprc(t, old, fmt.Sprintf(counterPackage, writeBelow(t, dir, "counter.wasm", module)), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, old, fmt.Sprintf(counterPackage, writeBelow(t, dir, "counter.wasm", module)), "apply", "-f", "-").want(t, cli.ExitOK)
 	// This one is on another server, and must fail no backup.
 	foreign := modules.IDOf(nil)
-	oprc(t, old, "name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: 'https://example.org/"+foreign+"'}}]", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, old, "name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: 'https://example.org/"+foreign+"'}}]", "apply", "-f", "-").want(t, cli.ExitOK)
 
 	saved := filepath.Join(dir, "pm.backup")
-	r := oprc(t, old, "", "cluster", "snapshot", "save", saved).want(t, exitOK)
+	r := oprc(t, old, "", "cluster", "snapshot", "save", saved).want(t, cli.ExitOK)
 	contains(t, r.out, "pm.backup.modules: 1 module")
 	contains(t, r.err, foreign+" is not saved")
-	contains(t, oprc(t, "", "", "cluster", "snapshot", "inspect", saved).want(t, exitOK).out, "1 of 2 beside the file")
-	piped := oprc(t, old, "", "cluster", "snapshot", "save", "-").want(t, exitOK)
+	contains(t, oprc(t, "", "", "cluster", "snapshot", "inspect", saved).want(t, cli.ExitOK).out, "1 of 2 beside the file")
+	piped := oprc(t, old, "", "cluster", "snapshot", "save", "-").want(t, cli.ExitOK)
 	contains(t, piped.err, "names 2 modules and holds none")
-	name := strings.Fields(strings.Split(oprc(t, old, "", "cluster", "snapshot", "run").want(t, exitOK).out, "\n")[1])[0]
+	name := strings.Fields(strings.Split(oprc(t, old, "", "cluster", "snapshot", "run").want(t, cli.ExitOK).out, "\n")[1])[0]
 
 	for _, file := range []string{saved, filepath.Join(scheduled, name)} {
 		server := startServer(t, "memory")
-		r := oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, exitOK)
+		r := oprc(t, server, "", "cluster", "snapshot", "restore", file).want(t, cli.ExitOK)
 		contains(t, r.err, foreign+" is not restored")
 		if !servesModule(t, server, module) || strings.Contains(r.err, id) {
 			t.Errorf("%s: the module is not back\n%s", file, r.err)
@@ -57,11 +58,11 @@ func TestBackupsHoldModules(t *testing.T) {
 
 	server := startServer(t, "memory")
 	alone := writeBelow(t, t.TempDir(), "piped.backup", piped.out)
-	contains(t, oprc(t, server, "", "cluster", "snapshot", "restore", alone).want(t, exitOK).err, id+" is not restored", "piped.backup.modules")
+	contains(t, oprc(t, server, "", "cluster", "snapshot", "restore", alone).want(t, cli.ExitOK).err, id+" is not restored", "piped.backup.modules")
 	if err := os.WriteFile(filepath.Join(saved+".modules", id+".wasm"), []byte("other"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, oprc(t, server, "", "cluster", "snapshot", "restore", saved, "--force", "--yes").want(t, exitOK).err, id+" is not restored", "damaged")
+	contains(t, oprc(t, server, "", "cluster", "snapshot", "restore", saved, "--force", "--yes").want(t, cli.ExitOK).err, id+" is not restored", "damaged")
 }
 
 // TestBackupsWaitOnceForASilentNode counts the modules for which a command meets a 503, because it
@@ -77,7 +78,7 @@ func TestBackupsWaitOnceForASilentNode(t *testing.T) {
 		text += fmt.Sprintf("- {key: lost%d, provision_config: {wasm_module_url: 'http://pm/%064d'}}\n", i, i)
 		text += fmt.Sprintf("- {key: f%d, provision_config: {wasm_module_url: %q}}\n", i, writeBelow(t, dir, fmt.Sprint(i, ".wasm"), fmt.Sprint(wasmHeader, i)))
 	}
-	oprc(t, server, text, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-").want(t, cli.ExitOK)
 
 	var mu sync.Mutex
 	var refused []string
@@ -107,7 +108,7 @@ func TestBackupsWaitOnceForASilentNode(t *testing.T) {
 	}
 
 	saved := filepath.Join(dir, "pm.backup")
-	r := oprc(t, degraded.URL, "", "cluster", "snapshot", "save", saved, "--timeout=10ms").want(t, exitOK)
+	r := oprc(t, degraded.URL, "", "cluster", "snapshot", "save", saved, "--timeout=10ms").want(t, cli.ExitOK)
 	contains(t, r.out, "pm.backup.modules: 4 modules")
 	contains(t, r.err, "3 is not saved: a node did not answer")
 	waitedOnce("save")
@@ -123,8 +124,8 @@ func TestBackupsWaitOnceForASilentNode(t *testing.T) {
 func TestSaveFailsIfTheNodeIsLost(t *testing.T) {
 	t.Parallel()
 	server, dir := startServer(t, "memory"), t.TempDir()
-	oprc(t, server, "name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: 'http://pm/"+modules.IDOf(nil)+"'}}]", "apply", "-f", "-").want(t, exitOK)
-	file := oprc(t, server, "", "cluster", "snapshot", "save", "-").want(t, exitOK).out
+	oprc(t, server, "name: p\nfunctions: [{key: f, provision_config: {wasm_module_url: 'http://pm/"+modules.IDOf(nil)+"'}}]", "apply", "-f", "-").want(t, cli.ExitOK)
+	file := oprc(t, server, "", "cluster", "snapshot", "save", "-").want(t, cli.ExitOK).out
 	dying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if modules.IsID(path.Base(r.URL.Path)) {
 			panic(http.ErrAbortHandler)
@@ -132,7 +133,7 @@ func TestSaveFailsIfTheNodeIsLost(t *testing.T) {
 		fmt.Fprint(w, file)
 	}))
 	defer dying.Close()
-	if r := oprc(t, dying.URL, "", "cluster", "snapshot", "save", filepath.Join(dir, "pm.backup"), "--timeout=10ms"); r.code == exitOK || !strings.Contains(r.err, "save module") {
+	if r := oprc(t, dying.URL, "", "cluster", "snapshot", "save", filepath.Join(dir, "pm.backup"), "--timeout=10ms"); r.code == cli.ExitOK || !strings.Contains(r.err, "save module") {
 		t.Errorf("got exit code %d and %s", r.code, r.err)
 	}
 }

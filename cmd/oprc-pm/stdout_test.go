@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // failingWriter takes some bytes and then fails.
@@ -29,7 +31,7 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 func TestLostOutputIsAFailure(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, cli.ExitOK)
 	changed := tempFile(t, "changed.yml", "name: example\nversion: \"9\"\n")
 	for _, command := range []string{
 		"get packages", "get packages -o json", "get packages -o yaml", "get package example -o yaml", "get classes",
@@ -40,7 +42,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 		for _, room := range []int{0, 5} {
 			var errOut bytes.Buffer
 			code := run(t.Context(), strings.Fields(command), strings.NewReader(""), &failingWriter{room: room, err: syscall.ENOSPC}, &errOut, []string{"OPRC_SERVER=" + server})
-			if code != exitFailure || !strings.Contains(errOut.String(), "no space left on device") {
+			if code != cli.ExitFailure || !strings.Contains(errOut.String(), "no space left on device") {
 				t.Errorf("%s, with room for %d bytes: exit code %d, said %q", command, room, code, errOut.String())
 			}
 		}
@@ -59,7 +61,7 @@ func TestClosedPipe(t *testing.T) {
 	}
 	defer func() { _ = writer.Close() }()
 	var errOut bytes.Buffer
-	if code := run(t.Context(), []string{"version"}, strings.NewReader(""), writer, &errOut, nil); code != exitFailure || !strings.Contains(errOut.String(), "broken pipe") {
+	if code := run(t.Context(), []string{"version"}, strings.NewReader(""), writer, &errOut, nil); code != cli.ExitFailure || !strings.Contains(errOut.String(), "broken pipe") {
 		t.Errorf("exit code %d, said %q", code, errOut.String())
 	}
 }

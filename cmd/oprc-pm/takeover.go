@@ -8,14 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-func (p *program) takeoverCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) takeoverCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "takeover",
 		Short: "Take over from the platform's legacy package manager on etcd",
 		Long: `Take over from the platform's legacy package manager on etcd. Nodes do this automatically
@@ -29,7 +30,7 @@ until you finish the takeover. These commands preview the takeover and finish it
 	return cmd
 }
 
-func (p *program) takeoverPlanCommand() *cobra.Command {
+func (p commands) takeoverPlanCommand() *cobra.Command {
 	var file, output string
 	var back bool
 	cmd := &cobra.Command{
@@ -60,16 +61,16 @@ it is, and with 4 if you need to decide something.`,
 		Example: `  oprc-pm takeover plan
   oprc-pm takeover plan --config /etc/oprc-pm.yaml -o json
   oprc-pm takeover plan --back`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.takeoverPlan(cmd, file, output, back) },
 	}
 	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
 	cmd.Flags().BoolVar(&back, "back", false, "show whether you can switch back to the legacy package manager")
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) takeoverFinishCommand() *cobra.Command {
+func (p commands) takeoverFinishCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "finish",
@@ -81,7 +82,7 @@ it afterwards: it would delete deployments and leave their units running.
 Settings are read as in oprc-pm server.`,
 		Example: `  oprc-pm takeover finish
   oprc-pm takeover finish --config /etc/oprc-pm.yaml`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, ec, err := p.takeoverConfig(file)
 			if err != nil {
@@ -90,7 +91,7 @@ Settings are read as in oprc-pm server.`,
 			if err := etcd.FinishTrial(cmd.Context(), ec); err != nil {
 				return fmt.Errorf("takeover finish: %w", err)
 			}
-			p.printf("the takeover is finished\n")
+			p.Printf("the takeover is finished\n")
 			return nil
 		},
 	}
@@ -99,21 +100,21 @@ Settings are read as in oprc-pm server.`,
 }
 
 // takeoverConfig reads the nodes' settings, which must use etcd storage.
-func (p *program) takeoverConfig(file string) (config.Config, etcd.Config, error) {
-	cfg, err := p.serverConfig(file)
+func (p commands) takeoverConfig(file string) (config.Config, etcd.Config, error) {
+	cfg, err := p.ServerConfig(file)
 	if err != nil {
 		return cfg, etcd.Config{}, err
 	}
 	if cfg.Storage.Type != config.StorageEtcd {
-		return cfg, etcd.Config{}, &exitError{exitConflict, fmt.Errorf(
-			"the settings say storage.type %s: only what is in etcd can be taken over (STORAGE_TYPE=etcd); what the legacy package manager holds in memory is lost when it stops", cfg.Storage.Type)}
+		return cfg, etcd.Config{}, cli.ExitWith(cli.ExitConflict, fmt.Errorf(
+			"the settings say storage.type %s: only what is in etcd can be taken over (STORAGE_TYPE=etcd); what the legacy package manager holds in memory is lost when it stops", cfg.Storage.Type))
 	}
-	ec, err := node.EtcdConfig(cfg, "", version(), slog.New(slog.DiscardHandler))
+	ec, err := node.EtcdConfig(cfg, "", cli.Version(), slog.New(slog.DiscardHandler))
 	return cfg, ec, err
 }
 
-func (p *program) takeoverPlan(cmd *cobra.Command, file, output string, back bool) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) takeoverPlan(cmd *cobra.Command, file, output string, back bool) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
 	cfg, ec, err := p.takeoverConfig(file)
@@ -130,18 +131,18 @@ func (p *program) takeoverPlan(cmd *cobra.Command, file, output string, back boo
 	} else if err := p.planForth(cmd.Context(), cfg, survey, &report); err != nil {
 		return err
 	}
-	if output == outputJSON || output == outputYAML {
-		err = p.printStructured(output, report)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		err = p.PrintStructured(output, report)
 	} else {
 		p.printTakeover(report)
 	}
 	if err == nil && report.Decide {
-		err = &exitError{exitConflict, errSilent}
+		err = cli.ExitWith(cli.ExitConflict, cli.ErrSilent)
 	}
 	return err
 }
 
-func (p *program) planForth(ctx context.Context, cfg config.Config, survey etcd.Survey, report *takeoverReport) error {
+func (p commands) planForth(ctx context.Context, cfg config.Config, survey etcd.Survey, report *takeoverReport) error {
 	cc, err := node.CRMConfig(cfg)
 	if err != nil {
 		return err
@@ -154,29 +155,29 @@ func (p *program) planForth(ctx context.Context, cfg config.Config, survey etcd.
 	return nil
 }
 
-func (p *program) printTakeover(r takeoverReport) {
-	p.printf("etcd %s, prefix %s: answers\n", strings.Join(r.Endpoints, ","), r.Prefix)
+func (p commands) printTakeover(r takeoverReport) {
+	p.Printf("etcd %s, prefix %s: answers\n", strings.Join(r.Endpoints, ","), r.Prefix)
 	for _, c := range r.Clusters {
-		p.printf("cluster %s, %s: %s\n", c.Name, c.URL, c.Answer)
+		p.Printf("cluster %s, %s: %s\n", c.Name, c.URL, c.Answer)
 	}
 	if len(r.Units) > 0 {
-		t := table{header: []string{"DEPLOYMENT", "CLUSTER", "UNIT", "WHAT", "WHY"}}
+		t := cli.Table{Header: []string{"DEPLOYMENT", "CLUSTER", "UNIT", "WHAT", "WHY"}}
 		for _, u := range r.Units {
-			t.rows = append(t.rows, []string{u.Deployment, u.Cluster, u.Unit, u.What, u.Why})
+			t.Rows = append(t.Rows, []string{u.Deployment, u.Cluster, u.Unit, u.What, u.Why})
 		}
-		p.printf("\n")
-		t.write(p.out)
+		p.Printf("\n")
+		t.Write(p.Out)
 	}
-	p.printf("\n")
+	p.Printf("\n")
 	for _, refused := range r.Refused {
-		p.printf("refused: %s: %s\n", refused.Key, refused.Reason)
+		p.Printf("refused: %s: %s\n", refused.Key, refused.Reason)
 	}
 	for _, problem := range r.Problems {
-		p.printf("problem: %s\n", problem)
+		p.Printf("problem: %s\n", problem)
 	}
 	if r.Decide {
-		p.printf("there is something to decide; nothing was changed\n")
+		p.Printf("there is something to decide; nothing was changed\n")
 	} else {
-		p.printf("all stays as it is; nothing was changed\n")
+		p.Printf("all stays as it is; nothing was changed\n")
 	}
 }

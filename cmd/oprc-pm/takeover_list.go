@@ -3,6 +3,6 @@ package main
 import "github.com/spf13/cobra"
 
 // takeoverCommands returns the top-level commands of this package.
-func (p *program) takeoverCommands() []*cobra.Command {
+func (p commands) takeoverCommands() []*cobra.Command {
 	return []*cobra.Command{p.takeoverCommand()}
 }

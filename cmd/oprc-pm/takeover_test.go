@@ -14,6 +14,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
@@ -127,7 +128,7 @@ func (f *legacyPlatform) node() (url string, stop func()) {
 	node := inBackground(f.t, f.environ, serverArgs(dir, "--config", f.config)...)
 	url = "http://" + awaitReadyFile(f.t, filepath.Join(dir, "ready.json")).HTTPAddr
 	return url, func() {
-		if code := node.end(f.t); code != exitOK {
+		if code := node.end(f.t); code != cli.ExitOK {
 			f.t.Fatalf("the node ended with %d: %s", code, node.err.String())
 		}
 	}
@@ -185,7 +186,7 @@ func TestTakeoverForthAndBack(t *testing.T) {
 	plan := func(args ...string) result {
 		return runIn(t.Context(), f.environ, "", append([]string{"takeover", "plan", "--config", f.config}, args...)...)
 	}
-	got := plan().want(t, exitOK).out
+	got := plan().want(t, cli.ExitOK).out
 	contains(t, got, "cart-00000010", "kept", "all stays as it is")
 	if f.read("system/head") != "" {
 		t.Error("the plan wrote something")
@@ -195,9 +196,9 @@ func TestTakeoverForthAndBack(t *testing.T) {
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
 	// As its user wrote it, long ago.
 	file := "deployments:\n- {key: cart, package_name: shop, class_key: Cart, target_envs: [a, b]}\n"
-	oprc(t, url, file, "apply", "-f", "-").want(t, exitOK)
+	oprc(t, url, file, "apply", "-f", "-").want(t, cli.ExitOK)
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
-	oprc(t, url, f.shop("img:2"), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, url, f.shop("img:2"), "apply", "-f", "-").want(t, cli.ExitOK)
 	for name, cluster := range f.clusters {
 		waitFor(t, name+" runs the new image", func() error {
 			answer, err := cluster.Gateway().Invoke("shop.Cart", "o1", "add")
@@ -211,7 +212,7 @@ func TestTakeoverForthAndBack(t *testing.T) {
 	stop()
 	f.untouched()
 
-	plan("--back").want(t, exitOK)
+	plan("--back").want(t, cli.ExitOK)
 	if id := f.read("deployments/cart/clusters/b"); id != "cart-00000011" {
 		t.Errorf("the earlier package manager finds %q in b", id)
 	}
@@ -224,7 +225,7 @@ func TestTakeoverForthAndBack(t *testing.T) {
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
 	f.settled(url, "later", "cart-00000020")
 	f.untouched()
-	runIn(t.Context(), f.environ, "", "takeover", "finish").want(t, exitOK)
+	runIn(t.Context(), f.environ, "", "takeover", "finish").want(t, cli.ExitOK)
 	waitFor(t, "nothing is kept for it any more", func() error {
 		if id := f.read("deployments/cart/clusters/a"); id != "" {
 			return fmt.Errorf("there is %s", id)
@@ -232,7 +233,7 @@ func TestTakeoverForthAndBack(t *testing.T) {
 		return nil
 	})
 	stop()
-	contains(t, plan("--back").want(t, exitConflict).out, "the takeover was finished")
+	contains(t, plan("--back").want(t, cli.ExitConflict).out, "the takeover was finished")
 	f.untouched()
 }
 
@@ -265,7 +266,7 @@ func TestTakeoverAfterDeletions(t *testing.T) {
 	gone := func(key, unit string) {
 		t.Helper()
 		waitFor(t, key+" is gone", func() error {
-			if got := oprc(t, url, "", "get", "deployment", key); got.code != exitNotFound {
+			if got := oprc(t, url, "", "get", "deployment", key); got.code != cli.ExitNotFound {
 				return fmt.Errorf("it is there: %s", got.out)
 			}
 			if units := oprc(t, url, "", "drift").out; strings.Contains(units, unit) {
@@ -278,7 +279,7 @@ func TestTakeoverAfterDeletions(t *testing.T) {
 	stop()
 
 	f.delete("alone")
-	got := runIn(t.Context(), f.environ, "", "takeover", "plan", "--config", f.config).want(t, exitOK).out
+	got := runIn(t.Context(), f.environ, "", "takeover", "plan", "--config", f.config).want(t, cli.ExitOK).out
 	contains(t, got, "cart-00000020", "deleted", "cart-00000011", "kept", "nothing was changed")
 	url, stop = f.node()
 	defer stop()
@@ -305,15 +306,15 @@ func TestTakeoverByHand(t *testing.T) {
 	if _, err := f.etcd.Delete(t.Context(), f.prefix+"deployments/cart/clusters/b"); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, takeover("plan").want(t, exitConflict).out, "left", "new")
-	takeover("claim", "cart", "none").want(t, exitNotFound)
-	takeover("claim", "cart", "cart-00000010").want(t, exitConflict)
-	takeover("claim", "other", "cart-00000011").want(t, exitConflict)
-	takeover("claim", "cart", "cart-00000011").want(t, exitOK)
-	takeover("plan").want(t, exitOK)
+	contains(t, takeover("plan").want(t, cli.ExitConflict).out, "left", "new")
+	takeover("claim", "cart", "none").want(t, cli.ExitNotFound)
+	takeover("claim", "cart", "cart-00000010").want(t, cli.ExitConflict)
+	takeover("claim", "other", "cart-00000011").want(t, cli.ExitConflict)
+	takeover("claim", "cart", "cart-00000011").want(t, cli.ExitOK)
+	takeover("plan").want(t, cli.ExitOK)
 	url, stop := f.node()
 	f.settled(url, "cart", "cart-00000010", "cart-00000011")
-	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitConflict)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, cli.ExitConflict)
 	stop()
 	f.untouched()
 
@@ -321,14 +322,14 @@ func TestTakeoverByHand(t *testing.T) {
 	url, stop = f.node()
 	defer stop()
 	f.settled(url, "cart", "cart-00000010", "cart-00000020", "cart-00000021")
-	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitOK)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, cli.ExitOK)
 	waitFor(t, "the unit is gone", func() error {
 		if units := oprc(t, url, "", "get", "units").out; strings.Contains(units, "cart-00000010") || !strings.Contains(units, "cart-00000011") || !strings.Contains(units, "cart-00000020") {
 			return fmt.Errorf("there are\n%s", units)
 		}
 		return nil
 	})
-	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, exitNotFound)
+	oprc(t, url, "", "takeover", "end", "cart-00000010").want(t, cli.ExitNotFound)
 }
 
 // TestTakeoverCopy: what an earlier package manager holds in memory comes to etcd by its API,
@@ -360,18 +361,18 @@ func TestTakeoverCopy(t *testing.T) {
 	if _, err := f.etcd.Delete(t.Context(), f.prefix, clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, takeover("copy", "--from", server.URL).want(t, exitOK).out, "1 packages, 1 deployments and the ids of 1 units")
+	contains(t, takeover("copy", "--from", server.URL).want(t, cli.ExitOK).out, "1 packages, 1 deployments and the ids of 1 units")
 	if got := f.read("deployments/cart"); got != document {
 		t.Errorf("etcd holds %s, want %s", got, document)
 	}
-	takeover("plan").want(t, exitOK)
+	takeover("plan").want(t, cli.ExitOK)
 	f.write("deployments/cart", "{}")
-	contains(t, takeover("copy", "--from", server.URL).want(t, exitConflict).err, "deployments/cart")
-	takeover("copy").want(t, exitUsage)
+	contains(t, takeover("copy", "--from", server.URL).want(t, cli.ExitConflict).err, "deployments/cart")
+	takeover("copy").want(t, cli.ExitUsage)
 
 	folder := t.TempDir()
-	takeover("copy", "--artifacts", folder, "--from", server.URL).want(t, exitOK)
-	takeover("copy", "--artifacts", folder, "--to", server.URL).want(t, exitOK)
+	takeover("copy", "--artifacts", folder, "--from", server.URL).want(t, cli.ExitOK)
+	takeover("copy", "--artifacts", folder, "--to", server.URL).want(t, cli.ExitOK)
 	if got := <-loaded; got != "module" {
 		t.Errorf("the node got %q", got)
 	}

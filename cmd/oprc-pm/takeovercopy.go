@@ -12,13 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/classes/modules"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/storage"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-func (p *program) takeoverCopyCommand() *cobra.Command {
+func (p commands) takeoverCopyCommand() *cobra.Command {
 	var file, from, to, artifacts string
 	cmd := &cobra.Command{
 		Use:   "copy",
@@ -35,7 +36,7 @@ units can fetch them there when they restart.`,
 		Example: `  oprc-pm takeover copy --from http://oprc-pm:8080
   oprc-pm takeover copy --from http://oprc-pm:8080 --artifacts saved
   oprc-pm takeover copy --artifacts saved --to http://oprc-pm:8080`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case artifacts == "" && from != "" && to == "":
@@ -45,7 +46,7 @@ units can fetch them there when they restart.`,
 			case artifacts != "" && from == "" && to != "":
 				return p.loadModules(cmd.Context(), artifacts, to)
 			}
-			return usagef("give --from, or --artifacts with either --from or --to")
+			return cli.Usagef("give --from, or --artifacts with either --from or --to")
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "`FILE` with the nodes' settings")
@@ -56,14 +57,14 @@ units can fetch them there when they restart.`,
 }
 
 // copyDocuments copies packages, deployments and mappings from an API to etcd.
-func (p *program) copyDocuments(ctx context.Context, file, from string) error {
+func (p commands) copyDocuments(ctx context.Context, file, from string) error {
 	_, ec, err := p.takeoverConfig(file)
 	if err != nil {
 		return err
 	}
 	c, err := client.New(client.Config{Servers: []string{from}, Timeout: time.Minute})
 	if err != nil {
-		return usagef("--from: %v", err)
+		return cli.Usagef("--from: %v", err)
 	}
 	defer c.Close()
 	documents, counts := map[string][]byte{}, map[string]int{}
@@ -102,9 +103,9 @@ func (p *program) copyDocuments(ctx context.Context, file, from string) error {
 	if err != nil {
 		return fmt.Errorf("takeover copy: %w", err)
 	}
-	p.printf("%d packages, %d deployments and the ids of %d units are in etcd\n", counts[client.Packages], counts[client.Deployments], counts["units"])
+	p.Printf("%d packages, %d deployments and the ids of %d units are in etcd\n", counts[client.Packages], counts[client.Deployments], counts["units"])
 	if len(others) > 0 {
-		return &exitError{exitConflict, fmt.Errorf("etcd already has different values under %s, which were kept: remove those keys, or the nodes will use these values", strings.Join(others, ", "))}
+		return cli.ExitWith(cli.ExitConflict, fmt.Errorf("etcd already has different values under %s, which were kept: remove those keys, or the nodes will use these values", strings.Join(others, ", ")))
 	}
 	return nil
 }
@@ -113,14 +114,14 @@ func (p *program) copyDocuments(ctx context.Context, file, from string) error {
 const modulePatience = 5 * time.Minute
 
 // askForModule sends a request to the module API, and returns the response body.
-func (p *program) askForModule(ctx context.Context, method, url string, body io.Reader) ([]byte, error) {
+func (p commands) askForModule(ctx context.Context, method, url string, body io.Reader) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, modulePatience)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, method, url, body)
 	if err != nil {
 		return nil, err
 	}
-	if token := p.getenv("OPRC_TOKEN"); token != "" && method == http.MethodPut {
+	if token := p.Getenv("OPRC_TOKEN"); token != "" && method == http.MethodPut {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	transport := &http.Transport{DisableKeepAlives: true}
@@ -138,7 +139,7 @@ func (p *program) askForModule(ctx context.Context, method, url string, body io.
 
 const artifactsBelow = "/api/v1/artifacts"
 
-func (p *program) saveModules(ctx context.Context, from, folder string) error {
+func (p commands) saveModules(ctx context.Context, from, folder string) error {
 	base := strings.TrimRight(from, "/") + artifactsBelow
 	text, err := p.askForModule(ctx, http.MethodGet, base, nil)
 	var list []struct{ ID string }
@@ -161,11 +162,11 @@ func (p *program) saveModules(ctx context.Context, from, folder string) error {
 			return fmt.Errorf("save module %s: %w", listed.ID, err)
 		}
 	}
-	p.printf("%d modules are in %s\n", len(list), folder)
+	p.Printf("%d modules are in %s\n", len(list), folder)
 	return nil
 }
 
-func (p *program) loadModules(ctx context.Context, folder, to string) error {
+func (p commands) loadModules(ctx context.Context, folder, to string) error {
 	saved := modules.Below(folder)
 	sizes, err := saved.Sizes()
 	if err != nil {
@@ -185,6 +186,6 @@ func (p *program) loadModules(ctx context.Context, folder, to string) error {
 			return fmt.Errorf("load module %s: %w", id, err)
 		}
 	}
-	p.printf("%d modules are at %s\n", len(sizes), to)
+	p.Printf("%d modules are at %s\n", len(sizes), to)
 	return nil
 }

@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/fsm"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage/etcd"
 )
 
-func (p *program) takeoverClaimCommand() *cobra.Command {
+func (p commands) takeoverClaimCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "claim DEPLOYMENT UNIT",
@@ -26,7 +27,7 @@ they do so when they start.
 
 Settings are read as in oprc-pm server.`,
 		Example: `  oprc-pm takeover claim shop.Cart cart-k3x9a0bz`,
-		Args:    usageArgs(cobra.ExactArgs(2)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.takeoverClaim(cmd.Context(), file, args[0], args[1])
 		},
@@ -35,7 +36,7 @@ Settings are read as in oprc-pm server.`,
 	return cmd
 }
 
-func (p *program) takeoverClaim(ctx context.Context, file, deployment, unit string) error {
+func (p commands) takeoverClaim(ctx context.Context, file, deployment, unit string) error {
 	cfg, ec, err := p.takeoverConfig(file)
 	if err != nil {
 		return err
@@ -50,38 +51,38 @@ func (p *program) takeoverClaim(ctx context.Context, file, deployment, unit stri
 	}
 	at := slices.IndexFunc(report.Units, func(u takeoverUnit) bool { return u.Unit == unit })
 	if at < 0 {
-		return &exitError{exitNotFound, fmt.Errorf("no reachable cluster in the settings has a unit %s", unit)}
+		return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("no reachable cluster in the settings has a unit %s", unit))
 	}
 	found := report.Units[at]
 	if found.What != unitLeft {
-		return &exitError{exitConflict, fmt.Errorf("unit %s is known: it belongs to deployment %s", unit, found.Deployment)}
+		return cli.ExitWith(cli.ExitConflict, fmt.Errorf("unit %s is known: it belongs to deployment %s", unit, found.Deployment))
 	}
 	for _, u := range report.Units {
 		if u.Deployment == deployment && u.Cluster == found.Cluster && u.Unit != "" {
-			return &exitError{exitConflict, fmt.Errorf("deployment %s has the unit %s in cluster %s", deployment, u.Unit, u.Cluster)}
+			return cli.ExitWith(cli.ExitConflict, fmt.Errorf("deployment %s has the unit %s in cluster %s", deployment, u.Unit, u.Cluster))
 		}
 	}
 	if err := etcd.Claim(ctx, ec, deployment, found.Cluster, unit); err != nil {
-		return &exitError{exitConflict, fmt.Errorf("takeover claim: %w", err)}
+		return cli.ExitWith(cli.ExitConflict, fmt.Errorf("takeover claim: %w", err))
 	}
-	p.printf("unit/%s in cluster %s belongs to deployment/%s\n", unit, found.Cluster, deployment)
+	p.Printf("unit/%s in cluster %s belongs to deployment/%s\n", unit, found.Cluster, deployment)
 	return nil
 }
 
-func (p *program) takeoverEndCommand() *cobra.Command {
-	return p.clientFlags(&cobra.Command{
+func (p commands) takeoverEndCommand() *cobra.Command {
+	return p.ClientFlags(&cobra.Command{
 		Use:   "end UNIT",
 		Short: "Delete a unit that takeover plan lists as held",
 		Long: `Delete a held unit from its cluster. The legacy package manager replaced such a unit with
 another one. Without this command it runs until its deployment is deleted.`,
 		Example: `  oprc-pm takeover end cart-k3x9a0bz`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return p.takeoverEnd(cmd.Context(), args[0]) },
 	})
 }
 
-func (p *program) takeoverEnd(ctx context.Context, unit string) error {
-	c, err := p.client()
+func (p commands) takeoverEnd(ctx context.Context, unit string) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -102,8 +103,8 @@ func (p *program) takeoverEnd(ctx context.Context, unit string) error {
 		if _, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: client.Resource(client.Deployments, units[at].DeploymentKey, "units", units[at].ID)}); err != nil {
 			return fmt.Errorf("end unit %s: %w", unit, err)
 		}
-		p.printf("unit/%s is being ended in cluster %s\n", unit, cluster.Name)
+		p.Printf("unit/%s is being ended in cluster %s\n", unit, cluster.Name)
 		return nil
 	}
-	return &exitError{exitNotFound, fmt.Errorf("no unit %s is recorded", unit)}
+	return cli.ExitWith(cli.ExitNotFound, fmt.Errorf("no unit %s is recorded", unit))
 }

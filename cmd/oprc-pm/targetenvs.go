@@ -34,7 +34,7 @@ func stateTargets(state *rehearse.State) (*manifest.Targets, error) {
 
 // warnOfTargets warns about clusters that are neither known nor in the set. It is for commands that
 // send no write, whose response would carry the warning. It also adds the set's clusters to known.
-func (p *program) warnOfTargets(set manifests, known *manifest.Targets) {
+func (p commands) warnOfTargets(set manifests, known *manifest.Targets) {
 	if known == nil {
 		return
 	}
@@ -43,11 +43,11 @@ func (p *program) warnOfTargets(set manifests, known *manifest.Targets) {
 	}
 	for i := range set.Deployments {
 		if text := known.Warning(set.Deployments[i].TargetEnvs); text != "" {
-			p.warn("deployment/"+set.Deployments[i].Key, text)
+			p.Warn("deployment/"+set.Deployments[i].Key, text)
 		}
 		for _, text := range manifest.UnusedNames(&set.Deployments[i], known.IsCluster) {
-			p.warn("deployment/"+set.Deployments[i].Key, text)
+			p.Warn("deployment/"+set.Deployments[i].Key, text)
 		}
 	}
-	p.endWarnings()
+	p.EndWarnings()
 }

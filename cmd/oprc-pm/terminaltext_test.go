@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // Fault: characters that reverse text reached the terminal in YAML, diffs, watches and messages.
@@ -17,10 +19,10 @@ func TestNoOutputControlsTheTerminal(t *testing.T) {
 "deployments": [{"key": "D", "class_key": "C", "target_envs": ["oaas-1"], "telemetry": {"resource_attributes": {"X": "X"}}}]}`, "X", text)
 	}
 	server := startNode(t)
-	oprc(t, server, file(odd), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, file(odd), "apply", "-f", "-").want(t, cli.ExitOK)
 	harmless := func(what, text string) {
 		t.Helper()
-		if !strings.Contains(text, `\u202e`) || strings.ContainsFunc(strings.ReplaceAll(text, "\n", ""), isControl) {
+		if !strings.Contains(text, `\u202e`) || strings.ContainsFunc(strings.ReplaceAll(text, "\n", ""), cli.IsControl) {
 			t.Errorf("%s: got %+q", what, text)
 		}
 	}
@@ -36,16 +38,16 @@ func TestNoOutputControlsTheTerminal(t *testing.T) {
 	if !json.Valid([]byte(watch.out.String())) {
 		t.Errorf("the watch prints no JSON: %s", watch.out.String())
 	}
-	for _, format := range []string{outputYAML, outputJSON} {
-		text := oprc(t, server, "", "get", "package", "p", "-o", format).want(t, exitOK).out
-		equal(t, oprc(t, server, text, "apply", "-f", "-").want(t, exitOK).out, "package/p unchanged\n")
+	for _, format := range []string{cli.OutputYAML, cli.OutputJSON} {
+		text := oprc(t, server, "", "get", "package", "p", "-o", format).want(t, cli.ExitOK).out
+		equal(t, oprc(t, server, text, "apply", "-f", "-").want(t, cli.ExitOK).out, "package/p unchanged\n")
 	}
 
 	// Text that no command has cleaned: a result, a question and a cell.
 	backup := t.TempDir() + "/a\u202eb"
-	harmless("save", oprc(t, server, "", "cluster", "snapshot", "save", backup).want(t, exitOK).out)
+	harmless("save", oprc(t, server, "", "cluster", "snapshot", "save", backup).want(t, cli.ExitOK).out)
 	harmless("restore", oprc(t, server+"/\u202e", "no\n", "cluster", "snapshot", "restore", backup, "--force").err)
 	var drawn strings.Builder
-	table{header: []string{"A", "B"}, rows: [][]string{{"\u202e", "1"}}}.write(&drawn)
+	cli.Table{Header: []string{"A", "B"}, Rows: [][]string{{"\u202e", "1"}}}.Write(&drawn)
 	equal(t, drawn.String(), "A        B\n\\u202e   1\n")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -20,13 +21,13 @@ type tlsOptions struct {
 	days int
 }
 
-func (o tlsOptions) folder(p *program) pki.Folder {
-	return pki.Folder{Path: filepath.Clean(o.dir), Now: p.now}
+func (o tlsOptions) folder(p commands) pki.Folder {
+	return pki.Folder{Path: filepath.Clean(o.dir), Now: p.Now}
 }
 
 func (o tlsOptions) life() (time.Duration, error) {
 	if o.days < 1 || o.days > int(pki.AuthorityLife/(24*time.Hour)) {
-		return 0, usagef("--days must be 1 to %d, is %d", int(pki.AuthorityLife/(24*time.Hour)), o.days)
+		return 0, cli.Usagef("--days must be 1 to %d, is %d", int(pki.AuthorityLife/(24*time.Hour)), o.days)
 	}
 	return time.Duration(o.days) * 24 * time.Hour, nil
 }
@@ -41,8 +42,8 @@ func (o *tlsOptions) flags(cmd *cobra.Command) *cobra.Command {
 	return o.dirFlag(cmd)
 }
 
-func (p *program) tlsCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) tlsCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "tls",
 		Short: "Create, renew and inspect the certificates and keys of a control plane",
 		Long: `Create, renew and inspect the certificates and keys that encrypt traffic between nodes and
@@ -56,7 +57,7 @@ docs/security.md explains how to turn on encryption in a running control plane.`
 	return cmd
 }
 
-func (p *program) tlsInitCommand() *cobra.Command {
+func (p commands) tlsInitCommand() *cobra.Command {
 	var o tlsOptions
 	var name string
 	cmd := o.dirFlag(&cobra.Command{
@@ -67,12 +68,12 @@ gossip key. Existing files are kept, so you can repeat the command. The authorit
 valid for ten years.`,
 		Example: `  oprc-pm tls init
   oprc-pm tls init --dir /secure/shop --name shop`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
 			made, err := o.folder(p).Init(name)
 			p.printMade(made)
 			if err == nil && len(made) == 0 {
-				p.printf("%s is complete; nothing was changed\n", o.dir)
+				p.Printf("%s is complete; nothing was changed\n", o.dir)
 			}
 			return err
 		},
@@ -81,8 +82,8 @@ valid for ten years.`,
 	return cmd
 }
 
-func (p *program) tlsIssueCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) tlsIssueCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "issue",
 		Short: "Issue certificates for a node or a client",
 		Example: `  oprc-pm tls issue node n1 --host n1.example.com,10.0.0.1
@@ -92,7 +93,7 @@ func (p *program) tlsIssueCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) tlsIssueNodeCommand() *cobra.Command {
+func (p commands) tlsIssueNodeCommand() *cobra.Command {
 	var o tlsOptions
 	var hosts []string
 	cmd := o.flags(&cobra.Command{
@@ -102,7 +103,7 @@ func (p *program) tlsIssueNodeCommand() *cobra.Command {
 and for clients, their keys, the authorities that it trusts, and the gossip keys. Copy
 the folder to the node. Existing keys are never overwritten.`,
 		Example: `  oprc-pm tls issue node n1 --host n1.example.com,10.0.0.1`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			life, err := o.life()
 			if err != nil {
@@ -115,7 +116,7 @@ the folder to the node. Existing keys are never overwritten.`,
 	return cmd
 }
 
-func (p *program) tlsIssueClientCommand() *cobra.Command {
+func (p commands) tlsIssueClientCommand() *cobra.Command {
 	var o tlsOptions
 	return o.flags(&cobra.Command{
 		Use:   "client NAME",
@@ -124,7 +125,7 @@ func (p *program) tlsIssueClientCommand() *cobra.Command {
 and the certificate authority of the API.`,
 		Example: `  oprc-pm tls issue client ci --days 90
   oprc-pm get packages --server https://n1:8443 --ca-file pki/ci/api-ca.crt --cert-file pki/ci/client.crt --key-file pki/ci/client.key`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			life, err := o.life()
 			if err != nil {
@@ -135,7 +136,7 @@ and the certificate authority of the API.`,
 	})
 }
 
-func (p *program) tlsRenewCommand() *cobra.Command {
+func (p commands) tlsRenewCommand() *cobra.Command {
 	var o tlsOptions
 	var hosts []string
 	cmd := o.flags(&cobra.Command{
@@ -147,7 +148,7 @@ pass its file. Its copies are updated when you renew the folders that contain th
 		Example: `  oprc-pm tls renew pki/n1 pki/n2 pki/n3
   oprc-pm tls renew pki/n1 --host n1.example.com,pm.example.com
   oprc-pm tls renew pki/nodes-ca.crt`,
-		Args: usageArgs(cobra.MinimumNArgs(1)),
+		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			life, err := o.life()
 			if err != nil {
@@ -156,7 +157,7 @@ pass its file. Its copies are updated when you renew the folders that contain th
 			for _, path := range args {
 				renewed, err := o.folder(p).Renew(path, hosts, life)
 				for _, file := range renewed {
-					p.printf("%s renewed\n", file)
+					p.Printf("%s renewed\n", file)
 				}
 				if err != nil {
 					return err
@@ -169,7 +170,7 @@ pass its file. Its copies are updated when you renew the folders that contain th
 	return cmd
 }
 
-func (p *program) tlsGossipKeyCommand() *cobra.Command {
+func (p commands) tlsGossipKeyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "gossip-key",
 		Short: "Print a new gossip key",
@@ -181,28 +182,28 @@ steps on all nodes:
   3. Remove the old key.
 After each step, wait until oprc-pm cluster keyring shows that all nodes agree.`,
 		Example: `  oprc-pm tls gossip-key >> pki/gossip.keys`,
-		Args:    usageArgs(cobra.NoArgs),
+		Args:    cli.UsageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
-			p.printf("%s\n", pki.NewGossipKey())
+			p.Printf("%s\n", pki.NewGossipKey())
 			return nil
 		},
 	}
 }
 
-func (p *program) issued(folder pki.Folder, name string, err error) error {
+func (p commands) issued(folder pki.Folder, name string, err error) error {
 	if err == nil {
-		p.printf("%s made; copy it to where it is used\n", filepath.Join(folder.Path, name))
+		p.Printf("%s made; copy it to where it is used\n", filepath.Join(folder.Path, name))
 	}
 	return err
 }
 
-func (p *program) printMade(files []string) {
+func (p commands) printMade(files []string) {
 	for _, file := range files {
-		p.printf("%s made\n", file)
+		p.Printf("%s made\n", file)
 	}
 }
 
-func (p *program) tlsInspectCommand() *cobra.Command {
+func (p commands) tlsInspectCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect PATH...",
 		Short: "Show the purpose and expiry of certificates, and the fingerprints of gossip keys",
@@ -213,13 +214,13 @@ The command exits with 1 if a certificate is due for renewal: it has less than 3
 and less than a third of its lifetime left.`,
 		Example: `  oprc-pm tls inspect pki pki/n1
   oprc-pm tls inspect /etc/oprc-pm/tls/api.crt`,
-		Args: usageArgs(cobra.MinimumNArgs(1)),
+		Args: cli.UsageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error { return p.tlsInspect(args) },
 	}
 }
 
-func (p *program) tlsInspect(paths []string) error {
-	t := table{header: []string{"FILE", "FOR", "NAME", "ENDS", "LEFT", "SHOWN AS"}}
+func (p commands) tlsInspect(paths []string) error {
+	t := cli.Table{Header: []string{"FILE", "FOR", "NAME", "ENDS", "LEFT", "SHOWN AS"}}
 	due := false
 	for _, path := range paths {
 		files, err := pki.Files(path)
@@ -233,24 +234,24 @@ func (p *program) tlsInspect(paths []string) error {
 			}
 			if keys, err := pki.GossipKeys(secretfile.Text(data)); err == nil {
 				for _, key := range keys {
-					t.rows = append(t.rows, []string{file, "gossip", "", "", "", pki.Fingerprint(key)})
+					t.Rows = append(t.Rows, []string{file, "gossip", "", "", "", pki.Fingerprint(key)})
 				}
 				continue
 			}
 			certs, err := pki.Certificates(data)
 			if err != nil {
-				return &exitError{exitUsage, &os.PathError{Op: "read", Path: file, Err: err}}
+				return cli.ExitWith(cli.ExitUsage, &os.PathError{Op: "read", Path: file, Err: err})
 			}
 			for _, cert := range certs {
-				d := pki.Describe(cert, p.now())
+				d := pki.Describe(cert, p.Now())
 				due = due || d.Due
-				t.rows = append(t.rows, []string{file, d.For, d.Name, d.Ends.UTC().Format(time.DateOnly), left(d.Ends.Sub(p.now())), strings.Join(d.Names, ",")})
+				t.Rows = append(t.Rows, []string{file, d.For, d.Name, d.Ends.UTC().Format(time.DateOnly), left(d.Ends.Sub(p.Now())), strings.Join(d.Names, ",")})
 			}
 		}
 	}
-	t.write(p.out)
+	t.Write(p.Out)
 	if due {
-		return &exitError{exitFailure, errSilent}
+		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 )
@@ -14,38 +15,38 @@ import (
 func madePKI(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "pki")
-	oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
-	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", dir, "--host", "127.0.0.1,n1.example.com").want(t, exitOK)
-	oprc(t, "", "", "tls", "issue", "client", "ci", "--dir", dir).want(t, exitOK)
+	oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, cli.ExitOK)
+	oprc(t, "", "", "tls", "issue", "node", "n1", "--dir", dir, "--host", "127.0.0.1,n1.example.com").want(t, cli.ExitOK)
+	oprc(t, "", "", "tls", "issue", "client", "ci", "--dir", dir).want(t, cli.ExitOK)
 	return dir
 }
 
 func TestTLSVerbs(t *testing.T) {
 	t.Parallel()
 	dir := madePKI(t)
-	r := oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, exitOK)
+	r := oprc(t, "", "", "tls", "init", "--dir", dir, "--name", "shop").want(t, cli.ExitOK)
 	equal(t, r.out, dir+" is complete; nothing was changed\n")
-	r = oprc(t, "", "", "tls", "inspect", dir, filepath.Join(dir, "n1"), filepath.Join(dir, "ci")).want(t, exitOK)
+	r = oprc(t, "", "", "tls", "inspect", dir, filepath.Join(dir, "n1"), filepath.Join(dir, "ci")).want(t, cli.ExitOK)
 	contains(t, r.out, "authority   nodes of shop", "node        n1", "server.shop", "n1.example.com,localhost,127.0.0.1", "client      ci", "364 days", "gossip")
-	r = oprc(t, "", "", "tls", "renew", filepath.Join(dir, "n1"), "--dir", dir, "--days", "2000").want(t, exitOK)
+	r = oprc(t, "", "", "tls", "renew", filepath.Join(dir, "n1"), "--dir", dir, "--days", "2000").want(t, cli.ExitOK)
 	equal(t, r.out, filepath.Join(dir, "n1", "api.crt")+" renewed\n"+filepath.Join(dir, "n1", "node.crt")+" renewed\n")
-	r = oprc(t, "", "", "tls", "gossip-key").want(t, exitOK)
+	r = oprc(t, "", "", "tls", "gossip-key").want(t, cli.ExitOK)
 	if err := writeFile(filepath.Join(dir, "more.keys"), r.out); err != nil {
 		t.Fatal(err)
 	}
-	oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "more.keys")).want(t, exitOK)
+	oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "more.keys")).want(t, cli.ExitOK)
 
-	oprc(t, "", "", "tls", "issue", "client", "short", "--dir", dir, "--days", "1").want(t, exitOK)
+	oprc(t, "", "", "tls", "issue", "client", "short", "--dir", dir, "--days", "1").want(t, cli.ExitOK)
 	for name, tt := range map[string]struct {
 		args []string
 		code int
 		says string
 	}{
-		"a node again":  {[]string{"issue", "node", "n1", "--dir", dir}, exitFailure, "tls renew"},
-		"no authority":  {[]string{"issue", "node", "n1", "--dir", t.TempDir()}, exitFailure, "tls init"},
-		"no days":       {[]string{"issue", "client", "x", "--dir", dir, "--days", "0"}, exitUsage, "--days must be 1 to 3650"},
-		"no such file":  {[]string{"inspect", filepath.Join(dir, "none.crt")}, exitFailure, "none.crt"},
-		"what is a key": {[]string{"inspect", filepath.Join(dir, "n1", "node.key")}, exitUsage, "holds no certificate"},
+		"a node again":  {[]string{"issue", "node", "n1", "--dir", dir}, cli.ExitFailure, "tls renew"},
+		"no authority":  {[]string{"issue", "node", "n1", "--dir", t.TempDir()}, cli.ExitFailure, "tls init"},
+		"no days":       {[]string{"issue", "client", "x", "--dir", dir, "--days", "0"}, cli.ExitUsage, "--days must be 1 to 3650"},
+		"no such file":  {[]string{"inspect", filepath.Join(dir, "none.crt")}, cli.ExitFailure, "none.crt"},
+		"what is a key": {[]string{"inspect", filepath.Join(dir, "n1", "node.key")}, cli.ExitUsage, "holds no certificate"},
 	} {
 		r := oprc(t, "", "", append([]string{"tls"}, tt.args...)...)
 		if r.code != tt.code || !strings.Contains(r.err, tt.says) {
@@ -82,15 +83,15 @@ func TestCommandsOverTLS(t *testing.T) {
 		t.Helper()
 		return oprc(t, server, "", append([]string{"get", "packages", "--timeout", "5s"}, args...)...)
 	}
-	get("--ca-file", ca).want(t, exitOK)
-	get(append(cert(dir), "--ca-file", ca)...).want(t, exitOK)
-	runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_CA_FILE=" + ca}, "", "get", "packages").want(t, exitOK)
-	contains(t, get().want(t, exitUnavailable).err, "--ca-file")
-	contains(t, get("--ca-file", filepath.Join(strangers, "api-ca.crt")).want(t, exitUnavailable).err, "unknown authority")
-	contains(t, get(append(cert(strangers), "--ca-file", ca)...).want(t, exitUnavailable).err, "tls")
-	contains(t, get("--ca-file", filepath.Join(dir, "none")).want(t, exitUsage).err, "--ca-file")
-	contains(t, get("--key-file", ca).want(t, exitUsage).err, "--cert-file")
-	contains(t, oprc(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, exitUsage).err, "https://")
+	get("--ca-file", ca).want(t, cli.ExitOK)
+	get(append(cert(dir), "--ca-file", ca)...).want(t, cli.ExitOK)
+	runIn(t.Context(), []string{"OPRC_SERVER=" + server, "OPRC_CA_FILE=" + ca}, "", "get", "packages").want(t, cli.ExitOK)
+	contains(t, get().want(t, cli.ExitUnavailable).err, "--ca-file")
+	contains(t, get("--ca-file", filepath.Join(strangers, "api-ca.crt")).want(t, cli.ExitUnavailable).err, "unknown authority")
+	contains(t, get(append(cert(strangers), "--ca-file", ca)...).want(t, cli.ExitUnavailable).err, "tls")
+	contains(t, get("--ca-file", filepath.Join(dir, "none")).want(t, cli.ExitUsage).err, "--ca-file")
+	contains(t, get("--key-file", ca).want(t, cli.ExitUsage).err, "--cert-file")
+	contains(t, oprc(t, "http://"+s.Addresses().HTTPSAddr, "", "get", "packages").want(t, cli.ExitUsage).err, "https://")
 
 	// Replace the files one at a time: a mismatched pair is not loaded.
 	for _, name := range []string{"api.crt", "api.key"} {
@@ -105,7 +106,7 @@ func TestCommandsOverTLS(t *testing.T) {
 		if name == "api.key" {
 			trusted = filepath.Join(strangers, "api-ca.crt")
 		}
-		get("--ca-file", trusted).want(t, exitOK)
+		get("--ca-file", trusted).want(t, cli.ExitOK)
 	}
 }
 
@@ -114,14 +115,14 @@ func TestKeyringAndWarnings(t *testing.T) {
 	dir := madePKI(t)
 	s, _ := secureNode(t, dir)
 	server := "http://" + s.Addresses().HTTPAddr
-	shown := oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "gossip.keys")).want(t, exitOK).out
+	shown := oprc(t, "", "", "tls", "inspect", filepath.Join(dir, "gossip.keys")).want(t, cli.ExitOK).out
 	fields := strings.Fields(shown)
 	print := fields[len(fields)-1]
-	r := oprc(t, server, "", "cluster", "keyring").want(t, exitOK)
+	r := oprc(t, server, "", "cluster", "keyring").want(t, cli.ExitOK)
 	equal(t, r.out, "NAME   SECURITY   SENDS WITH     UNDERSTANDS\ndev    require    "+print+"   "+print+"\n\nAll nodes agree; you can take the next step.\n")
-	contains(t, oprc(t, server, "", "cluster", "keyring", "-o", "json").want(t, exitOK).out, `"security": "require"`, print)
-	equal(t, oprc(t, startNode(t), "", "cluster", "keyring").want(t, exitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; you can take the next step.\n")
-	r = oprc(t, server, "", "cluster", "health").want(t, exitOK)
+	contains(t, oprc(t, server, "", "cluster", "keyring", "-o", "json").want(t, cli.ExitOK).out, `"security": "require"`, print)
+	equal(t, oprc(t, startNode(t), "", "cluster", "keyring").want(t, cli.ExitOK).out, "NAME   SECURITY   SENDS WITH   UNDERSTANDS\ndev    off\n\nAll nodes agree; you can take the next step.\n")
+	r = oprc(t, server, "", "cluster", "health").want(t, cli.ExitOK)
 	if strings.Contains(r.out, "warning") {
 		t.Errorf("nothing is to be warned of:\n%s", r.out)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/auth/pki"
 )
@@ -18,7 +19,7 @@ type syncOptions struct {
 	kubernetes kube.Config
 }
 
-func (p *program) tlsSyncCommand() *cobra.Command {
+func (p commands) tlsSyncCommand() *cobra.Command {
 	var o syncOptions
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
@@ -30,7 +31,7 @@ NAME-gossip. The ConfigMap NAME-ca holds what clients need to trust the API. The
 chart runs this command before each install and upgrade, and once a week.`,
 		Example: `  oprc-pm tls sync pm --host pm.oaas.svc,pm.example.com
   oprc-pm tls sync pm --host pm.example.com --kubeconfig ~/.kube/config --namespace oaas`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return p.tlsSync(cmd.Context(), args[0], o) },
 	}
 	flags := cmd.Flags()
@@ -44,7 +45,7 @@ chart runs this command before each install and upgrade, and once a week.`,
 // syncAttempts is the number of attempts when another process changes the same objects.
 const syncAttempts = 5
 
-func (p *program) tlsSync(ctx context.Context, name string, o syncOptions) error {
+func (p commands) tlsSync(ctx context.Context, name string, o syncOptions) error {
 	if len(o.hosts) == 0 {
 		o.hosts = []string{name}
 	}
@@ -63,7 +64,7 @@ func (p *program) tlsSync(ctx context.Context, name string, o syncOptions) error
 
 // syncOnce reads all objects, adds what is missing, and writes what changed. It writes the
 // authorities first, so that a stored certificate always has its authority.
-func (p *program) syncOnce(ctx context.Context, namespace *kube.Namespace, name string, o syncOptions) error {
+func (p commands) syncOnce(ctx context.Context, namespace *kube.Namespace, name string, o syncOptions) error {
 	gossip := &kube.Files{Name: name + "-gossip"}
 	files := []*kube.Files{gossip}
 	if !o.gossipOnly {
@@ -78,7 +79,7 @@ func (p *program) syncOnce(ctx context.Context, namespace *kube.Namespace, name 
 		pki.Shared{Gossip: gossip.Data}.CompleteGossip()
 	} else {
 		shared := pki.Shared{Authorities: files[0].Data, Nodes: files[1].Data, API: files[2].Data, Public: files[3].Data, Gossip: gossip.Data}
-		if err := shared.Complete(name, o.hosts, p.now()); err != nil {
+		if err := shared.Complete(name, o.hosts, p.Now()); err != nil {
 			return err
 		}
 	}
@@ -91,7 +92,7 @@ func (p *program) syncOnce(ctx context.Context, namespace *kube.Namespace, name 
 		if changed {
 			word = "written"
 		}
-		p.printf("%s %s\n", f.Name, word)
+		p.Printf("%s %s\n", f.Name, word)
 	}
 	return nil
 }

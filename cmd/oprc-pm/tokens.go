@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/auth/identity"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -20,8 +21,8 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) tokenCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) tokenCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "token",
 		Short: "Create and revoke API tokens",
 		Long: `Create and revoke the tokens that programs send to the API. oprc-pm reads its own token
@@ -33,7 +34,7 @@ from --token-file, OPRC_TOKEN or OPRC_TOKEN_FILE, in this order.`,
 	return cmd
 }
 
-func (p *program) tokenCreateCommand() *cobra.Command {
+func (p commands) tokenCreateCommand() *cobra.Command {
 	var role, file string
 	lifetime := 90 * 24 * time.Hour
 	cmd := &cobra.Command{
@@ -49,60 +50,60 @@ auth.grants_file, so that an installation has an admin from its first start.`,
   oprc-pm token create shop-ci --role developer --project shop > shop.token
   oprc-pm token create nightly --role viewer --ttl 720h
   oprc-pm token create admin --role admin --grants-file grants.yaml > admin.token`,
-		Args: usageArgs(cobra.ExactArgs(1)),
+		Args: cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if file != "" && cmd.Flags().Changed("project") && p.project != model.AllProjects {
-			return usagef("--project does not apply to --grants-file, whose roles apply in all projects: create a project's token at a server")
+		if file != "" && cmd.Flags().Changed("project") && p.Project != model.AllProjects {
+			return cli.Usagef("--project does not apply to --grants-file, whose roles apply in all projects: create a project's token at a server")
 		}
 		if file != "" {
 			return p.writeGrants(file, args[0], strings.ToLower(role), lifetime)
 		}
 		return p.issueToken(cmd.Context(), "token create", client.Resource("access", "tokens"), map[string]any{
-			"name": args[0], "role": strings.ToLower(role), "ttl": lifetime.String(), "project": p.project,
+			"name": args[0], "role": strings.ToLower(role), "ttl": lifetime.String(), "project": p.Project,
 		})
 	}
-	p.ownerFlags(cmd)
+	p.OwnerFlags(cmd)
 	cmd.Flags().StringVar(&role, "role", "", "viewer, developer, operator or admin")
 	cmd.Flags().StringVar(&file, "grants-file", "", "write a new `FILE` for auth.grants_file instead of calling a server")
 	cmd.Flags().DurationVar(&lifetime, "ttl", lifetime, "how long the token is valid")
-	fixedCompletion(cmd, "role", "viewer", "developer", "operator", "admin")
+	cli.FixedCompletion(cmd, "role", "viewer", "developer", "operator", "admin")
 	return cmd
 }
 
-func (p *program) tokenListCommand() *cobra.Command {
+func (p commands) tokenListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the tokens, without their secrets",
 		Example: `  oprc-pm token list
   oprc-pm token list -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkOutput(output); err != nil {
+		if err := cli.CheckOutput(output); err != nil {
 			return err
 		}
 		var tokens []issuedToken
-		if err := p.access(cmd.Context(), http.MethodGet, []string{"tokens"}, nil, &tokens); err != nil {
+		if err := p.Access(cmd.Context(), http.MethodGet, []string{"tokens"}, nil, &tokens); err != nil {
 			return fmt.Errorf("token list: %w", err)
 		}
-		if output == outputJSON || output == outputYAML {
-			return p.printStructured(output, tokens)
+		if output == cli.OutputJSON || output == cli.OutputYAML {
+			return p.PrintStructured(output, tokens)
 		}
-		t := table{header: []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}}
+		t := cli.Table{Header: []string{"ID", "NAME", "ROLES", "ENDS", "AGE", "BY"}}
 		for _, token := range tokens {
 			ends := "expired"
-			if left := token.ExpiresAt.Sub(p.now()); left > 0 {
-				ends = "in " + humanDuration(left)
+			if left := token.ExpiresAt.Sub(p.Now()); left > 0 {
+				ends = "in " + cli.HumanDuration(left)
 			}
-			t.rows = append(t.rows, []string{token.ID, token.Name, joinRoles(token.Roles, token.Projects), ends, age(p.now(), &token.CreatedAt), token.CreatedBy})
+			t.Rows = append(t.Rows, []string{token.ID, token.Name, joinRoles(token.Roles, token.Projects), ends, cli.Age(p.Now(), &token.CreatedAt), token.CreatedBy})
 		}
-		t.write(p.out)
+		t.Write(p.Out)
 		return nil
 	}
-	p.ownerFlags(cmd)
-	p.outputFlag(cmd, &output)
+	p.OwnerFlags(cmd)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
@@ -117,7 +118,7 @@ func joinRoles(roles []model.Role, projects map[string]model.Role) string {
 	return strings.Join(names, ",")
 }
 
-func (p *program) tokenRotateCommand() *cobra.Command {
+func (p commands) tokenRotateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate ID",
 		Short: "Give a token a new secret, and print it",
@@ -125,15 +126,15 @@ func (p *program) tokenRotateCommand() *cobra.Command {
 again with the same length. The old secret stays valid for 24 hours, so that programs can
 switch over. Another rotation revokes it at once.`,
 		Example: `  oprc-pm token rotate k3v9x2m8q1za > ci.token`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return p.issueToken(cmd.Context(), "token rotate", client.Resource("access", "tokens", tokenID(args[0]), "rotate"), nil)
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
-func (p *program) tokenRevokeCommand() *cobra.Command {
+func (p commands) tokenRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke ID",
 		Short: "Revoke a token and all its roles",
@@ -141,17 +142,17 @@ func (p *program) tokenRevokeCommand() *cobra.Command {
 The one exception is a node that is cut off from the others: it still accepts the token
 for reads with ?consistency=stale.`,
 		Example: `  oprc-pm token revoke k3v9x2m8q1za`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var t issuedToken
-		if err := p.access(cmd.Context(), http.MethodDelete, []string{"tokens", tokenID(args[0])}, nil, &t); err != nil {
+		if err := p.Access(cmd.Context(), http.MethodDelete, []string{"tokens", tokenID(args[0])}, nil, &t); err != nil {
 			return fmt.Errorf("token revoke: %w", err)
 		}
-		p.printf("%s is revoked, with its roles in all projects\n", t.Principal)
+		p.Printf("%s is revoked, with its roles in all projects\n", t.Principal)
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }
 
 // tokenID accepts a token's id or its principal, and returns the id.
@@ -159,8 +160,8 @@ func tokenID(name string) string { return strings.TrimPrefix(name, "token:") }
 
 // writeGrants creates a token without a server, and writes a new file for auth.grants_file that
 // lists it.
-func (p *program) writeGrants(path, name, role string, lifetime time.Duration) error {
-	t, token, err := identity.Issue(name, "", lifetime, p.now())
+func (p commands) writeGrants(path, name, role string, lifetime time.Duration) error {
+	t, token, err := identity.Issue(name, "", lifetime, p.Now())
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 	issued := issuedToken{Principal: t.Principal(), ExpiresAt: t.ExpiresAt, Token: token}
 	if role != "" {
 		if !model.Role(role).Valid() {
-			return usagef("--role must be one of %s", model.RoleNames())
+			return cli.Usagef("--role must be one of %s", model.RoleNames())
 		}
 		file.Grants = []config.FileGrant{{Principal: t.Principal(), Role: role}}
 		issued.Roles = []model.Role{model.Role(role)}
@@ -179,7 +180,7 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 	}
 	err = namedfile.WriteNew(path, 0o644, func(w io.Writer) error { _, err := w.Write(text); return err })
 	if errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) {
-		return usagef("%v: name a new file", err)
+		return cli.Usagef("%v: name a new file", err)
 	} else if err != nil {
 		return fmt.Errorf("write the grants: %w", err)
 	}
@@ -189,9 +190,9 @@ func (p *program) writeGrants(path, name, role string, lifetime time.Duration) e
 
 // printToken prints only the new token to standard output, so that it can be redirected to a file.
 // The explanation goes to standard error.
-func (p *program) printToken(t issuedToken) {
-	p.printf("%s\n", t.Token)
-	_, _ = fmt.Fprintf(p.err, "%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
+func (p commands) printToken(t issuedToken) {
+	p.Printf("%s\n", t.Token)
+	_, _ = fmt.Fprintf(p.Err, "%s is valid until %s, and %s. It is shown only now: keep it as a secret.\n",
 		t.Principal, t.ExpiresAt.UTC().Format("2006-01-02"), t.scope())
 }
 

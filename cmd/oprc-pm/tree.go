@@ -7,13 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) treeCommand() *cobra.Command {
+func (p commands) treeCommand() *cobra.Command {
 	var output string
-	cmd := p.clientFlags(&cobra.Command{
+	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "tree NAME | deployment/NAME | package/NAME",
 		Short: "Show what runs for a deployment or package, as a tree",
 		Long: `Show a deployment or a package with everything that runs for it: classes,
@@ -27,23 +28,23 @@ package holds at most 100 deployments, each with its 10 worst clusters.`,
 		Example: `  oprc-pm tree Record
   oprc-pm tree package/example
   oprc-pm tree Record -o json`,
-		Args:              usageArgs(cobra.RangeArgs(1, 2)),
+		Args:              cli.UsageArgs(cobra.RangeArgs(1, 2)),
 		ValidArgsFunction: p.completeNames(client.Deployments),
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.tree(cmd.Context(), args, output) },
 	})
-	p.outputFlag(cmd, &output)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) tree(ctx context.Context, args []string, output string) error {
-	if err := checkOutput(output); err != nil {
+func (p commands) tree(ctx context.Context, args []string, output string) error {
+	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
 	name, collections, err := treeTarget(args)
 	if err != nil {
 		return err
 	}
-	c, err := p.client()
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -52,10 +53,10 @@ func (p *program) tree(ctx context.Context, args []string, output string) error 
 	if err != nil {
 		return err
 	}
-	if output == outputJSON || output == outputYAML {
-		return p.printStructured(output, root)
+	if output == cli.OutputJSON || output == cli.OutputYAML {
+		return p.PrintStructured(output, root)
 	}
-	p.printf("%s", treeText(root, output == outputWide, p.now()))
+	p.Printf("%s", treeText(root, output == cli.OutputWide, p.Now()))
 	return nil
 }
 
@@ -71,7 +72,7 @@ func treeTarget(args []string) (name string, collections []string, err error) {
 	if t := targets[0]; len(targets) == 1 && (t.kind.collection == client.Deployments || t.kind.collection == client.Packages) {
 		return t.name, []string{t.kind.collection}, nil
 	}
-	return "", nil, usagef("name one deployment or one package (see oprc-pm tree --help)")
+	return "", nil, cli.Usagef("name one deployment or one package (see oprc-pm tree --help)")
 }
 
 // readTree returns the tree from the first collection that has the name.

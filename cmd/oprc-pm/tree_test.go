@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/model"
@@ -19,7 +20,7 @@ import (
 func waitForTree(t *testing.T, server string, texts ...string) (out string) {
 	t.Helper()
 	waitFor(t, "the tree", func() error {
-		out = oprc(t, server, "", "tree", "D").want(t, exitOK).out
+		out = oprc(t, server, "", "tree", "D").want(t, cli.ExitOK).out
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
 				return fmt.Errorf("%q is not in:\n%s", text, out)
@@ -42,16 +43,16 @@ func TestTreeFollowsARollout(t *testing.T) {
 		edges[name].SetFaults(broken)
 	}
 	text := shopWith("target_envs: [edge-3, edge-1, edge-2], rollout: {wave: 1}")
-	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	if out := waitForTree(t, server, "deployment D: running (revision 1)", "function F: running (pods of img:1)"); strings.ContainsAny(out, "!") || strings.Contains(out, "Rollout") {
 		t.Errorf("a healthy deployment has a mark or a rollout:\n%s", out)
 	}
 
-	oprc(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, strings.Replace(text, "img:1", "img:2", 1), "apply", "-f", "-").want(t, cli.ExitOK)
 	out := waitForTree(t, server, "Rollout of D, revision 2", "failed    1", "next      1", "old       1", "! function F: DOWN (pods of img:2)", "running (pods of img:1)")
 	contains(t, out, "├─ ! cluster edge-", "image img:2 not found")
 	var root model.ResourceNode
-	if err := json.Unmarshal([]byte(oprc(t, server, "", "tree", "deployment/D", "-o", "json").want(t, exitOK).out), &root); err != nil {
+	if err := json.Unmarshal([]byte(oprc(t, server, "", "tree", "deployment/D", "-o", "json").want(t, cli.ExitOK).out), &root); err != nil {
 		t.Fatal(err)
 	}
 	failed, next, old := root.Rollout.Steps[0].Cluster, root.Rollout.Steps[1].Cluster, root.Rollout.Steps[2].Cluster
@@ -70,15 +71,15 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 	}
 	node, _ := startNodeWith(t, func(c *config.Config) { c.CRM.SecretsDir = secrets })
 	server := "http://" + node.Addresses().HTTPAddr
-	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, exitOK)
-	oprc(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, cli.ExitOK)
+	oprc(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	waitForTree(t, server, "data grid: running", "volume d-", "objects (on the volume)")
 	for waiting, why := range map[string]string{
 		"ImagePullBackOff": "cannot be pulled", "CrashLoopBackOff": "container crashed", "Unschedulable": "no node has room", "FailedCreate": "exceeded quota",
 	} {
 		image := "img:" + strings.ToLower(waiting)
 		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
-		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, exitOK)
+		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, cli.ExitOK)
 		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED (pods of "+image+")", why)
 	}
 }
@@ -86,12 +87,12 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 func TestTreeNames(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, exitOK)
+	oprc(t, server, shopWith("target_envs: [oaas-1]"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	for _, name := range []string{"shop", "package/shop", "package shop"} {
-		out := oprc(t, server, "", append([]string{"tree"}, strings.Fields(name)...)...).want(t, exitOK).out
+		out := oprc(t, server, "", append([]string{"tree"}, strings.Fields(name)...)...).want(t, cli.ExitOK).out
 		contains(t, out, "package shop: running (1 deployment)\n└─ class C: running", "deployment D: running", "cluster oaas-1: healthy")
 	}
-	contains(t, oprc(t, server, "", "tree", "none").want(t, exitNotFound).err, `there is no deployment and no package "none"`)
-	contains(t, oprc(t, server, "", "tree", "deployment/shop").want(t, exitNotFound).err, `deployment "shop" does not exist`)
-	contains(t, oprc(t, server, "", "tree", "cluster/oaas-1").want(t, exitUsage).err, "name one deployment or one package")
+	contains(t, oprc(t, server, "", "tree", "none").want(t, cli.ExitNotFound).err, `there is no deployment and no package "none"`)
+	contains(t, oprc(t, server, "", "tree", "deployment/shop").want(t, cli.ExitNotFound).err, `deployment "shop" does not exist`)
+	contains(t, oprc(t, server, "", "tree", "cluster/oaas-1").want(t, cli.ExitUsage).err, "name one deployment or one package")
 }

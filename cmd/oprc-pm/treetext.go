@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -52,7 +53,7 @@ func (p *treePrinter) rollouts(node model.ResourceNode) {
 		for i, step := range r.Steps {
 			clusters = append(clusters, step.Cluster)
 			if i == len(r.Steps)-1 || r.Steps[i+1].Stage != step.Stage {
-				label := fmt.Sprintf("  %-6s %4d  ", cell(string(step.Stage)), len(clusters))
+				label := fmt.Sprintf("  %-6s %4d  ", cli.Cell(string(step.Stage)), len(clusters))
 				p.wrap(label, strings.Repeat(" ", len(label)), model.NameList(clusters))
 				clusters = nil
 			}
@@ -76,7 +77,7 @@ func (p *treePrinter) node(node model.ResourceNode, first, below string) {
 	if !open && hasChildren {
 		detail, p.folded = detail+" …", true
 	}
-	if line := title + " " + detail; detail == "" || columnsOf(first+line) <= treeColumns {
+	if line := title + " " + detail; detail == "" || cli.ColumnsOf(first+line) <= treeColumns {
 		p.wrap(first, more, line)
 	} else {
 		p.wrap(first, more, title)
@@ -116,7 +117,7 @@ func (p *treePrinter) title(node model.ResourceNode) (title, detail string) {
 		return title + ": " + string(node.State), detail
 	}
 	title += ": " + strings.ToUpper(string(node.State))
-	if since := age(p.now, node.Since); since != "" {
+	if since := cli.Age(p.now, node.Since); since != "" {
 		title += " for " + since
 	}
 	return title, detail
@@ -150,18 +151,18 @@ func omittedText(node model.ResourceNode) string {
 func (p *treePrinter) wrap(first, more, text string) {
 	if before, command, after := model.CutSecretCommand(text); command != "" {
 		p.wrap(first, more, before)
-		p.text.WriteString(more + cell(command) + "\n")
+		p.text.WriteString(more + cli.Cell(command) + "\n")
 		if after = strings.TrimLeft(after, "; "); after != "" {
 			p.wrap(more, more, after)
 		}
 		return
 	}
 	line, empty := first, true
-	for _, word := range strings.Fields(cell(text)) {
-		for i, piece := range pieces(word, treeColumns-columnsOf(more)) {
+	for _, word := range strings.Fields(cli.Cell(text)) {
+		for i, piece := range pieces(word, treeColumns-cli.ColumnsOf(more)) {
 			switch {
 			case empty:
-			case i > 0 || columnsOf(line)+1+columnsOf(piece) > treeColumns:
+			case i > 0 || cli.ColumnsOf(line)+1+cli.ColumnsOf(piece) > treeColumns:
 				p.text.WriteString(line + "\n")
 				line = more
 			default:
@@ -178,7 +179,7 @@ func (p *treePrinter) wrap(first, more, text string) {
 func pieces(word string, room int) (all []string) {
 	start, used, afterWide := 0, 0, false
 	for at, r := range word {
-		width := columnsOf(string(r))
+		width := cli.ColumnsOf(string(r))
 		if width > 0 && used+width > room && (width > 1 || afterWide) {
 			all = append(all, word[start:at])
 			start, used = at, 0

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 )
 
 // TestVerbOfTheEnvironment: OPRC_COMMAND is the verb where none is given, and only there.
@@ -22,7 +24,7 @@ func TestVerbOfTheEnvironment(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			got := runIn(t.Context(), []string{"OPRC_COMMAND=" + tt.command}, "", strings.Fields(tt.args)...).want(t, exitOK)
+			got := runIn(t.Context(), []string{"OPRC_COMMAND=" + tt.command}, "", strings.Fields(tt.args)...).want(t, cli.ExitOK)
 			if !strings.Contains(got.out, tt.want) {
 				t.Errorf("printed\n%s\nwant %q in it", got.out, tt.want)
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -19,99 +20,99 @@ func TestExampleThroughTheVerbs(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 
-	r := oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	equal(t, r.out, "package/example created\ndeployment/Record created\n")
 	contains(t, r.err, "deployment/Record RUNNING (oaas-1 RUNNING, oaas-2 RUNNING)\n")
 
-	r = oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, exitOK)
+	r = oprc(t, server, "", "apply", "-f", example, "--wait=1m").want(t, cli.ExitOK)
 	equal(t, r.out, "package/example unchanged\ndeployment/Record unchanged\n")
 
-	r = oprc(t, server, "", "get", "deployments").want(t, exitOK)
+	r = oprc(t, server, "", "get", "deployments").want(t, cli.ExitOK)
 	equal(t, settled(r.out), `KEY      PACKAGE   CLASS    CONDITION   ENVIRONMENTS    AGE   OBJECTS IN
 Record   example   Record   RUNNING     oaas-1,oaas-2   0s    -
 `)
-	r = oprc(t, server, "", "get", "pkg", "example").want(t, exitOK)
+	r = oprc(t, server, "", "get", "pkg", "example").want(t, cli.ExitOK)
 	equal(t, settled(r.out), `NAME      VERSION   CLASSES   FUNCTIONS   TAGS   AGE
 example   1.0       1         1           -      0s
 `)
-	r = oprc(t, server, "", "get", "units").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units").want(t, cli.ExitOK)
 	equal(t, settled(r.out), `DEPLOYMENT   CLUSTER   UNIT                      PHASE     SINCE   MESSAGE
 Record       oaas-1    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
 Record       oaas-2    record-xxxxxxxxxxxxxxxx   RUNNING   0s      -
 `)
-	r = oprc(t, server, "", "get", "classes").want(t, exitOK)
+	r = oprc(t, server, "", "get", "classes").want(t, cli.ExitOK)
 	equal(t, r.out, `KEY              FUNCTIONS   CONSISTENCY
 example.Record   echo        NONE
 `)
-	r = oprc(t, server, "", "get", "fn/Record.echo").want(t, exitOK)
+	r = oprc(t, server, "", "get", "fn/Record.echo").want(t, cli.ExitOK)
 	equal(t, r.out, `KEY           TYPE     IMAGE
 Record.echo   CUSTOM   ghcr.io/pawissanutt/oaas-rs/echo-fn:dev-alpha
 `)
-	r = oprc(t, server, "", "get", "clusters").want(t, exitOK)
+	r = oprc(t, server, "", "get", "clusters").want(t, cli.ExitOK)
 	contains(t, r.out, "NAME     STATUS", "oaas-1   Healthy   3/3     0.99", "oaas-2   Healthy   3/3     0.99")
-	r = oprc(t, server, "", "cluster", "members").want(t, exitOK)
+	r = oprc(t, server, "", "cluster", "members").want(t, cli.ExitOK)
 	contains(t, r.out, "NAME   ROLE", "dev    leader   yes     yes     127.0.0.1:")
 
-	r = oprc(t, server, "", "describe", "deployment/Record").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "deployment/Record").want(t, cli.ExitOK)
 	contains(t, r.out, "Deployment:    Record\n", "Condition:     RUNNING\n", "Conditions:\n", "Ready         True",
 		"Units:\n", "  oaas-1    record-", "Spec:\n  key: Record\n")
-	r = oprc(t, server, "", "describe", "package", "example").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "package", "example").want(t, cli.ExitOK)
 	contains(t, r.out, "Package:     example\n", "Classes:\n", "  Record   echo      Record.echo   PUBLIC   yes\n", "Deployments:\n", "  Record   example")
-	r = oprc(t, server, "", "describe", "cluster", "oaas-1").want(t, exitOK)
+	r = oprc(t, server, "", "describe", "cluster", "oaas-1").want(t, cli.ExitOK)
 	contains(t, r.out, "Cluster:       oaas-1\n", "Status:        Healthy\n", "  Record   example")
 
-	r = oprc(t, server, "", "delete", "package", "example").want(t, exitConflict)
+	r = oprc(t, server, "", "delete", "package", "example").want(t, cli.ExitConflict)
 	contains(t, r.err, "error: delete package/example: ")
-	r = oprc(t, server, "", "delete", "-f", example, "--wait").want(t, exitOK)
+	r = oprc(t, server, "", "delete", "-f", example, "--wait").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/Record deleted\npackage/example deleted\n")
-	r = oprc(t, server, "", "get", "units").want(t, exitOK)
+	r = oprc(t, server, "", "get", "units").want(t, cli.ExitOK)
 	equal(t, r.out+r.err, "no units found\n")
-	oprc(t, server, "", "delete", "-f", example).want(t, exitNotFound)
-	r = oprc(t, server, "", "delete", "-f", example, "--ignore-not-found").want(t, exitOK)
+	oprc(t, server, "", "delete", "-f", example).want(t, cli.ExitNotFound)
+	r = oprc(t, server, "", "delete", "-f", example, "--ignore-not-found").want(t, cli.ExitOK)
 	equal(t, r.out, "deployment/Record not found\npackage/example not found\n")
 }
 
 func TestDeleteCascadeWaits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
-	oprc(t, server, "", "delete", "package/example", "--cascade", "--wait=1m").want(t, exitOK)
-	oprc(t, server, "", "get", "deployment/Record").want(t, exitNotFound)
-	oprc(t, server, "", "get", "package/example").want(t, exitNotFound)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
+	oprc(t, server, "", "delete", "package/example", "--cascade", "--wait=1m").want(t, cli.ExitOK)
+	oprc(t, server, "", "get", "deployment/Record").want(t, cli.ExitNotFound)
+	oprc(t, server, "", "get", "package/example").want(t, cli.ExitNotFound)
 }
 
 func TestOutputForPrograms(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	r := oprc(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
+	r := oprc(t, server, "", "get", "packages", "-o", "json").want(t, cli.ExitOK)
 	equal(t, r.out, "[]\n")
-	oprc(t, server, "", "apply", "-f", example).want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example).want(t, cli.ExitOK)
 
 	var list []model.Package
-	r = oprc(t, server, "", "get", "packages", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "packages", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &list); err != nil || len(list) != 1 || list[0].Name != "example" {
 		t.Errorf("list: %v\n%s", err, r.out)
 	}
 	var one model.Package
-	r = oprc(t, server, "", "get", "package", "example", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "get", "package", "example", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &one); err != nil || one.Name != "example" {
 		t.Errorf("one: %v\n%s", err, r.out)
 	}
 	// What get prints as YAML can be applied as it is.
-	r = oprc(t, server, "", "get", "package", "example", "-o", "yaml").want(t, exitOK)
-	r = oprc(t, server, r.out, "apply", "-f", "-", "--strict").want(t, exitOK)
+	r = oprc(t, server, "", "get", "package", "example", "-o", "yaml").want(t, cli.ExitOK)
+	r = oprc(t, server, r.out, "apply", "-f", "-", "--strict").want(t, cli.ExitOK)
 	equal(t, r.out, "package/example unchanged\n")
 
 	var members []struct {
 		Name string `json:"name"`
 		Role string `json:"role"`
 	}
-	r = oprc(t, server, "", "cluster", "members", "-o", "json").want(t, exitOK)
+	r = oprc(t, server, "", "cluster", "members", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &members); err != nil || len(members) != 1 || members[0].Role != "leader" {
 		t.Errorf("members: %v\n%s", err, r.out)
 	}
 	var info node.Build
-	r = oprc(t, "", "", "version", "-o", "json").want(t, exitOK)
+	r = oprc(t, "", "", "version", "-o", "json").want(t, cli.ExitOK)
 	if err := json.Unmarshal([]byte(r.out), &info); err != nil || info.Version == "" || info.Go == "" {
 		t.Errorf("version: %v\n%s", err, r.out)
 	}
@@ -128,7 +129,7 @@ func TestFilters(t *testing.T) {
 	} {
 		files = append(files, "-f", tempFile(t, name, content))
 	}
-	oprc(t, server, "", files...).want(t, exitOK)
+	oprc(t, server, "", files...).want(t, cli.ExitOK)
 	for args, want := range map[string]string{
 		"--tag x":                       "alpha",
 		"--tag y,z":                     "alpha beta",
@@ -138,7 +139,7 @@ func TestFilters(t *testing.T) {
 		"--limit 2 --consistency lease": "alpha beta",
 		"--tag nothing":                 "",
 	} {
-		r := oprc(t, server, "", append([]string{"get", "packages", "-o", "json"}, strings.Fields(args)...)...).want(t, exitOK)
+		r := oprc(t, server, "", append([]string{"get", "packages", "-o", "json"}, strings.Fields(args)...)...).want(t, cli.ExitOK)
 		var list []model.Package
 		if err := json.Unmarshal([]byte(r.out), &list); err != nil {
 			t.Fatal(err)
@@ -178,11 +179,11 @@ func TestApplyInput(t *testing.T) {
 		},
 		"strict": {
 			args: []string{"apply", "--strict", "-f", "-"}, stdin: "name: strict\nversion: 1\ncolour: red\n",
-			code: exitUsage, err: []string{"error: the input has a problem:\n  standard input: document 1: colour: is not a known field\n"},
+			code: cli.ExitUsage, err: []string{"error: the input has a problem:\n  standard input: document 1: colour: is not a known field\n"},
 		},
 		"all problems at once": {
 			args: []string{"apply", "-f", "-"}, stdin: "name: bad\nclasses: [{key: ''}, {key: A, function_bindings: [{name: f, function_key: none, access_modifier: LOUD}]}]\n",
-			code: exitUsage, err: []string{"error: the input has 3 problems:\n", "classes[0].key", "function_bindings[0].function_key", "function_bindings[0].access_modifier"},
+			code: cli.ExitUsage, err: []string{"error: the input has 3 problems:\n", "classes[0].key", "function_bindings[0].function_key", "function_bindings[0].access_modifier"},
 		},
 		"dry run": {
 			args: []string{"apply", "--dry-run=client", "-f", example},
@@ -190,22 +191,22 @@ func TestApplyInput(t *testing.T) {
 		},
 		"cycle": {
 			args: []string{"apply", "-f", "-"}, stdin: "name: a\nversion: 1\ndependencies: [b]\n---\nname: b\nversion: 1\ndependencies: [a]\n",
-			code: exitUsage, err: []string{"form a cycle: a -> b -> a"},
+			code: cli.ExitUsage, err: []string{"form a cycle: a -> b -> a"},
 		},
 		"twice": {
 			args: []string{"apply", "-f", "-"}, stdin: "name: a\nversion: 1\n---\nname: a\nversion: 2\n",
-			code: exitUsage, err: []string{"package/a: is described more than once"},
+			code: cli.ExitUsage, err: []string{"package/a: is described more than once"},
 		},
 		"missing dependency": {
 			args: []string{"apply", "-f", "-"}, stdin: "name: a\nversion: 1\ndependencies: [nowhere]\n",
-			code: exitUsage, err: []string{"error: apply package/a: the input has a problem:\n  dependencies: ", "nowhere"},
+			code: cli.ExitUsage, err: []string{"error: apply package/a: the input has a problem:\n  dependencies: ", "nowhere"},
 		},
-		"missing file":    {args: []string{"apply", "-f", "/nowhere.yml"}, code: exitUsage, err: []string{"/nowhere.yml"}},
-		"empty directory": {args: []string{"apply", "-f", t.TempDir()}, code: exitUsage, err: []string{"holds no .yml, .yaml or .json file"}},
-		"nothing in it":   {args: []string{"apply", "-f", "-"}, stdin: "# nothing\n", code: exitUsage, err: []string{"contains no package, deployment or cluster"}},
-		"no file":         {args: []string{"apply"}, code: exitUsage, err: []string{"-f FILE is missing"}},
-		"odd dry run":     {args: []string{"apply", "-f", "-", "--dry-run=maybe"}, code: exitUsage, err: []string{"--dry-run must be none, client or server"}},
-		"syntax":          {args: []string{"apply", "-f", "-"}, stdin: "name: [", code: exitUsage, err: []string{"standard input: "}},
+		"missing file":    {args: []string{"apply", "-f", "/nowhere.yml"}, code: cli.ExitUsage, err: []string{"/nowhere.yml"}},
+		"empty directory": {args: []string{"apply", "-f", t.TempDir()}, code: cli.ExitUsage, err: []string{"holds no .yml, .yaml or .json file"}},
+		"nothing in it":   {args: []string{"apply", "-f", "-"}, stdin: "# nothing\n", code: cli.ExitUsage, err: []string{"contains no package, deployment or cluster"}},
+		"no file":         {args: []string{"apply"}, code: cli.ExitUsage, err: []string{"-f FILE is missing"}},
+		"odd dry run":     {args: []string{"apply", "-f", "-", "--dry-run=maybe"}, code: cli.ExitUsage, err: []string{"--dry-run must be none, client or server"}},
+		"syntax":          {args: []string{"apply", "-f", "-"}, stdin: "name: [", code: cli.ExitUsage, err: []string{"standard input: "}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := oprc(t, server, test.stdin, test.args...).want(t, test.code)
@@ -229,7 +230,7 @@ func TestApplyDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r := oprc(t, server, "", "apply", "-f", dir, "--wait").want(t, exitOK)
+	r := oprc(t, server, "", "apply", "-f", dir, "--wait").want(t, cli.ExitOK)
 	equal(t, r.out, "package/two created\npackage/one created\ndeployment/D created\n")
 }
 
@@ -238,7 +239,7 @@ func TestApplyWaitFails(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const unknown = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [mars]}]\n"
-	r := oprc(t, server, unknown, "apply", "-f", "-", "--wait=1m").want(t, exitFailure)
+	r := oprc(t, server, unknown, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitFailure)
 	equal(t, r.out, "package/p created\ndeployment/D created\n")
 	contains(t, r.err, "error: deployment/D is down: ", "mars")
 }
@@ -246,7 +247,7 @@ func TestApplyWaitFails(t *testing.T) {
 func TestApplyWaitRunsOutOfTime(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	r := oprc(t, server, "", "apply", "-f", example, "--wait=1ms").want(t, exitUnavailable)
+	r := oprc(t, server, "", "apply", "-f", example, "--wait=1ms").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: after 1ms not everything runs: deployment/Record ")
 }
 
@@ -256,17 +257,17 @@ func TestDiff(t *testing.T) {
 	const before = "name: p\nversion: 1\nclasses: [{key: C}]\ndeployments: [{key: D, class_key: C, target_envs: [oaas-1]}]\n"
 	after := strings.NewReplacer("version: 1", "version: 2", "oaas-1", "oaas-2").Replace(before)
 
-	r := oprc(t, server, before, "diff", "-f", "-").want(t, exitFailure)
+	r := oprc(t, server, before, "diff", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, r.out, "--- server/package/p\n+++ file/package/p\n@@ -0,0 +1,", "+name: p\n", "--- server/deployment/D\n")
 	equal(t, r.err, "")
-	oprc(t, server, before, "apply", "-f", "-").want(t, exitOK)
-	r = oprc(t, server, before, "diff", "-f", "-").want(t, exitOK)
+	oprc(t, server, before, "apply", "-f", "-").want(t, cli.ExitOK)
+	r = oprc(t, server, before, "diff", "-f", "-").want(t, cli.ExitOK)
 	equal(t, r.out, "")
-	r = oprc(t, server, after, "diff", "-f", "-").want(t, exitFailure)
+	r = oprc(t, server, after, "diff", "-f", "-").want(t, cli.ExitFailure)
 	contains(t, r.out, "--- server/package/p\n+++ file/package/p\n", " name: p\n-version: \"1\"\n+version: \"2\"\n",
 		"--- server/deployment/D\n+++ file/deployment/D\n", "-  - oaas-1\n+  - oaas-2\n")
-	oprc(t, server, after, "apply", "-f", "-").want(t, exitOK)
-	oprc(t, server, after, "diff", "-f", "-").want(t, exitOK)
+	oprc(t, server, after, "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, after, "diff", "-f", "-").want(t, cli.ExitOK)
 }
 
 func TestExitCodes(t *testing.T) {
@@ -276,56 +277,56 @@ func TestExitCodes(t *testing.T) {
 		code int
 		err  string
 	}{
-		"":                                {exitOK, ""},
-		"get packages":                    {exitOK, "no packages found"},
-		"bogus":                           {exitUsage, `error: unknown command "bogus" for "oprc-pm"`},
-		"gett":                            {exitUsage, "did you mean get?"},
-		"cluster bogus":                   {exitUsage, `error: unknown command "bogus" for "oprc-pm cluster"`},
-		"get":                             {exitUsage, "error: an argument is missing; use: oprc-pm get KIND [NAME...] | KIND/NAME... [flags]"},
-		"get packages --bogus":            {exitUsage, "unknown flag: --bogus"},
-		"get cats":                        {exitUsage, `there is no kind "cats"; the kinds are packages, deployments,`},
-		"get packages/":                   {exitUsage, `"packages/" is not KIND/NAME`},
-		"get packages -o xml":             {exitUsage, `--output "xml" is not one of table, wide, json, yaml`},
-		"get packages --limit -1":         {exitUsage, "--limit must not be negative"},
-		"get packages --env x":            {exitUsage, "--env does not apply to packages"},
-		"get packages --disabled=maybe":   {exitUsage, "--disabled must be true or false"},
-		"get packages --consistency=some": {exitUsage, "consistency"},
-		"get members -w":                  {exitUsage, "members cannot be watched"},
-		"get packages deployments/x":      {exitUsage, `"deployments/x" is not a name`},
-		"get package/x deployment/y -w":   {exitUsage, "--watch follows one kind at a time"},
-		"get packages --timeout 0s":       {exitUsage, "--timeout must be longer than 0"},
-		"get packages --server ftp://x":   {exitUsage, `--server: "ftp://x" is not the URL of a server`},
-		"get package nothing":             {exitNotFound, `error: package "nothing" does not exist`},
-		"get class nothing":               {exitNotFound, `error: class "nothing" does not exist`},
-		"get units --deployment nothing":  {exitNotFound, "nothing"},
-		"describe packages":               {exitUsage, "say which of the packages to describe"},
-		"describe package nothing":        {exitNotFound, "nothing"},
-		"delete":                          {exitUsage, "say what to delete"},
-		"delete packages":                 {exitUsage, "say which of the packages to delete"},
-		"delete members x":                {exitUsage, "members cannot be deleted; packages, deployments, clusters can"},
-		"delete package x -f y":           {exitUsage, "give names or -f, not both"},
-		"delete package nothing":          {exitNotFound, "error: delete package/nothing: "},
-		"delete package nothing --ignore-not-found": {exitOK, ""},
-		"diff":                                {exitUsage, "-f FILE is missing"},
-		"completion tcsh":                     {exitUsage, `error: unexpected "tcsh"; use: oprc-pm completion bash|zsh|fish|powershell`},
-		"version -o xml":                      {exitUsage, "neither json nor yaml"},
-		"server extra":                        {exitUsage, `error: unexpected "extra"; use: oprc-pm server`},
-		"get packages --limit many":           {exitUsage, `invalid argument "many" for "--limit" flag: must be a whole number (see`},
-		"crm-sim --name x --error-rate most":  {exitUsage, "must be a number"},
-		"server --config /nowhere.yml":        {exitUsage, "/nowhere.yml"},
-		"server --storage mysql":              {exitUsage, `storage.type: must be raft, etcd or memory, is "mysql"`},
-		"crm-sim":                             {exitUsage, "name must not be empty"},
-		"crm-sim --name x --log-level loud":   {exitUsage, `log level "loud"`},
-		"crm-sim --name x --listen nowhere:x": {exitFailure, "error: listen on nowhere:x: "},
+		"":                                {cli.ExitOK, ""},
+		"get packages":                    {cli.ExitOK, "no packages found"},
+		"bogus":                           {cli.ExitUsage, `error: unknown command "bogus" for "oprc-pm"`},
+		"gett":                            {cli.ExitUsage, "did you mean get?"},
+		"cluster bogus":                   {cli.ExitUsage, `error: unknown command "bogus" for "oprc-pm cluster"`},
+		"get":                             {cli.ExitUsage, "error: an argument is missing; use: oprc-pm get KIND [NAME...] | KIND/NAME... [flags]"},
+		"get packages --bogus":            {cli.ExitUsage, "unknown flag: --bogus"},
+		"get cats":                        {cli.ExitUsage, `there is no kind "cats"; the kinds are packages, deployments,`},
+		"get packages/":                   {cli.ExitUsage, `"packages/" is not KIND/NAME`},
+		"get packages -o xml":             {cli.ExitUsage, `--output "xml" is not one of table, wide, json, yaml`},
+		"get packages --limit -1":         {cli.ExitUsage, "--limit must not be negative"},
+		"get packages --env x":            {cli.ExitUsage, "--env does not apply to packages"},
+		"get packages --disabled=maybe":   {cli.ExitUsage, "--disabled must be true or false"},
+		"get packages --consistency=some": {cli.ExitUsage, "consistency"},
+		"get members -w":                  {cli.ExitUsage, "members cannot be watched"},
+		"get packages deployments/x":      {cli.ExitUsage, `"deployments/x" is not a name`},
+		"get package/x deployment/y -w":   {cli.ExitUsage, "--watch follows one kind at a time"},
+		"get packages --timeout 0s":       {cli.ExitUsage, "--timeout must be longer than 0"},
+		"get packages --server ftp://x":   {cli.ExitUsage, `--server: "ftp://x" is not the URL of a server`},
+		"get package nothing":             {cli.ExitNotFound, `error: package "nothing" does not exist`},
+		"get class nothing":               {cli.ExitNotFound, `error: class "nothing" does not exist`},
+		"get units --deployment nothing":  {cli.ExitNotFound, "nothing"},
+		"describe packages":               {cli.ExitUsage, "say which of the packages to describe"},
+		"describe package nothing":        {cli.ExitNotFound, "nothing"},
+		"delete":                          {cli.ExitUsage, "say what to delete"},
+		"delete packages":                 {cli.ExitUsage, "say which of the packages to delete"},
+		"delete members x":                {cli.ExitUsage, "members cannot be deleted; packages, deployments, clusters can"},
+		"delete package x -f y":           {cli.ExitUsage, "give names or -f, not both"},
+		"delete package nothing":          {cli.ExitNotFound, "error: delete package/nothing: "},
+		"delete package nothing --ignore-not-found": {cli.ExitOK, ""},
+		"diff":                                {cli.ExitUsage, "-f FILE is missing"},
+		"completion tcsh":                     {cli.ExitUsage, `error: unexpected "tcsh"; use: oprc-pm completion bash|zsh|fish|powershell`},
+		"version -o xml":                      {cli.ExitUsage, "neither json nor yaml"},
+		"server extra":                        {cli.ExitUsage, `error: unexpected "extra"; use: oprc-pm server`},
+		"get packages --limit many":           {cli.ExitUsage, `invalid argument "many" for "--limit" flag: must be a whole number (see`},
+		"crm-sim --name x --error-rate most":  {cli.ExitUsage, "must be a number"},
+		"server --config /nowhere.yml":        {cli.ExitUsage, "/nowhere.yml"},
+		"server --storage mysql":              {cli.ExitUsage, `storage.type: must be raft, etcd or memory, is "mysql"`},
+		"crm-sim":                             {cli.ExitUsage, "name must not be empty"},
+		"crm-sim --name x --log-level loud":   {cli.ExitUsage, `log level "loud"`},
+		"crm-sim --name x --listen nowhere:x": {cli.ExitFailure, "error: listen on nowhere:x: "},
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			r := oprc(t, server, "", strings.Fields(line)...).want(t, test.code)
 			contains(t, r.err, test.err)
-			if test.code != exitOK && !strings.HasPrefix(r.err, "error: ") {
+			if test.code != cli.ExitOK && !strings.HasPrefix(r.err, "error: ") {
 				t.Errorf("stderr does not begin with error: but is %q", r.err)
 			}
-			if test.code != exitOK && r.out != "" {
+			if test.code != cli.ExitOK && r.out != "" {
 				t.Errorf("stdout is not empty: %q", r.out)
 			}
 		})
@@ -336,7 +337,7 @@ func TestServersAreTriedInTurn(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const dead = "http://127.0.0.1:1"
-	oprc(t, dead+","+server, "", "apply", "-f", example).want(t, exitOK)
-	r := oprc(t, dead, "", "get", "packages", "--timeout", "2s").want(t, exitUnavailable)
+	oprc(t, dead+","+server, "", "apply", "-f", example).want(t, cli.ExitOK)
+	r := oprc(t, dead, "", "get", "packages", "--timeout", "2s").want(t, cli.ExitUnavailable)
 	contains(t, r.err, "error: cannot reach http://127.0.0.1:1: ", "refused")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/httpapi/client"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -36,40 +37,40 @@ func TestPersistentClass(t *testing.T) {
 		r := oprc(t, server, stdin, strings.Fields(line)...).want(t, code)
 		return r.out + r.err
 	}
-	run(exitOK, "", "create cluster edge --url "+edge.GRPCURL()) // its Kubernetes is yet to be found
-	run(exitOK, persistentShop, "apply -f - --wait=1m")
-	contains(t, run(exitOK, "", "get deployment D"), "volume")
-	contains(t, run(exitOK, "", "describe deployment D"), "Objects:       on claim d-")
-	contains(t, run(exitOK, persistentShop, "plan -f -"), "objects: on claim d-")
+	run(cli.ExitOK, "", "create cluster edge --url "+edge.GRPCURL()) // its Kubernetes is yet to be found
+	run(cli.ExitOK, persistentShop, "apply -f - --wait=1m")
+	contains(t, run(cli.ExitOK, "", "get deployment D"), "volume")
+	contains(t, run(cli.ExitOK, "", "describe deployment D"), "Objects:       on claim d-")
+	contains(t, run(cli.ExitOK, persistentShop, "plan -f -"), "objects: on claim d-")
 	waitFor(t, "an object is stored", func() error { return edge.Gateway().Put("shop.C", "o", nil) })
 
-	contains(t, run(exitOK, "", "logs D"), "edge/c-", "img:1 starts")
-	contains(t, run(exitOK, "", "logs D --data-grid --previous"), "note: previous terminated container")
+	contains(t, run(cli.ExitOK, "", "logs D"), "edge/c-", "img:1 starts")
+	contains(t, run(cli.ExitOK, "", "logs D --data-grid --previous"), "note: previous terminated container")
 	if err := edge.CrashGrid(edge.Units()[0].Unit.ID); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, run(exitOK, "", "logs D --data-grid --previous --cluster edge"), "OOMKilled")
-	contains(t, run(exitNotFound, "", "logs D --cluster other"), "no unit in cluster")
+	contains(t, run(cli.ExitOK, "", "logs D --data-grid --previous --cluster edge"), "OOMKilled")
+	contains(t, run(cli.ExitNotFound, "", "logs D --cluster other"), "no unit in cluster")
 	followLogs(t, server, edge)
 
-	contains(t, run(exitOK, "", "rollout restart D"), "deployment/D restarted")
-	contains(t, run(exitOK, "", "delete deployment D --wait=1m"), "objects stay on claim d-", "kubectl delete pvc d-")
-	contains(t, run(exitOK, persistentShop, "apply -f - --wait=1m"), "continues with the objects that an earlier deployment D of shop.C left")
+	contains(t, run(cli.ExitOK, "", "rollout restart D"), "deployment/D restarted")
+	contains(t, run(cli.ExitOK, "", "delete deployment D --wait=1m"), "objects stay on claim d-", "kubectl delete pvc d-")
+	contains(t, run(cli.ExitOK, persistentShop, "apply -f - --wait=1m"), "continues with the objects that an earlier deployment D of shop.C left")
 	if _, err := edge.Gateway().Get("shop.C", "o"); err != nil {
 		t.Error(err)
 	}
 
 	edge.SetFaults(sim.Faults{Volumes: "old-role"})
 	const grant = "oprc-pm clusters access edge --namespace edge | kubectl apply -f -"
-	contains(t, run(exitConflict, "", "logs D"), grant)
+	contains(t, run(cli.ExitConflict, "", "logs D"), grant)
 	second := strings.NewReplacer("shop", "other", "key: D", "key: E").Replace(persistentShop)
-	contains(t, run(exitFailure, second, "plan -f -"), "objects: in memory", grant)
-	contains(t, run(exitOK, second, "apply -f -"), "warning: deployment/E: objects are in memory", grant)
-	if got := run(exitOK, second, "apply -f - --wait=1m"); strings.Count(got, grant) != 1 {
+	contains(t, run(cli.ExitFailure, second, "plan -f -"), "objects: in memory", grant)
+	contains(t, run(cli.ExitOK, second, "apply -f -"), "warning: deployment/E: objects are in memory", grant)
+	if got := run(cli.ExitOK, second, "apply -f - --wait=1m"); strings.Count(got, grant) != 1 {
 		t.Errorf("want the warning once, got:\n%s", got)
 	}
-	contains(t, run(exitOK, "", "describe deployment E"), "oprc-pm objects export E -f FILE", "delete the deployment, apply it as persistent")
-	contains(t, run(exitConflict, "", "rollout restart E"), "would lose them")
+	contains(t, run(cli.ExitOK, "", "describe deployment E"), "oprc-pm objects export E -f FILE", "delete the deployment, apply it as persistent")
+	contains(t, run(cli.ExitConflict, "", "rollout restart E"), "would lose them")
 }
 
 // followLogs checks that a follower gets each line once.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -25,7 +26,7 @@ const maxLive = 8
 var errWaitOver = errors.New("the time to wait is up")
 
 // waitRunning follows deployments until all are running, one is down, or the wait times out.
-func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []appliedDeployment, wait time.Duration) error {
+func (p commands) waitRunning(ctx context.Context, c *client.Client, applied []appliedDeployment, wait time.Duration) error {
 	if len(applied) == 0 {
 		return nil
 	}
@@ -35,7 +36,7 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 	defer timer.Stop()
 	r := &rollout{p: p, c: c, applied: map[string]appliedDeployment{}}
 	r.opened = func() {
-		if wait == defaultWait { // a few shards may compile for longer than that
+		if wait == cli.DefaultWait { // a few shards may compile for longer than that
 			timer.Reset(wait)
 		}
 	}
@@ -45,10 +46,10 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 		r.since = max(r.since, a.index)
 		r.applied[a.key] = a
 	}
-	r.live = p.terminal(p.err) && len(r.order) <= maxLive
+	r.live = p.Terminal(p.Err) && len(r.order) <= maxLive
 	err := r.run(ctx)
 	if err != nil && errors.Is(context.Cause(ctx), errWaitOver) {
-		err = timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
+		err = cli.Timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
 	}
 	if err == nil {
 		r.warn()
@@ -58,7 +59,7 @@ func (p *program) waitRunning(ctx context.Context, c *client.Client, applied []a
 
 // rollout tracks and shows the progress of deployments.
 type rollout struct {
-	p     *program
+	p     commands
 	c     *client.Client
 	order []string
 	since uint64
@@ -223,7 +224,7 @@ func (e *downError) Error() string { return fmt.Sprintf("deployment/%s is down: 
 type moduleError struct{ unit model.UnitStatus }
 
 func (e *moduleError) Error() string {
-	return fmt.Sprintf("the unit of deployment/%s in %s is down: %s", e.unit.DeploymentKey, e.unit.Cluster, cell(e.unit.Modules.Message))
+	return fmt.Sprintf("the unit of deployment/%s in %s is down: %s", e.unit.DeploymentKey, e.unit.Cluster, cli.Cell(e.unit.Modules.Message))
 }
 
 // review shows what has changed, and returns the outcome.
@@ -293,7 +294,7 @@ func (r *rollout) reason(d model.Deployment) string {
 	}
 	for _, u := range r.sorted(d.Key) {
 		if u.Phase == model.UnitDown && unitText(u) != "" {
-			return u.Cluster + ": " + cell(unitText(u))
+			return u.Cluster + ": " + cli.Cell(unitText(u))
 		}
 	}
 	if why := d.Summary().Why; why != "" {
@@ -323,20 +324,20 @@ func (r *rollout) waiting() []string {
 }
 
 // table returns the progress, with one row per unit.
-func (r *rollout) table() table {
-	t := table{header: []string{"DEPLOYMENT", "CONDITION", "CLUSTER", "UNIT", "PHASE", "MESSAGE"}}
+func (r *rollout) table() cli.Table {
+	t := cli.Table{Header: []string{"DEPLOYMENT", "CONDITION", "CLUSTER", "UNIT", "PHASE", "MESSAGE"}}
 	for _, key := range r.order {
 		d := r.deployments[key]
 		units := r.sorted(key)
 		if len(units) == 0 {
-			t.rows = append(t.rows, []string{cell(key), conditionText(d), "-", "-", "-", "-"})
+			t.Rows = append(t.Rows, []string{cli.Cell(key), conditionText(d), "-", "-", "-", "-"})
 		}
 		for i, u := range units {
-			row := []string{cell(key), conditionText(d), cell(u.Cluster), cell(u.ID), cell(string(u.Phase)), cell(shorten(withoutSecretCommands(unitText(u)), 60))}
+			row := []string{cli.Cell(key), conditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), cli.Cell(string(u.Phase)), cli.Cell(cli.Shorten(withoutSecretCommands(unitText(u)), 60))}
 			if i > 0 {
 				row[0], row[1] = "", ""
 			}
-			t.rows = append(t.rows, row)
+			t.Rows = append(t.Rows, row)
 		}
 	}
 	return t
@@ -359,7 +360,7 @@ func (r *rollout) sorted(key string) []model.UnitStatus {
 // deployment whose state changed.
 func (r *rollout) show() {
 	if r.live {
-		r.drawn = redraw(r.p.err, r.secrets.news(), r.table(), r.drawn)
+		r.drawn = redraw(r.p.Err, r.secrets.news(), r.table(), r.drawn)
 		return
 	}
 	for _, key := range r.touched {
@@ -367,7 +368,7 @@ func (r *rollout) show() {
 		for _, u := range r.sorted(key) {
 			text := u.Cluster + " " + string(u.Phase)
 			if u.Phase == model.UnitDeploying && u.Modules.State == model.ModulesCompiling {
-				text += ": " + cell(u.Message) // it may take minutes
+				text += ": " + cli.Cell(u.Message) // it may take minutes
 			}
 			units = append(units, text)
 		}
@@ -377,26 +378,26 @@ func (r *rollout) show() {
 		}
 		if r.said[key] != line {
 			r.said[key] = line
-			_, _ = fmt.Fprintln(r.p.err, line)
+			_, _ = fmt.Fprintln(r.p.Err, line)
 		}
 	}
-	r.p.errorf("%s", r.secrets.news())
+	r.p.Errorf("%s", r.secrets.news())
 }
 
 // redraw prints t over the lines drawn before and returns how many there are now. The lines in
 // above are printed first, and stay.
-func redraw(w io.Writer, above string, t table, drawn int) int {
+func redraw(w io.Writer, above string, t cli.Table, drawn int) int {
 	var text strings.Builder
 	if drawn > 0 {
 		fmt.Fprintf(&text, "\x1b[%dA\x1b[J", drawn)
 	}
-	text.WriteString(escaped(above))
+	text.WriteString(cli.Escaped(above))
 	// Without wrapping, a row is one line however narrow the terminal is.
 	text.WriteString("\x1b[?7l")
-	t.write(&text)
+	t.Write(&text)
 	text.WriteString("\x1b[?7h")
-	_, _ = io.WriteString(unescaping(w), text.String())
-	return len(t.rows) + 1
+	_, _ = io.WriteString(cli.Unescaping(w), text.String())
+	return len(t.Rows) + 1
 }
 
 // appliedDeployment is a deployment that was sent, and the index of the write.
@@ -413,7 +414,7 @@ type appliedDeployment struct {
 }
 
 // printUnits prints the table of what was applied.
-func (p *program) printUnits(ctx context.Context, c *client.Client, applied []appliedDeployment) error {
+func (p commands) printUnits(ctx context.Context, c *client.Client, applied []appliedDeployment) error {
 	r := &rollout{p: p, c: c}
 	for _, a := range applied {
 		r.order = append(r.order, a.key)
@@ -422,6 +423,6 @@ func (p *program) printUnits(ctx context.Context, c *client.Client, applied []ap
 	if err := r.look(ctx); err != nil {
 		return err
 	}
-	r.table().write(p.out)
+	r.table().Write(p.Out)
 	return nil
 }

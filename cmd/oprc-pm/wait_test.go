@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/dev/testtext"
 	"github.com/oprc/oprc-pm/model"
@@ -13,11 +14,11 @@ import (
 func TestRedraw(t *testing.T) {
 	t.Parallel()
 	var screen strings.Builder
-	first := table{header: []string{"A"}, rows: [][]string{{"1"}, {"2"}}}
+	first := cli.Table{Header: []string{"A"}, Rows: [][]string{{"1"}, {"2"}}}
 	drawn := redraw(&screen, "", first, 0)
 	testtext.Equal(t, screen.String(), "\x1b[?7lA\n1\n2\n\x1b[?7h")
 	screen.Reset()
-	drawn = redraw(&screen, "", table{header: []string{"A"}, rows: [][]string{{"3"}}}, drawn)
+	drawn = redraw(&screen, "", cli.Table{Header: []string{"A"}, Rows: [][]string{{"3"}}}, drawn)
 	testtext.Equal(t, screen.String(), "\x1b[3A\x1b[J\x1b[?7lA\n3\n\x1b[?7h")
 	if drawn != 2 {
 		t.Errorf("lines drawn: got %d, want 2", drawn)
@@ -104,7 +105,7 @@ func TestWaitShowsTheCompilation(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	opened := 0
-	r := &rollout{p: &program{err: &out}, order: []string{"D"}, opened: func() { opened++ }}
+	r := &rollout{p: commands{&cli.Env{Err: &out}}, order: []string{"D"}, opened: func() { opened++ }}
 	r.reset()
 	r.units["D"] = map[string]model.UnitStatus{}
 	const unit = `{"cluster":"edge","phase":"DEPLOYING","message":"it compiles","modules":{"state":"compiling","shards":1}}`

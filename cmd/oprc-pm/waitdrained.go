@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -17,7 +18,7 @@ import (
 
 // drainWait waits until a cluster is empty.
 type drainWait struct {
-	p    *program
+	p    commands
 	c    *client.Client
 	name string
 	// owners are the deployments that still have units in the cluster.
@@ -27,19 +28,19 @@ type drainWait struct {
 }
 
 // waitDrained follows the units of a cluster until none is left, or the remaining ones can't move.
-func (p *program) waitDrained(ctx context.Context, c *client.Client, name string, since uint64, wait time.Duration) error {
+func (p commands) waitDrained(ctx context.Context, c *client.Client, name string, since uint64, wait time.Duration) error {
 	w := &drainWait{p: p, c: c, name: name}
 	var stuck []string
 	said := ""
 	err := follow(ctx, c, since, []storage.Kind{storage.KindUnit, storage.KindDeployment}, func(index uint64) (bool, uint64, error) {
-		units, at, err := c.ListClusterUnits(ctx, name, url.Values{"min_index": {uintText(index)}})
+		units, at, err := c.ListClusterUnits(ctx, name, url.Values{"min_index": {cli.UintText(index)}})
 		if err != nil {
 			return false, 0, err
 		}
 		w.owners = ownersOf(units)
 		if text := fmt.Sprintf("cluster/%s: %s left", name, model.Counted(len(units), "unit")); text != said && len(units) > 0 {
 			said = text
-			_, _ = fmt.Fprintln(p.err, text)
+			_, _ = fmt.Fprintln(p.Err, text)
 		}
 		stuck, err = w.stuck(ctx)
 		return len(units) == 0 || len(stuck) > 0, at, err
@@ -53,14 +54,14 @@ func (p *program) waitDrained(ctx context.Context, c *client.Client, name string
 	})
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errWaitOver):
-		return timeoutf("after %v %s still in %s%s", wait, hasUnits(w.owners), name, w.reasons(ctx))
+		return cli.Timeoutf("after %v %s still in %s%s", wait, hasUnits(w.owners), name, w.reasons(ctx))
 	case err != nil:
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
 	case len(stuck) > 0:
-		return timeoutf("%s can't leave %s%s\nThe drain continues. Give them another cluster (target_envs, placement, failover), or cancel the drain: oprc-pm uncordon %s",
+		return cli.Timeoutf("%s can't leave %s%s\nThe drain continues. Give them another cluster (target_envs, placement, failover), or cancel the drain: oprc-pm uncordon %s",
 			model.Counted(len(stuck), "deployment"), name, listed(stuck), name)
 	}
-	p.printf("cluster/%s drained\n", name)
+	p.Printf("cluster/%s drained\n", name)
 	return nil
 }
 
@@ -140,7 +141,7 @@ const maxListed = 5
 func listed(texts []string) string {
 	var lines strings.Builder
 	for _, text := range texts[:min(len(texts), maxListed)] {
-		lines.WriteString("\n" + cell(text))
+		lines.WriteString("\n" + cli.Cell(text))
 	}
 	if more := len(texts) - maxListed; more > 0 {
 		fmt.Fprintf(&lines, "\nand %d more", more)

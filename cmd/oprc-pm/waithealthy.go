@@ -8,20 +8,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // waitHealthy follows a cluster until it is healthy, and then reports what it still lacks.
-func (p *program) waitHealthy(ctx context.Context, c *client.Client, name string, wait time.Duration) error {
+func (p commands) waitHealthy(ctx context.Context, c *client.Client, name string, wait time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
 	defer cancel()
 	var cluster model.Cluster
 	said := ""
 	err := follow(ctx, c, 0, []storage.Kind{storage.KindClusterHealth, storage.KindCluster}, func(index uint64) (bool, uint64, error) {
 		raw, meta, err := c.GetRaw(ctx, client.Resource(client.Clusters, name),
-			url.Values{"min_index": {uintText(index)}, "consistency": {"stale"}}) // stale, so that the response carries its own index even when index is 0
+			url.Values{"min_index": {cli.UintText(index)}, "consistency": {"stale"}}) // stale, so that the response carries its own index even when index is 0
 		if err != nil {
 			return false, 0, err
 		}
@@ -34,18 +35,18 @@ func (p *program) waitHealthy(ctx context.Context, c *client.Client, name string
 		status := orUnknown(cluster.Health.Status)
 		if status != said {
 			said = status
-			_, _ = fmt.Fprintf(p.err, "cluster/%s %s\n", name, status)
+			_, _ = fmt.Fprintf(p.Err, "cluster/%s %s\n", name, status)
 		}
 		return status == model.ClusterHealthy, meta.Index, nil
 	}, func(change client.Change) bool { return change.Key == name })
 	if err != nil && errors.Is(context.Cause(ctx), errWaitOver) {
-		return timeoutf("%s: %s", name, whyUnhealthy(cluster))
+		return cli.Timeoutf("%s: %s", name, whyUnhealthy(cluster))
 	}
 	if err != nil {
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
 	}
 	if lack := cluster.Health.Message; lack != "" {
-		_, _ = fmt.Fprintf(p.err, "%s: %s\n", name, lack)
+		_, _ = fmt.Fprintf(p.Err, "%s: %s\n", name, lack)
 	}
 	return nil
 }

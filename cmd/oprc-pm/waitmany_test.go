@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -15,7 +16,7 @@ import (
 // Expected: a change costs the same among 100 and 1,000, and the failure of one ends the wait.
 func TestWaitLooksAtWhatChanged(t *testing.T) { // not parallel: it counts the allocations of the process
 	cost := func(n int) float64 {
-		r := &rollout{p: &program{err: io.Discard}}
+		r := &rollout{p: commands{&cli.Env{Err: io.Discard}}}
 		r.reset()
 		change := func(key string, condition model.DeploymentCondition) (bool, error) {
 			document := fmt.Appendf(nil, `{"key":%q,"condition":%q}`, key, condition)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
 )
@@ -33,13 +34,13 @@ functions: [{key: f, function_type: WASM, provision_config: {wasm_module_url: "`
 deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: client`+grid+`}}]`, strings.Fields("apply -f - --wait=1m")...).want(t, code)
 		return r.out + r.err
 	}
-	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, exitOK)
-	apply(exitOK, "oci://registry.example/c:1", "")
+	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL(), "--kubernetes").want(t, cli.ExitOK)
+	apply(cli.ExitOK, "oci://registry.example/c:1", "")
 	if _, err := edge.Gateway().Invoke("shop.C", "o", "f"); err != nil {
 		t.Errorf("the first call: %v", err)
 	}
-	contains(t, apply(exitFailure, "file:///c.wasm", ""), "deployment/D in edge is down: module file:///c.wasm did not load: failed to read")
-	contains(t, apply(exitOK, "oci://registry.example/c:2", ", log: error"), "warning: deployment/D: in edge, its modules are not verified")
+	contains(t, apply(cli.ExitFailure, "file:///c.wasm", ""), "deployment/D in edge is down: module file:///c.wasm did not load: failed to read")
+	contains(t, apply(cli.ExitOK, "oci://registry.example/c:2", ", log: error"), "warning: deployment/D: in edge, its modules are not verified")
 
 	const pause = "does not answer while its new data grid compiles"
 	for _, step := range []struct {
@@ -47,7 +48,7 @@ deployments: [{key: D, class_key: C, target_envs: [edge], odgm: {zenoh_mode: cli
 		pauses bool
 	}{{"c:1", false}, {"c:1", false}, {"c:2", true}} {
 		onVolume := strings.NewReplacer("shop", "disk", "key: D", "key: E", `container_image: "img:1"`, "wasm_module_url: oci://registry.example/"+step.module).Replace(persistentShop)
-		if r := oprc(t, server, onVolume, "apply", "-f", "-", "--wait=1m").want(t, exitOK); strings.Contains(r.err, pause) != step.pauses {
+		if r := oprc(t, server, onVolume, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK); strings.Contains(r.err, pause) != step.pauses {
 			t.Errorf("%+v: got\n%s", step, r.err)
 		}
 	}

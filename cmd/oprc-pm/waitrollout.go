@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -198,18 +199,18 @@ func (r *rollout) warn() {
 	for _, key := range r.order {
 		for _, u := range r.sorted(key) {
 			if u.Phase == model.UnitRunning && u.Modules.State == model.ModulesUnverified {
-				r.p.warn("deployment/"+key, "in "+u.Cluster+", "+u.Modules.Message)
+				r.p.Warn("deployment/"+key, "in "+u.Cluster+", "+u.Modules.Message)
 			}
 		}
 		for _, c := range r.deployments[key].Conditions {
 			switch {
 			case c.Status != model.ConditionFalse:
 			case c.Type == model.ConditionPlanned:
-				_, _ = fmt.Fprintf(r.p.err, "warning: deployment/%s runs, but not as asked for (%s): %s\n", key, cell(c.Reason), cell(c.Message))
-			case c.Type == model.ConditionPersistent && !slices.Contains(r.p.warned.ended, message(c.Message)):
-				r.p.warn("deployment/"+key, c.Message) // some causes show only once the data grid has started
+				_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs, but not as asked for (%s): %s\n", key, cli.Cell(c.Reason), cli.Cell(c.Message))
+			case c.Type == model.ConditionPersistent && !slices.Contains(r.p.Warned.Ended, cli.Message(c.Message)):
+				r.p.Warn("deployment/"+key, c.Message) // some causes show only once the data grid has started
 			case c.Type == model.ConditionReachable:
-				_, _ = fmt.Fprintf(r.p.err, "warning: deployment/%s runs as far as is known: %s\n", key, cell(c.Message))
+				_, _ = fmt.Fprintf(r.p.Err, "warning: deployment/%s runs as far as is known: %s\n", key, cli.Cell(c.Message))
 			}
 		}
 	}

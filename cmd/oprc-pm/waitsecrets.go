@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -39,7 +40,7 @@ func (m *missingSecrets) note(u model.UnitStatus) {
 
 // look reads the units of a deployment, as of index or later.
 func (m *missingSecrets) look(ctx context.Context, c *client.Client, key string, index uint64) error {
-	units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Deployments, key, "units"), url.Values{"min_index": {uintText(index)}})
+	units, err := client.ListAll[model.UnitStatus](ctx, c, client.Resource(client.Deployments, key, "units"), url.Values{"min_index": {cli.UintText(index)}})
 	for _, u := range units {
 		m.note(u)
 	}
@@ -63,7 +64,7 @@ func (m *missingSecrets) text(chosen func(id, command string) bool) string {
 	clusters := map[lack][]string{}
 	for _, id := range slices.Sorted(maps.Keys(m.units)) {
 		u := m.units[id]
-		why, command, _ := model.CutSecretCommand(cell(unitText(u)))
+		why, command, _ := model.CutSecretCommand(cli.Cell(unitText(u)))
 		if !chosen(id, command) {
 			continue
 		}
@@ -86,13 +87,13 @@ func (m *missingSecrets) explain(err error) error {
 		return err
 	}
 	all := strings.TrimSuffix(m.text(func(string, string) bool { return true }), "\n")
-	if errors.Is(err, errSilent) {
-		return &exitError{exitFailure, errors.New(all)}
+	if errors.Is(err, cli.ErrSilent) {
+		return cli.ExitWith(cli.ExitFailure, errors.New(all))
 	}
 	// The error may quote the units, whose messages follow whole.
 	text := withoutSecretCommands(err.Error())
 	for _, u := range m.units {
-		why := withoutSecretCommands(cell(unitText(u)))
+		why := withoutSecretCommands(cli.Cell(unitText(u)))
 		for _, before := range []string{"; " + u.Cluster + " says ", ": " + u.Cluster + " says ", "; " + u.Cluster + ": ", ": " + u.Cluster + ": "} {
 			text = strings.ReplaceAll(text, before+why, "")
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/dev/testtext"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -15,7 +16,7 @@ func TestWaitGoesOnWhileDownForSecret(t *testing.T) {
 	t.Parallel()
 	const lacksDB = "f: the Secret oaas.shop.db does not exist; to create it, run kubectl -n oaas create secret generic oaas.shop.db --from-literal=KEY=VALUE"
 	var screen strings.Builder
-	r := &rollout{p: &program{err: &screen}, order: []string{"D"}, live: true}
+	r := &rollout{p: commands{&cli.Env{Err: &screen}}, order: []string{"D"}, live: true}
 	r.reset()
 	var d model.Deployment
 	d.Key, d.Condition = "D", model.DeploymentDown

@@ -11,27 +11,28 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
 
 // getWatch prints the current list and then every change, until it is interrupted.
-func (p *program) getWatch(cmd *cobra.Command, c *client.Client, targets []target, o getOptions) error {
+func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []target, o getOptions) error {
 	groups := groupTargets(targets)
 	if len(groups) != 1 {
-		return usagef("--watch follows one kind at a time")
+		return cli.Usagef("--watch follows one kind at a time")
 	}
 	g := groups[0]
 	if g.kind.event == "" {
-		return usagef("%s cannot be watched; those that can are %s", g.kind.name,
+		return cli.Usagef("%s cannot be watched; those that can are %s", g.kind.name,
 			strings.Join(kindNames(func(k *kind) bool { return k.event != "" }), ", "))
 	}
-	if o.output == outputYAML {
-		return usagef("--watch prints tables or JSON, not yaml")
+	if o.output == cli.OutputYAML {
+		return cli.Usagef("--watch prints tables or JSON, not yaml")
 	}
 	if o.limit > 0 {
-		return usagef("--limit and --watch exclude each other")
+		return cli.Usagef("--limit and --watch exclude each other")
 	}
 	query, err := queryOf(cmd, g.kind)
 	if err != nil {
@@ -47,7 +48,7 @@ func (p *program) getWatch(cmd *cobra.Command, c *client.Client, targets []targe
 // watcher prints the changes of one kind. It keeps the last document of each key, to print a row
 // when the key is deleted.
 type watcher struct {
-	p      *program
+	p      commands
 	c      *client.Client
 	group  targetGroup
 	query  url.Values
@@ -79,7 +80,7 @@ func (w *watcher) list(ctx context.Context, atLeast uint64) (uint64, error) {
 	all.names = nil // a name that does not exist yet may appear later
 	query := maps.Clone(w.query)
 	if atLeast > 0 {
-		query.Set("min_index", uintText(atLeast))
+		query.Set("min_index", cli.UintText(atLeast))
 	}
 	found, err := fetch(ctx, w.c, all, query, 0)
 	if err != nil {
@@ -176,11 +177,11 @@ func (w *watcher) follow(ctx context.Context, since uint64) error {
 
 // looksSame reports whether a change to a document would be invisible in the output.
 func (w *watcher) looksSame(before, after json.RawMessage) bool {
-	if same := essence(before) == essence(after); same || w.output == outputJSON {
+	if same := essence(before) == essence(after); same || w.output == cli.OutputJSON {
 		return same
 	}
 	t, err := w.p.tableFor(w.group.kind, []json.RawMessage{before, after}, w.output)
-	return err == nil && slices.Equal(t.rows[0], t.rows[1])
+	return err == nil && slices.Equal(t.Rows[0], t.Rows[1])
 }
 
 // removed prints the deletion of a document that was shown.
@@ -190,29 +191,29 @@ func (w *watcher) removed(change client.Change) error {
 		return nil
 	}
 	delete(w.last, change.Key)
-	if w.output == outputJSON {
+	if w.output == cli.OutputJSON {
 		return w.print(change)
 	}
-	t, err := w.group.kind.tabulate([]json.RawMessage{last}, w.output == outputWide, w.p.now())
+	t, err := w.group.kind.tabulate([]json.RawMessage{last}, w.output == cli.OutputWide, w.p.Now())
 	if err != nil {
 		return err
 	}
 	// Put the mark in the state column, or else right after the name.
-	at := max(1, slices.IndexFunc(t.header, func(title string) bool { return stateWidths[title] > 0 }))
-	t.rows[0] = append(t.rows[0][:at], "deleted")
+	at := max(1, slices.IndexFunc(t.Header, func(title string) bool { return stateWidths[title] > 0 }))
+	t.Rows[0] = append(t.Rows[0][:at], "deleted")
 	w.printTable(t)
 	return nil
 }
 
 // print prints changes that are not deletes, in one table or a line each.
 func (w *watcher) print(changes ...client.Change) error {
-	if w.output == outputJSON {
+	if w.output == cli.OutputJSON {
 		for _, change := range changes {
 			line, err := compactJSON(change)
 			if err != nil {
 				return err
 			}
-			w.p.printf("%s\n", line)
+			w.p.Printf("%s\n", line)
 		}
 		return nil
 	}
@@ -239,14 +240,14 @@ const roomyWidth = 20
 
 // printTable prints rows below the earlier ones. Columns start wide enough for likely values, and
 // never shrink.
-func (w *watcher) printTable(t table) {
-	w.widths = t.widths(w.widths)
-	for i, title := range t.header {
+func (w *watcher) printTable(t cli.Table) {
+	w.widths = t.Widths(w.widths)
+	for i, title := range t.Header {
 		w.widths[i] = max(w.widths[i], stateWidths[title], len("9m59s"))
 		if slices.Contains([]string{"NAME", "KEY", "DEPLOYMENT", "ENVIRONMENTS", "ABOUT", "REASON"}, title) {
 			w.widths[i] = max(w.widths[i], roomyWidth)
 		}
 	}
-	t.writeWidths(w.p.out, w.widths, !w.titled)
+	t.WriteWidths(w.p.Out, w.widths, !w.titled)
 	w.titled = true
 }

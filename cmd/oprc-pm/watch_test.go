@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -12,16 +13,16 @@ import (
 func TestWatchTable(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "packages", "--tag", "x", "--watch")
 	waitForText(t, &watch.out, "before")
-	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x], author: unseen}\n", "apply", "-f", "-").want(t, exitOK)
-	oprc(t, server, "name: other\nversion: 1\n", "apply", "-f", "-").want(t, exitOK)
-	oprc(t, server, "name: after-all-of-them\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, exitOK)
+	oprc(t, server, "name: before\nversion: 1\nmetadata: {tags: [x], author: unseen}\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, "name: other\nversion: 1\n", "apply", "-f", "-").want(t, cli.ExitOK)
+	oprc(t, server, "name: after-all-of-them\nversion: 1\nmetadata: {tags: [x]}\n", "apply", "-f", "-").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, "after-all-of-them")
-	oprc(t, server, "", "delete", "package", "before").want(t, exitOK)
+	oprc(t, server, "", "delete", "package", "before").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, "deleted")
-	if code := watch.end(t); code != exitInterrupted {
+	if code := watch.end(t); code != cli.ExitInterrupted {
 		t.Errorf("exit code %d\n%s", code, watch.err.String())
 	}
 	equal(t, settled(watch.out.String()), `NAME                   VERSION   CLASSES   FUNCTIONS   TAGS    AGE
@@ -37,9 +38,9 @@ func TestWatchJSON(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "deployments", "-w", "-o", "json")
-	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, `"condition":"RUNNING"`)
-	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, `"type":"delete"`)
 	watch.end(t)
 	var index uint64
@@ -58,11 +59,11 @@ func TestWatchJSON(t *testing.T) {
 func TestWatchUnits(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
-	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, exitOK)
+	oprc(t, server, "", "apply", "-f", example, "--wait").want(t, cli.ExitOK)
 	watch := inBackground(t, []string{"OPRC_SERVER=" + server}, "get", "units", "--env", "oaas-2", "-w")
 	// What it lists first tells that it watches from there on.
 	waitForText(t, &watch.out, "RUNNING")
-	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, exitOK)
+	oprc(t, server, "", "delete", "deployment", "Record", "--wait").want(t, cli.ExitOK)
 	waitForText(t, &watch.out, "DELETING")
 	watch.end(t)
 	if strings.Contains(watch.out.String(), "oaas-1") {

@@ -8,12 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
-func (p *program) webhookCommand() *cobra.Command {
-	cmd := group(&cobra.Command{
+func (p commands) webhookCommand() *cobra.Command {
+	cmd := cli.Group(&cobra.Command{
 		Use:   "webhook",
 		Short: "List and test the webhooks that receive events",
 		Long: `List and test the webhooks that events are posted to. Webhooks are configured in the
@@ -25,7 +26,7 @@ nodes' settings (webhooks).`,
 	return cmd
 }
 
-func (p *program) webhookListCommand() *cobra.Command {
+func (p commands) webhookListCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -36,37 +37,37 @@ and why delivery fails. LOST counts events that were dropped to make room for ne
 before they were delivered.`,
 		Example: `  oprc-pm webhook list
   oprc-pm webhook list -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: cli.UsageArgs(cobra.NoArgs),
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkOutput(output); err != nil {
+		if err := cli.CheckOutput(output); err != nil {
 			return err
 		}
 		webhooks, err := p.webhooks(cmd.Context())
 		if err != nil {
 			return fmt.Errorf("webhook list: %w", err)
 		}
-		if output == outputJSON || output == outputYAML {
-			return p.printStructured(output, webhooks)
+		if output == cli.OutputJSON || output == cli.OutputYAML {
+			return p.PrintStructured(output, webhooks)
 		}
-		t := table{header: []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}}
+		t := cli.Table{Header: []string{"NAME", "TARGET", "DELIVERED", "LAST", "WAITING", "LOST", "WHY"}}
 		for _, w := range webhooks {
-			t.rows = append(t.rows, []string{w.Name, w.Target, strconv.FormatUint(w.Delivered, 10), age(p.now(), w.LastDelivered),
-				age(p.now(), w.WaitingSince), strconv.FormatUint(w.Lost, 10), w.Error})
+			t.Rows = append(t.Rows, []string{w.Name, w.Target, strconv.FormatUint(w.Delivered, 10), cli.Age(p.Now(), w.LastDelivered),
+				cli.Age(p.Now(), w.WaitingSince), strconv.FormatUint(w.Lost, 10), w.Error})
 		}
-		t.write(p.out)
+		t.Write(p.Out)
 		return nil
 	}
-	p.ownerFlags(cmd)
-	p.outputFlag(cmd, &output)
+	p.OwnerFlags(cmd)
+	p.OutputFlag(cmd, &output)
 	return cmd
 }
 
-func (p *program) webhooks(ctx context.Context) (webhooks []model.WebhookStatus, err error) {
-	return webhooks, p.ask(ctx, http.MethodGet, client.Resource("webhooks"), nil, &webhooks)
+func (p commands) webhooks(ctx context.Context) (webhooks []model.WebhookStatus, err error) {
+	return webhooks, p.Ask(ctx, http.MethodGet, client.Resource("webhooks"), nil, &webhooks)
 }
 
-func (p *program) webhookTestCommand() *cobra.Command {
+func (p commands) webhookTestCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test NAME",
 		Short: "Send a test event to a webhook",
@@ -75,7 +76,7 @@ not wait behind queued events.
 
 The command exits with 1 if the receiver did not accept it.`,
 		Example: `  oprc-pm webhook test pager`,
-		Args:    usageArgs(cobra.ExactArgs(1)),
+		Args:    cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			var names []cobra.Completion
 			if webhooks, err := p.webhooks(cmd.Context()); err == nil && len(args) == 0 {
@@ -88,14 +89,14 @@ The command exits with 1 if the receiver did not accept it.`,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var result model.WebhookTest
-		if err := p.ask(cmd.Context(), http.MethodPost, client.Resource("webhooks", args[0], "test"), nil, &result); err != nil {
+		if err := p.Ask(cmd.Context(), http.MethodPost, client.Resource("webhooks", args[0], "test"), nil, &result); err != nil {
 			return fmt.Errorf("webhook test: %w", err)
 		}
 		if !result.Delivered {
-			return &exitError{exitFailure, fmt.Errorf("webhook %s: %s did not accept the event: %s", result.Name, result.Target, result.Error)}
+			return cli.ExitWith(cli.ExitFailure, fmt.Errorf("webhook %s: %s did not accept the event: %s", result.Name, result.Target, result.Error))
 		}
-		p.printf("webhook/%s took the event in %d ms\n", result.Name, result.DurationMS)
+		p.Printf("webhook/%s took the event in %d ms\n", result.Name, result.DurationMS)
 		return nil
 	}
-	return p.ownerFlags(cmd)
+	return p.OwnerFlags(cmd)
 }

@@ -20,6 +20,7 @@ type room struct {
 // package needs a row here, and so a reason.
 var rooms = []room{
 	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
+	{path: "cmd/oprc-pm/internal/cli", about: "what all commands share: input and output, exit codes, common flags, the client, tables", mayImport: []string{"cluster/datadir", "deploy/config", "internal/auth/ownersocket", "internal/auth/secretfile", "internal/client", "internal/config", "internal/manifest", "internal/namedfile", "internal/node", "internal/shell", "model", "storage", "storage/etcd"}},
 	{path: "internal/node", about: "a node assembled from its settings: ports, store, log, reload, and the order of start and shutdown", mayImport: []string{"cluster", "cluster/datadir", "crm", "crm/control", "crm/drift", "crm/inventory", "crm/records", "fsm", "httpapi", "internal/observe/audit", "internal/node/backups", "internal/config", "internal/observe/diagnosis", "internal/auth/identity", "internal/auth/issuers", "internal/classes/modules", "internal/auth/ownersocket", "internal/auth/pki", "internal/auth/secretfile", "internal/shell", "internal/observe/tracing", "internal/observe/trend", "internal/wait", "internal/node/webhooks", "model", "storage", "storage/etcd", "storage/memory"}},
 	{path: "deploy/examples", about: "the example that the program has with it"},
 	{path: "model", about: "the vocabulary: types, defaults, validation, JSON and YAML; no I/O, clock or randomness"},

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"regexp"
@@ -7,22 +7,22 @@ import (
 
 // replica is a pod of a StatefulSet.
 type replica struct {
-	pod, set string
-	// ordinal is the pod's number in the set. Kubernetes scales down by ordinal.
-	ordinal int
+	Pod, Set string
+	// Ordinal is the pod's number in the set. Kubernetes scales down by ordinal.
+	Ordinal int
 }
 
 // replicaName is how Kubernetes names the pods of a StatefulSet.
 var replicaName = regexp.MustCompile(`^([a-z0-9][-a-z0-9.]*)-([0-9]{1,9})$`)
 
-// pod returns the StatefulSet replica that this program runs in, if any. It goes by the node's
+// Pod returns the StatefulSet replica that this program runs in, if any. It goes by the node's
 // name, which is the pod's name.
-func (p *program) pod(name string) (replica, bool) {
+func (p *Env) Pod(name string) (replica, bool) {
 	parts := replicaName.FindStringSubmatch(name)
 	// Kubernetes sets this in every pod, regardless of which services exist.
-	if parts == nil || p.getenv("KUBERNETES_SERVICE_HOST") == "" {
+	if parts == nil || p.Getenv("KUBERNETES_SERVICE_HOST") == "" {
 		return replica{}, false
 	}
 	ordinal, err := strconv.Atoi(parts[2])
-	return replica{pod: name, set: parts[1], ordinal: ordinal}, err == nil
+	return replica{Pod: name, Set: parts[1], Ordinal: ordinal}, err == nil
 }

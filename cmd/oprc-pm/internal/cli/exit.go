@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -16,18 +16,18 @@ import (
 
 // Exit codes, as documented in the program's help and in docs/programs.md.
 const (
-	exitOK          = 0
-	exitFailure     = 1
-	exitUsage       = 2
-	exitNotFound    = 3
-	exitConflict    = 4
-	exitUnavailable = 5
-	// exitDamaged: the data directory is damaged, or not this node's (EX_DATAERR).
-	exitDamaged = 65
-	// exitFault: the node stopped itself because of a fault (EX_SOFTWARE).
-	exitFault = 70
-	// exitInterrupted: a client command was interrupted (128 + SIGINT).
-	exitInterrupted = 130
+	ExitOK          = 0
+	ExitFailure     = 1
+	ExitUsage       = 2
+	ExitNotFound    = 3
+	ExitConflict    = 4
+	ExitUnavailable = 5
+	// ExitDamaged: the data directory is damaged, or not this node's (EX_DATAERR).
+	ExitDamaged = 65
+	// ExitFault: the node stopped itself because of a fault (EX_SOFTWARE).
+	ExitFault = 70
+	// ExitInterrupted: a client command was interrupted (128 + SIGINT).
+	ExitInterrupted = 130
 )
 
 // exitError is an error that carries an exit code.
@@ -39,42 +39,45 @@ type exitError struct {
 func (e *exitError) Error() string { return e.err.Error() }
 func (e *exitError) Unwrap() error { return e.err }
 
-// usagef returns an error for wrong usage or invalid configuration.
-func usagef(format string, args ...any) error {
-	return &exitError{exitUsage, fmt.Errorf(format, args...)}
+// ExitWith returns an error that is printed as err, and ends the program with code.
+func ExitWith(code int, err error) error { return &exitError{code, err} }
+
+// Usagef returns an error for wrong usage or invalid configuration.
+func Usagef(format string, args ...any) error {
+	return &exitError{ExitUsage, fmt.Errorf(format, args...)}
 }
 
-// timeoutf returns a timeout error.
-func timeoutf(format string, args ...any) error {
-	return &exitError{exitUnavailable, fmt.Errorf(format, args...)}
+// Timeoutf returns a timeout error.
+func Timeoutf(format string, args ...any) error {
+	return &exitError{ExitUnavailable, fmt.Errorf(format, args...)}
 }
 
-// errSilent exits with a code and no message, because the message was already printed.
-var errSilent = errors.New("silent")
+// ErrSilent exits with a code and no message, because the message was already printed.
+var ErrSilent = errors.New("silent")
 
 // outputLost returns the error of a run whose output could not be written. An unrelated error takes
 // precedence.
 func outputLost(ctx context.Context, err, lost error) error {
-	if err == nil || errors.Is(err, lost) || errors.Is(err, errSilent) || errors.Is(err, context.Canceled) && ctx.Err() == nil {
-		return &exitError{exitFailure, lost}
+	if err == nil || errors.Is(err, lost) || errors.Is(err, ErrSilent) || errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		return &exitError{ExitFailure, lost}
 	}
 	return err
 }
 
-// finish prints err, unless it is nil or silent, and returns the exit code.
-func (p *program) finish(ctx context.Context, err error) int {
+// Finish prints err, unless it is nil or silent, and returns the exit code.
+func (p *Env) Finish(ctx context.Context, err error) int {
 	if err == nil {
-		return exitOK
+		return ExitOK
 	}
-	code := exitCode(ctx, err)
-	if !errors.Is(err, errSilent) && code != exitInterrupted {
-		_, _ = fmt.Fprint(p.err, message(errorText(err)))
+	code := ExitCode(ctx, err)
+	if !errors.Is(err, ErrSilent) && code != ExitInterrupted {
+		_, _ = fmt.Fprint(p.Err, Message(ErrorText(err)))
 	}
 	return code
 }
 
-// exitCode classifies err.
-func exitCode(ctx context.Context, err error) int {
+// ExitCode classifies err.
+func ExitCode(ctx context.Context, err error) int {
 	var decided *exitError
 	if errors.As(err, &decided) {
 		return decided.code
@@ -82,29 +85,29 @@ func exitCode(ctx context.Context, err error) int {
 	var settings *node.SettingsError
 	switch {
 	case errors.Is(err, node.ErrFault):
-		return exitFault
+		return ExitFault
 	case errors.As(err, &settings):
-		return exitUsage
+		return ExitUsage
 	case ctx.Err() != nil:
-		return exitInterrupted
+		return ExitInterrupted
 	}
 	switch model.CodeOf(err) {
 	case model.CodeInvalid, model.CodeTooLarge:
-		return exitUsage
+		return ExitUsage
 	case model.CodeNotFound:
-		return exitNotFound
+		return ExitNotFound
 	case model.CodeConflict, model.CodeFailedPrecondition:
-		return exitConflict
+		return ExitConflict
 	case model.CodeUnavailable, model.CodeUnknownOutcome, model.CodeThrottled, model.CodeDiskFull,
 		model.CodeClusterFailed, model.CodeClusterUnavailable, model.CodeClusterTimeout:
-		return exitUnavailable
+		return ExitUnavailable
 	}
-	return exitFailure
+	return ExitFailure
 }
 
-// errorText formats err as one sentence, with field problems below it. Passwords in URLs are
+// ErrorText formats err as one sentence, with field problems below it. Passwords in URLs are
 // masked.
-func errorText(err error) string { return config.MaskURLs(textOf(err)) }
+func ErrorText(err error) string { return config.MaskURLs(textOf(err)) }
 
 func textOf(err error) string {
 	var invalid *model.Error
@@ -140,11 +143,11 @@ func textOf(err error) string {
 	return text.String()
 }
 
-// damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
-func damaged(err error) error {
+// Damaged sets the exit code for errors about a damaged data directory or mismatched keys in etcd.
+func Damaged(err error) error {
 	var damage *datadir.DamageError
 	if errors.As(err, &damage) || errors.Is(err, etcd.ErrChanged) {
-		return &exitError{exitDamaged, err}
+		return &exitError{ExitDamaged, err}
 	}
 	return err
 }

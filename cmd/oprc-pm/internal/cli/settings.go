@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -10,41 +10,41 @@ import (
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
-// serverConfig loads a node's settings for other commands.
-func (p *program) serverConfig(file string) (config.Config, error) {
-	return p.settings(p.getenv("OPRC_PROFILE"), file)
+// ServerConfig loads a node's settings for other commands.
+func (p *Env) ServerConfig(file string) (config.Config, error) {
+	return p.Settings(p.Getenv("OPRC_PROFILE"), file)
 }
 
-// settings reads profile, file, environment and flags, and validates the result.
-func (p *program) settings(profile, file string, flags ...*config.Flag) (config.Config, error) {
+// Settings reads profile, file, environment and flags, and validates the result.
+func (p *Env) Settings(profile, file string, flags ...*config.Flag) (config.Config, error) {
 	var files []config.File
 	if profile != "" {
 		name, data, err := profiles.Profile(strings.ToLower(profile))
 		if err != nil {
-			return config.Config{}, usagef("there is no profile %q, only %s", profile, strings.Join(profiles.Profiles(), " and "))
+			return config.Config{}, Usagef("there is no profile %q, only %s", profile, strings.Join(profiles.Profiles(), " and "))
 		}
 		files = append(files, config.File{Name: name, Data: data})
 	}
 	if file != "" {
 		data, err := os.ReadFile(file)
 		if err != nil {
-			return config.Config{}, usagef("%v", err)
+			return config.Config{}, Usagef("%v", err)
 		}
 		files = append(files, config.File{Name: file, Data: data})
 	}
-	cfg, err := config.LoadFiles(files, p.environ, flags...)
+	cfg, err := config.LoadFiles(files, p.Environ, flags...)
 	if err != nil {
-		return config.Config{}, usagef("the configuration cannot be read:\n%w", err)
+		return config.Config{}, Usagef("the configuration cannot be read:\n%w", err)
 	}
 	chooseStorage(&cfg)
 	if err := nodeName(&cfg); err != nil {
 		return config.Config{}, err
 	}
-	if pod, ok := p.pod(cfg.Cluster.NodeName); ok {
-		cfg.Cluster.Follower = pod.ordinal > 0
+	if pod, ok := p.Pod(cfg.Cluster.NodeName); ok {
+		cfg.Cluster.Follower = pod.Ordinal > 0
 	}
 	if err := cfg.Validate(); err != nil {
-		return config.Config{}, usagef("the configuration is invalid:\n%w", err)
+		return config.Config{}, Usagef("the configuration is invalid:\n%w", err)
 	}
 	return cfg, nil
 }

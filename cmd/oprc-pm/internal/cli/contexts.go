@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"encoding/json"
@@ -20,16 +20,16 @@ import (
 	"github.com/oprc/oprc-pm/internal/shell"
 )
 
-// contexts are the control planes that the user signed in to, with their tokens. They are stored in
+// Contexts are the control planes that the user signed in to, with their tokens. They are stored in
 // a file that only the user can read.
-type contexts struct {
+type Contexts struct {
 	// Current is the context that commands use if no server is given.
 	Current  string                  `json:"current"`
-	Contexts map[string]loginContext `json:"contexts"`
+	Contexts map[string]LoginContext `json:"contexts"`
 }
 
-// loginContext is one control plane.
-type loginContext struct {
+// LoginContext is one control plane.
+type LoginContext struct {
 	Servers []string `json:"servers"`
 	CAFile  string   `json:"ca_file,omitempty"`
 	// Token is sent only to these servers.
@@ -39,10 +39,10 @@ type loginContext struct {
 }
 
 // contextsFile returns the path of the contexts file, or "" if there is no place for it.
-func (p *program) contextsFile() string {
-	dir := p.getenv("XDG_CONFIG_HOME")
+func (p *Env) contextsFile() string {
+	dir := p.Getenv("XDG_CONFIG_HOME")
 	if dir == "" {
-		home := p.getenv("HOME")
+		home := p.Getenv("HOME")
 		if home == "" {
 			return ""
 		}
@@ -51,7 +51,7 @@ func (p *program) contextsFile() string {
 	return filepath.Join(dir, "oprc-pm", "contexts.json")
 }
 
-func readContexts(path string) (c contexts, err error) {
+func readContexts(path string) (c Contexts, err error) {
 	if path == "" {
 		return c, nil
 	}
@@ -60,30 +60,30 @@ func readContexts(path string) (c contexts, err error) {
 		return c, nil // a user who can't read the file has no contexts
 	}
 	if err != nil {
-		return c, usagef("the contexts cannot be read: %v", err)
+		return c, Usagef("the contexts cannot be read: %v", err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return c, usagef("others can read the tokens in %s: chmod 600 %[1]s, and sign in again", path)
+		return c, Usagef("others can read the tokens in %s: chmod 600 %[1]s, and sign in again", path)
 	}
 	text, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &c)
 	}
 	if err != nil {
-		return c, usagef("the contexts in %s cannot be read: %v; delete the file and run oprc-pm login again", path, err)
+		return c, Usagef("the contexts in %s cannot be read: %v; delete the file and run oprc-pm login again", path, err)
 	}
 	return c, nil
 }
 
-// keepContexts applies change to the contexts and saves them. It reads the file again, under a
+// KeepContexts applies change to the contexts and saves them. It reads the file again, under a
 // lock, because other commands may have written it since this one started.
-func (p *program) keepContexts(change func(c *contexts)) error {
-	if p.keptErr != nil {
-		return p.keptErr
+func (p *Env) KeepContexts(change func(c *Contexts)) error {
+	if p.KeptErr != nil {
+		return p.KeptErr
 	}
 	path := p.contextsFile()
 	if path == "" {
-		return usagef("there is no folder to save the login in: set HOME or XDG_CONFIG_HOME")
+		return Usagef("there is no folder to save the login in: set HOME or XDG_CONFIG_HOME")
 	}
 	lock, err := lockContexts(path)
 	if err != nil {
@@ -95,7 +95,7 @@ func (p *program) keepContexts(change func(c *contexts)) error {
 		return err
 	}
 	if c.Contexts == nil {
-		c.Contexts = map[string]loginContext{}
+		c.Contexts = map[string]LoginContext{}
 	}
 	change(&c)
 	text, err := json.MarshalIndent(c, "", "  ")
@@ -125,25 +125,25 @@ func lockContexts(path string) (*os.File, error) {
 	return lock, nil
 }
 
-// contextOf finds the context that contains all of these servers. Its token must not go to any
+// ContextOf finds the context that contains all of these servers. Its token must not go to any
 // other server.
-func (p *program) contextOf(servers []string) (loginContext, error) {
-	if p.keptErr != nil {
-		return loginContext{}, p.keptErr
+func (p *Env) ContextOf(servers []string) (LoginContext, error) {
+	if p.KeptErr != nil {
+		return LoginContext{}, p.KeptErr
 	}
 	kept := p.kept
 	for _, name := range append([]string{kept.Current}, slices.Sorted(maps.Keys(kept.Contexts))...) {
-		if c := kept.Contexts[name]; len(servers) > 0 && !slices.ContainsFunc(servers, func(s string) bool { return !slices.Contains(c.Servers, serverName(s)) }) {
+		if c := kept.Contexts[name]; len(servers) > 0 && !slices.ContainsFunc(servers, func(s string) bool { return !slices.Contains(c.Servers, ServerName(s)) }) {
 			return c, nil
 		}
 	}
-	return loginContext{}, nil
+	return LoginContext{}, nil
 }
 
-// serverName normalizes the URL of a server.
-func serverName(text string) string { return strings.TrimRight(strings.TrimSpace(text), "/") }
+// ServerName normalizes the URL of a server.
+func ServerName(text string) string { return strings.TrimRight(strings.TrimSpace(text), "/") }
 
-func (p *program) contextCommand() *cobra.Command {
+func (p *Env) ContextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "context [NAME]",
 		Short: "Show where you are signed in, or switch to another control plane",
@@ -152,20 +152,20 @@ neither --server nor OPRC_SERVER is set. Contexts are stored in ~/.config/oprc-p
 token is sent only to the servers of its own context.`,
 		Example: `  oprc-pm context
   oprc-pm context production`,
-		Args: usageArgs(cobra.MaximumNArgs(1)),
+		Args: UsageArgs(cobra.MaximumNArgs(1)),
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		if p.keptErr != nil {
-			return p.keptErr
+		if p.KeptErr != nil {
+			return p.KeptErr
 		}
 		kept := p.kept
 		if len(args) == 1 {
 			if _, there := kept.Contexts[args[0]]; !there {
-				return &exitError{exitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %s --server URL creates it", args[0], shell.Quote(args[0]))}
+				return &exitError{ExitNotFound, fmt.Errorf("there is no context %q: oprc-pm login --context %s --server URL creates it", args[0], shell.Quote(args[0]))}
 			}
-			return p.keepContexts(func(c *contexts) { c.Current = args[0] })
+			return p.KeepContexts(func(c *Contexts) { c.Current = args[0] })
 		}
-		t := table{header: []string{"", "NAME", "SERVERS", "SIGNED IN AS", "ENDS"}}
+		t := Table{Header: []string{"", "NAME", "SERVERS", "SIGNED IN AS", "ENDS"}}
 		for _, name := range slices.Sorted(maps.Keys(kept.Contexts)) {
 			c, mark, ends := kept.Contexts[name], "", "-"
 			if name == kept.Current {
@@ -173,13 +173,13 @@ token is sent only to the servers of its own context.`,
 			}
 			if c.Token != "" {
 				ends = "ended"
-				if left := c.ExpiresAt.Sub(p.now()); left > 0 {
-					ends = "in " + humanDuration(left)
+				if left := c.ExpiresAt.Sub(p.Now()); left > 0 {
+					ends = "in " + HumanDuration(left)
 				}
 			}
-			t.rows = append(t.rows, []string{mark, name, strings.Join(c.Servers, ","), c.Principal, ends})
+			t.Rows = append(t.Rows, []string{mark, name, strings.Join(c.Servers, ","), c.Principal, ends})
 		}
-		t.write(p.out)
+		t.Write(p.Out)
 		return nil
 	}
 	return cmd

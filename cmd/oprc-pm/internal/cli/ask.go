@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -10,20 +10,20 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// grant is a grant as the server returns it.
-type grant struct {
+// Grant is a grant as the server returns it.
+type Grant struct {
 	ID string `json:"id"`
 	model.Grant
 }
 
-// access sends a request to the access API. A request that may have created a token is not retried:
+// Access sends a request to the access API. A request that may have created a token is not retried:
 // that could leave a token whose secret nobody received.
-func (p *program) access(ctx context.Context, method string, path []string, body, answer any) error {
-	return p.ask(ctx, method, client.Resource(append([]string{"access"}, path...)...), body, answer)
+func (p *Env) Access(ctx context.Context, method string, path []string, body, answer any) error {
+	return p.Ask(ctx, method, client.Resource(append([]string{"access"}, path...)...), body, answer)
 }
 
-func (p *program) ask(ctx context.Context, method, path string, body, answer any) error {
-	c, err := p.client()
+func (p *Env) Ask(ctx context.Context, method, path string, body, answer any) error {
+	c, err := p.Client()
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (p *program) ask(ctx context.Context, method, path string, body, answer any
 		return err
 	}
 	for _, warning := range client.MetaOf(response.Header).Warnings {
-		p.errorf("warning: %s\n", cell(warning))
+		p.Errorf("warning: %s\n", Cell(warning))
 	}
 	if err := json.Unmarshal(response.Body, answer); err != nil {
 		return fmt.Errorf("decode answer: %w", err)

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"encoding/json"
@@ -16,7 +16,7 @@ func TestHumanDuration(t *testing.T) {
 		10*time.Minute + 59*time.Second: "10m", 119 * time.Minute: "119m", 2 * time.Hour: "2h", 200 * time.Minute: "3h20m",
 		47 * time.Hour: "47h", 50 * time.Hour: "2d", 729 * 24 * time.Hour: "729d", 730 * 24 * time.Hour: "2y",
 	} {
-		if got := humanDuration(d); got != want {
+		if got := HumanDuration(d); got != want {
 			t.Errorf("humanDuration(%v): got %q, want %q", d, got, want)
 		}
 	}
@@ -25,7 +25,7 @@ func TestHumanDuration(t *testing.T) {
 func TestTable(t *testing.T) {
 	t.Parallel()
 	var got strings.Builder
-	table{header: []string{"A", "LONG", "C"}, rows: [][]string{{"ü", cell("a\x1b[31m\nb"), cell("")}, {cell(""), "1", "2"}}}.write(&got)
+	Table{Header: []string{"A", "LONG", "C"}, Rows: [][]string{{"ü", Cell("a\x1b[31m\nb"), Cell("")}, {Cell(""), "1", "2"}}}.Write(&got)
 	testtext.Equal(t, got.String(), "A   LONG       C\nü   a [31m b   -\n-   1          2\n")
 }
 
@@ -33,7 +33,7 @@ func TestTablesAlignWithWideText(t *testing.T) {
 	t.Parallel()
 	var got strings.Builder
 	rows := [][]string{{"東京", "1"}, {"e\u0301", "2"}, {"👩‍👩‍👧", "3"}, {"🇩🇪x", "4"}, {"abcd", "5"}}
-	table{header: []string{"NAME", "N"}, rows: rows}.write(&got)
+	Table{Header: []string{"NAME", "N"}, Rows: rows}.Write(&got)
 	testtext.Equal(t, got.String(), "NAME   N\n東京   1\ne\u0301      2\n👩‍👩‍👧     3\n🇩🇪x    4\nabcd   5\n")
 }
 
@@ -42,16 +42,16 @@ func TestTablesAlignWithWideText(t *testing.T) {
 func TestTextOfOthersIsHarmless(t *testing.T) {
 	t.Parallel()
 	const bad = "a\x1b[2J\u009b31m\u202eb\u2028c\x00d\u2066e\x7f\rf"
-	for name, text := range map[string]string{"cell": cell(bad), "message": message(bad)} {
-		if strings.ContainsFunc(text, isControl) || !strings.Contains(text, "b") {
+	for name, text := range map[string]string{"cell": Cell(bad), "message": Message(bad)} {
+		if strings.ContainsFunc(text, IsControl) || !strings.Contains(text, "b") {
 			t.Errorf("%s: got %q", name, text)
 		}
 	}
-	if got := cell("a\x9bb"); strings.Contains(got, "\x9b") {
+	if got := Cell("a\x9bb"); strings.Contains(got, "\x9b") {
 		t.Errorf("a byte that some terminals take for a command stays: %q", got)
 	}
-	text, err := indentedJSON(map[string]string{"k": bad}, "")
-	if err != nil || strings.ContainsFunc(strings.ReplaceAll(string(text), "\n", ""), isControl) {
+	text, err := IndentedJSON(map[string]string{"k": bad}, "")
+	if err != nil || strings.ContainsFunc(strings.ReplaceAll(string(text), "\n", ""), IsControl) {
 		t.Errorf("JSON: got %q, %v", text, err)
 	}
 	var back map[string]string
@@ -63,7 +63,7 @@ func TestTextOfOthersIsHarmless(t *testing.T) {
 func TestShorten(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{"": "", "äöü": "äöü", "äöüß": "äö…"} {
-		if got := shorten(text, 3); got != want {
+		if got := Shorten(text, 3); got != want {
 			t.Errorf("shorten(%q): got %q, want %q", text, got, want)
 		}
 	}

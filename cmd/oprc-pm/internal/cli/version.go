@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"runtime"
@@ -9,13 +9,13 @@ import (
 	"github.com/oprc/oprc-pm/internal/node"
 )
 
-// linkedVersion is the version that the linker gave to package main, if any. main sets it first.
-var linkedVersion string
+// LinkedVersion is the version that the linker gave to package main, if any. main sets it first.
+var LinkedVersion string
 
-// version names this build.
-func version() string {
-	if linkedVersion != "" {
-		return linkedVersion
+// Version names this build.
+func Version() string {
+	if LinkedVersion != "" {
+		return LinkedVersion
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version
@@ -23,9 +23,9 @@ func version() string {
 	return "dev"
 }
 
-// buildInfo is the output of `version -o json`.
-func buildInfo() node.Build {
-	info := node.Build{Version: version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+// BuildInfo is the output of `version -o json`.
+func BuildInfo() node.Build {
+	info := node.Build{Version: Version(), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		return info
@@ -45,20 +45,20 @@ func buildInfo() node.Build {
 	return info
 }
 
-func (p *program) versionCommand() *cobra.Command {
+func (p *Env) VersionCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",
 		Example: `  oprc-pm version
   oprc-pm version -o json`,
-		Args: usageArgs(cobra.NoArgs),
+		Args: UsageArgs(cobra.NoArgs),
 		RunE: func(*cobra.Command, []string) error {
-			info := buildInfo()
+			info := BuildInfo()
 			if output != "" {
-				return p.printStructured(output, info)
+				return p.PrintStructured(output, info)
 			}
-			p.printf("oprc-pm %s (%s, %s)\n", info.Version, info.Go, info.Platform)
+			p.Printf("oprc-pm %s (%s, %s)\n", info.Version, info.Go, info.Platform)
 			return nil
 		},
 	}

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -13,8 +13,8 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// membersNamed returns the nodes with the given name or id, or all nodes for "".
-func membersNamed(ctx context.Context, c *client.Client, node string) ([]storage.Member, error) {
+// MembersNamed returns the nodes with the given name or id, or all nodes for "".
+func MembersNamed(ctx context.Context, c *client.Client, node string) ([]storage.Member, error) {
 	body, _, err := c.GetRaw(ctx, client.Resource(client.Members), url.Values{})
 	if err != nil {
 		return nil, fmt.Errorf("list the nodes: %w", err)
@@ -29,14 +29,14 @@ func membersNamed(ctx context.Context, c *client.Client, node string) ([]storage
 		}
 	}
 	if len(found) == 0 {
-		return nil, &exitError{exitNotFound, fmt.Errorf("no node is called %s; see oprc-pm cluster members", node)}
+		return nil, &exitError{ExitNotFound, fmt.Errorf("no node is called %s; see oprc-pm cluster members", node)}
 	}
 	return found, nil
 }
 
-// askNodes sends one request per node, concurrently, and calls answered for each response as it
+// AskNodes sends one request per node, concurrently, and calls answered for each response as it
 // arrives, one call at a time. request builds the request for a node id.
-func (p *program) askNodes(ctx context.Context, c *client.Client, nodes []storage.Member, request func(id string) client.Request,
+func (p *Env) AskNodes(ctx context.Context, c *client.Client, nodes []storage.Member, request func(id string) client.Request,
 	answered func(m storage.Member, body []byte, err error),
 ) {
 	var wg sync.WaitGroup
@@ -58,14 +58,14 @@ func (p *program) askNodes(ctx context.Context, c *client.Client, nodes []storag
 
 // askNode sends a request about a node to the configured server, which forwards it. If that server
 // can't reach the other nodes, as with etcd storage, askNode calls the node directly.
-func (p *program) askNode(ctx context.Context, c *client.Client, m storage.Member, request client.Request) (*client.Response, error) {
+func (p *Env) askNode(ctx context.Context, c *client.Client, m storage.Member, request client.Request) (*client.Response, error) {
 	response, err := c.Do(ctx, request)
 	if model.CodeOf(err) != model.CodeFailedPrecondition || m.HTTPAddr == "" {
 		return response, err
 	}
 	there := *p
-	there.servers = []string{"http://" + m.HTTPAddr}
-	direct, unusable := there.client()
+	there.Servers = []string{"http://" + m.HTTPAddr}
+	direct, unusable := there.Client()
 	if unusable != nil {
 		return nil, err
 	}
@@ -76,8 +76,8 @@ func (p *program) askNode(ctx context.Context, c *client.Client, m storage.Membe
 	return nil, err
 }
 
-// aboutNode is a request that names a node in its query.
-func aboutNode(path, id string, query url.Values) client.Request {
+// AboutNode is a request that names a node in its query.
+func AboutNode(path, id string, query url.Values) client.Request {
 	asked := url.Values{"node": {id}}
 	for name, values := range query {
 		asked[name] = values

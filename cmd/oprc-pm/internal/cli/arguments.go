@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -19,9 +19,9 @@ var foreignCommands = map[string]string{
 	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
 }
 
-// group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
+// Group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
 // subcommand is a usage error.
-func group(cmd *cobra.Command) *cobra.Command {
+func Group(cmd *cobra.Command) *cobra.Command {
 	cmd.SuggestionsMinimumDistance = 2
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -33,18 +33,18 @@ func group(cmd *cobra.Command) *cobra.Command {
 		} else if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			text += ", did you mean " + strings.Join(near, " or ") + "?"
 		}
-		return usagef("%s", text)
+		return Usagef("%s", text)
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	return cmd
 }
 
-// usageArgs turns the errors of a cobra argument check into usage errors that show the command's
+// UsageArgs turns the errors of a cobra argument check into usage errors that show the command's
 // usage line.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
+func UsageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if arg := takenForName(cmd, args); arg != "" {
-			return usagef("%s is read as a name; for a time to wait write --wait=%s", arg, arg)
+			return Usagef("%s is read as a name; for a time to wait write --wait=%s", arg, arg)
 		}
 		if check(cmd, args) == nil {
 			return nil
@@ -56,10 +56,10 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		// What follows the arguments that the command needs may be files.
 		for needed := range args {
 			if cmd.Flags().ShorthandLookup("f") != nil && check(cmd, args[:needed]) == nil {
-				return usagef("unexpected %q%s", strings.Join(args[needed:], " "), asFiles(args[needed:]))
+				return Usagef("unexpected %q%s", strings.Join(args[needed:], " "), asFiles(args[needed:]))
 			}
 		}
-		return usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
+		return Usagef("%s; use: %s (see %s --help)", text, cmd.UseLine(), cmd.CommandPath())
 	}
 }
 
@@ -72,8 +72,8 @@ func asFiles(args []string) string {
 	return ", did you mean -f " + strings.Join(quoted, " -f ") + "?"
 }
 
-// orFile adds that hint to the error about a name, if a file has that name.
-func orFile(err error, name string) error {
+// OrFile adds that hint to the error about a name, if a file has that name.
+func OrFile(err error, name string) error {
 	if info, missing := os.Stat(name); missing != nil || info.IsDir() {
 		return err
 	}
@@ -95,8 +95,8 @@ func takenForName(cmd *cobra.Command, args []string) string {
 	return ""
 }
 
-// flagText rewords a flag error without the names of library functions.
-func flagText(err error) string {
+// FlagText rewords a flag error without the names of library functions.
+func FlagText(err error) string {
 	text := err.Error()
 	at := strings.Index(text, ": strconv.Parse")
 	if at < 0 {

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"context"
@@ -32,18 +32,18 @@ func endsWithHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
-// outliveLogReader keeps a node running when the reader of its log pipe exits. Otherwise the next
+// OutliveLogReader keeps a node running when the reader of its log pipe exits. Otherwise the next
 // log line would kill the process (SIGPIPE).
-func outliveLogReader() (stop func()) {
+func OutliveLogReader() (stop func()) {
 	// Nobody reads this channel. Subscribing to the signal is enough to make the write just fail.
 	broken := make(chan os.Signal, 1)
 	signal.Notify(broken, syscall.SIGPIPE)
 	return func() { signal.Stop(broken) }
 }
 
-// onHangup calls reload for each SIGHUP until the returned context is canceled. Losing the terminal
+// OnHangup calls reload for each SIGHUP until the returned context is canceled. Losing the terminal
 // also cancels it.
-func onHangup(ctx context.Context, logger *slog.Logger, reload func()) (context.Context, context.CancelFunc) {
+func OnHangup(ctx context.Context, logger *slog.Logger, reload func()) (context.Context, context.CancelFunc) {
 	leaves := hasTerminal() && !signal.Ignored(syscall.SIGHUP)
 	ctx, cancel := context.WithCancel(ctx)
 	hangups, done := make(chan os.Signal, 1), make(chan struct{})

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"io"
@@ -13,9 +13,9 @@ import (
 // A script whose variable is not set passes an empty value. Such a value must never widen a
 // deletion or a right, turn a protection off, or send a command to another target.
 
-// neverEmpty lists the flags for which an empty value would do that. Each flag names its commands,
+// NeverEmpty lists the flags for which an empty value would do that. Each flag names its commands,
 // which include their subcommands; nil stands for all commands that have the flag.
-var neverEmpty = map[string][]string{
+var NeverEmpty = map[string][]string{
 	// These limit a deletion or a right.
 	"cluster":   {"delete", "invoke", "objects"},
 	"peers":     nil,
@@ -48,10 +48,10 @@ var neverEmpty = map[string][]string{
 // words of another command.
 var emptyArgumentsAllowed = []string{"token create", "bench profile"}
 
-// checkEmptyValues refuses an empty argument, and an empty value of a flag in neverEmpty. words are
+// CheckEmptyValues refuses an empty argument, and an empty value of a flag in NeverEmpty. words are
 // the flags and arguments of cmd. It reads the words themselves, because a list flag drops empty
 // items when it is set.
-func checkEmptyValues(cmd *cobra.Command, words []string) error {
+func CheckEmptyValues(cmd *cobra.Command, words []string) error {
 	if !cmd.HasParent() {
 		return nil // help and shell completion, which passes empty words, are not commands yet
 	}
@@ -62,16 +62,16 @@ func checkEmptyValues(cmd *cobra.Command, words []string) error {
 	empty := ""
 	// The command reports words that can't be parsed, and does not run.
 	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error {
-		if commands, listed := neverEmpty[f.Name]; listed && isBlank(value) && (commands == nil || isAmong(cmd, commands)) {
+		if commands, listed := NeverEmpty[f.Name]; listed && isBlank(value) && (commands == nil || IsAmong(cmd, commands)) {
 			empty = f.Name
 		}
 		return nil
 	})
 	switch {
 	case empty != "":
-		return usagef("--%s is empty: give it a value, or leave it out (is a variable not set?)", empty)
-	case slices.Contains(flags.Args(), "") && !isAmong(cmd, emptyArgumentsAllowed):
-		return usagef("an argument is empty (is a variable not set?); use: %s", cmd.UseLine())
+		return Usagef("--%s is empty: give it a value, or leave it out (is a variable not set?)", empty)
+	case slices.Contains(flags.Args(), "") && !IsAmong(cmd, emptyArgumentsAllowed):
+		return Usagef("an argument is empty (is a variable not set?); use: %s", cmd.UseLine())
 	}
 	return nil
 }
@@ -81,8 +81,8 @@ func isBlank(value string) bool {
 	return !strings.ContainsFunc(value, func(r rune) bool { return r != ',' && !unicode.IsSpace(r) })
 }
 
-// isAmong reports whether cmd is one of the commands, or a subcommand of one.
-func isAmong(cmd *cobra.Command, commands []string) bool {
+// IsAmong reports whether cmd is one of the commands, or a subcommand of one.
+func IsAmong(cmd *cobra.Command, commands []string) bool {
 	return slices.ContainsFunc(commands, func(name string) bool {
 		return strings.HasPrefix(cmd.CommandPath()+" ", cmd.Root().Name()+" "+name+" ")
 	})

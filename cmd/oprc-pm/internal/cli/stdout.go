@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -52,27 +52,27 @@ func (o *standardOutput) finish() error {
 	return o.err
 }
 
-// isOutput reports whether a file name from the user means standard output: -, or another name of
+// IsOutput reports whether a file name from the user means standard output: -, or another name of
 // the same file, such as /dev/stdout.
-func (p *program) isOutput(name string) bool {
+func (p *Env) IsOutput(name string) bool {
 	if name == "-" {
 		return true
 	}
-	ours, isFile := p.outputFile()
+	ours, isFile := p.OutputFile()
 	named, err := os.Stat(name)
 	return isFile && err == nil && os.SameFile(ours, named)
 }
 
-// writesToDevice reports whether standard output may be a terminal. Unlike terminal, it does not
+// WritesToDevice reports whether standard output may be a terminal. Unlike terminal, it does not
 // depend on TERM, because a terminal obeys control characters whatever that variable says.
-func (p *program) writesToDevice() bool {
-	info, isFile := p.outputFile()
+func (p *Env) WritesToDevice() bool {
+	info, isFile := p.OutputFile()
 	return isFile && info.Mode()&os.ModeCharDevice != 0
 }
 
-// outputFile describes the open file behind standard output, if there is one.
-func (p *program) outputFile() (info os.FileInfo, isFile bool) {
-	output, ok := p.out.(*standardOutput)
+// OutputFile describes the open file behind standard output, if there is one.
+func (p *Env) OutputFile() (info os.FileInfo, isFile bool) {
+	output, ok := p.Out.(*standardOutput)
 	if !ok {
 		return nil, false
 	}
@@ -84,8 +84,8 @@ func (p *program) outputFile() (info os.FileInfo, isFile bool) {
 	return info, err == nil
 }
 
-// isDescriptor reports whether a path names an open file, as /dev/stdin does, and no file in a
+// IsDescriptor reports whether a path names an open file, as /dev/stdin does, and no file in a
 // directory.
-func isDescriptor(path string) bool {
+func IsDescriptor(path string) bool {
 	return slices.Contains([]string{"/dev", "/dev/fd", "/proc/self/fd"}, filepath.Dir(path))
 }

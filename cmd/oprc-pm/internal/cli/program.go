@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/oprc/oprc-pm/internal/config"
+)
+
+// Env is one run of the command line: its input and output, and the flags that all client
+// commands share. Tests run it end to end.
+type Env struct {
+	In      io.Reader
+	Out     io.Writer
+	Err     io.Writer
+	Environ []string
+	// Args are the program's arguments, for reports.
+	Args []string
+	// Now is the clock used for ages in tables.
+	Now func() time.Time
+
+	Servers []string
+	Timeout time.Duration
+	Files   clientFiles
+	// TokenFile holds the token for the servers; OwnDir is the data directory of a local node.
+	TokenFile, OwnDir string
+	// Project is the project that requests apply to, if any.
+	Project string
+	// Shown, if not "", is a token that overrides all others.
+	Shown string
+
+	// kept are the user's saved contexts; KeptErr is the error from loading them.
+	kept    Contexts
+	KeptErr error
+
+	// newRoot builds the tree of all commands.
+	newRoot func(*Env) *cobra.Command
+
+	// Warned are the warnings so far.
+	Warned warnings
+}
+
+// Getenv returns a variable, or "".
+func (p *Env) Getenv(name string) string { return config.Variable(p.Environ, name) }
+
+// Terminal reports whether w is a terminal that can move its cursor.
+func (p *Env) Terminal(w io.Writer) bool {
+	if output, ok := w.(*standardOutput); ok {
+		w = output.w
+	}
+	file, ok := Unescaping(w).(*os.File)
+	if !ok || p.Getenv("TERM") == "" || p.Getenv("TERM") == "dumb" {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// Printf prints text to standard output. Unlike p.err, p.out itself does not escape, because it
+// also carries backups and archives.
+func (p *Env) Printf(format string, args ...any) {
+	// standardOutput records write errors.
+	_, _ = fmt.Fprintf(Escaping{p.Out}, format, args...)
+}
+
+func (p *Env) Errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.Err, format, args...) }

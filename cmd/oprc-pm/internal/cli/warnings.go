@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/manifest"
+)
+
+// If the same warning applies to many resources, it is printed at once for the first, and
+// summarized for the rest.
+const (
+	// Up to fewWarnings are still printed one by one.
+	fewWarnings = 2
+	// NamedWarnings is how many of the others are named.
+	NamedWarnings = 3
+)
+
+// warnings tracks the printed warnings, to collect repeats.
+type warnings struct {
+	order []string
+	// more holds, for each warning, the resources after the first that it applies to.
+	more map[string]*sameWarning
+	// Ended lists the warnings that EndWarnings has summarized.
+	Ended []string
+}
+
+type sameWarning struct {
+	label string
+	count int
+	named []string
+}
+
+// Warn prints a warning about a resource, or about a document in a file.
+func (p *Env) Warn(about, text string) { p.warnAs("warning", about, text) }
+
+// WarnOfMistake is warn for a likely mistake. It stands out from ordinary warnings.
+func (p *Env) WarnOfMistake(about, text string) { p.warnAs("WARNING", about, text) }
+
+func (p *Env) warnAs(label, about, text string) {
+	text = Message(text)
+	same := p.Warned.more[text]
+	if same == nil {
+		if p.Warned.more == nil {
+			p.Warned.more = map[string]*sameWarning{}
+		}
+		p.Warned.order = append(p.Warned.order, text)
+		p.Warned.more[text] = &sameWarning{label: label}
+		p.warnOne(label, about, text)
+		return
+	}
+	if same.count++; len(same.named) < NamedWarnings {
+		same.named = append(same.named, about)
+	}
+}
+
+func (p *Env) warnOne(label, about, text string) {
+	_, _ = fmt.Fprintf(p.Err, "%s: %s: %s\n", label, Message(about), text)
+}
+
+// EndWarnings prints the summary of repeated warnings.
+func (p *Env) EndWarnings() {
+	for _, text := range p.Warned.order {
+		switch same := p.Warned.more[text]; {
+		case same.count <= fewWarnings:
+			for _, about := range same.named {
+				p.warnOne(same.label, about, text)
+			}
+		default:
+			_, _ = fmt.Fprintf(p.Err, "%s: %d more (%s, …): %s\n", same.label, same.count, Message(strings.Join(same.named, ", ")), text)
+		}
+	}
+	p.Warned = warnings{Ended: append(p.Warned.Ended, p.Warned.order...)}
+}
+
+func (p *Env) PrintWritten(kind, name string, result client.WriteResult) {
+	for _, warning := range result.Warnings {
+		if manifest.TellsOfFunctions(warning) {
+			continue // already reported by the check of all files together, which has more context
+		}
+		p.Warn(kind+"/"+name, warning)
+	}
+	p.Printf("%s/%s %s\n", kind, name, result.Status)
+}
