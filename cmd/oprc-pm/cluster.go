@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
 
 func (p commands) clusterCommand() *cobra.Command {
@@ -32,7 +33,7 @@ state. Nodes at the same index have the same digest.`,
   oprc-pm cluster members -o json`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return p.printList(cmd.Context(), "members", url.Values{}, output)
+			return show.PrintList(cmd.Context(), p.Env, "members", url.Values{}, output)
 		},
 	})
 	p.OutputFlag(cmd, &output)

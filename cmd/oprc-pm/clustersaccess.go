@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm"
 	"github.com/oprc/oprc-pm/crm/kube"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -38,7 +39,7 @@ nodes that run outside that Kubernetes.`,
 		Example: `  oprc-pm clusters access oaas-1 | kubectl --context oaas-1 apply -f -
   oprc-pm clusters access oaas-1 --namespace oaas --service-account control/oprc-pm`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Clusters),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Clusters),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := p.Client()
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -53,7 +54,7 @@ and with 5 when the remaining units can't move or the time is up.`,
 // clusterActionCommand fills in a command that applies the same action to each cluster.
 func (p commands) clusterActionCommand(action string, cmd *cobra.Command, wait *time.Duration) *cobra.Command {
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
-	cmd.ValidArgsFunction = p.completeNames(client.Clusters)
+	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Clusters)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return p.actOnClusters(cmd.Context(), action, args, wait)
 	}

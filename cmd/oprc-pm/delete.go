@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -52,7 +53,7 @@ there are then forgotten, not stopped.`,
   oprc-pm delete cluster edge-7
   oprc-pm delete -f deploy/examples/echo.yml --ignore-not-found`,
 		Args:              cli.UsageArgs(cobra.ArbitraryArgs),
-		ValidArgsFunction: p.completeTargets(func(k *kind) bool { return deletable(k) }),
+		ValidArgsFunction: show.CompleteTargets(p.Env, func(k *show.Kind) bool { return deletable(k) }),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.delete(cmd.Context(), args, o)
 		},
@@ -66,8 +67,8 @@ there are then forgotten, not stopped.`,
 	return cmd
 }
 
-func deletable(k *kind) bool {
-	return k.collection == client.Packages || k.collection == client.Deployments || k.collection == client.Clusters
+func deletable(k *show.Kind) bool {
+	return k.Collection == client.Packages || k.Collection == client.Deployments || k.Collection == client.Clusters
 }
 
 func (p commands) delete(ctx context.Context, args []string, o deleteOptions) error {
@@ -82,7 +83,7 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 	defer c.Close()
 	d := &deletion{p: p, c: c, o: o, owners: owners}
 	for i, t := range targets {
-		if t.kind.collection != client.Deployments && len(o.files) > 0 && i > 0 {
+		if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
 			// A package or cluster can be deleted only after its deployments are gone.
 			if err := d.waitGone(ctx); err != nil {
 				return err
@@ -100,7 +101,7 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 
 // deleteTargets returns what to delete, in order. For deployments from files, owners holds the
 // package that each must belong to.
-func (p commands) deleteTargets(ctx context.Context, args []string, o deleteOptions) (targets []target, owners map[string]string, err error) {
+func (p commands) deleteTargets(ctx context.Context, args []string, o deleteOptions) (targets []show.Target, owners map[string]string, err error) {
 	if len(o.files) > 0 {
 		if len(args) > 0 {
 			return nil, nil, cli.Usagef("give names or -f, not both")
@@ -108,59 +109,59 @@ func (p commands) deleteTargets(ctx context.Context, args []string, o deleteOpti
 		targets, owners, err = p.targetsOfFiles(ctx, o.files)
 		if o.cluster != "" && len(targets) > len(owners) {
 			p.Errorf("note: --cluster applies to deployments only, so the packages and clusters in the files stay\n")
-			targets = slices.DeleteFunc(targets, func(t target) bool { return t.kind.collection != client.Deployments })
+			targets = slices.DeleteFunc(targets, func(t show.Target) bool { return t.Kind.Collection != client.Deployments })
 		}
 		return targets, owners, err
 	}
 	if len(args) == 0 {
 		return nil, nil, cli.Usagef("say what to delete: KIND NAME, or -f FILE")
 	}
-	targets, err = parseTargets(args)
+	targets, err = show.ParseTargets(args)
 	if err != nil {
 		return nil, nil, cli.OrFile(err, args[0])
 	}
 	for _, t := range targets {
 		switch {
-		case !deletable(t.kind):
-			return nil, nil, cli.Usagef("%s cannot be deleted; %s can", t.kind.name, strings.Join(kindNames(deletable), ", "))
-		case o.cluster != "" && t.kind.collection != client.Deployments:
+		case !deletable(t.Kind):
+			return nil, nil, cli.Usagef("%s cannot be deleted; %s can", t.Kind.Name, strings.Join(show.KindNames(deletable), ", "))
+		case o.cluster != "" && t.Kind.Collection != client.Deployments:
 			return nil, nil, cli.Usagef("--cluster applies to deployments only")
-		case o.force && t.kind.collection != client.Clusters:
+		case o.force && t.Kind.Collection != client.Clusters:
 			return nil, nil, cli.Usagef("--force applies to clusters only")
-		case t.name == "":
-			return nil, nil, cli.Usagef("say which of the %s to delete", t.kind.name)
+		case t.Name == "":
+			return nil, nil, cli.Usagef("say which of the %s to delete", t.Kind.Name)
 		}
 	}
 	return targets, nil, nil
 }
 
 // targetsOfFiles orders deployments first, then each package before its dependencies.
-func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets []target, owners map[string]string, err error) {
+func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets []show.Target, owners map[string]string, err error) {
 	set, err := p.loadManifests(ctx, files, loadOptions{stored: true})
 	if err != nil {
 		return nil, nil, err
 	}
-	packages, err := kindByName(client.Packages)
+	packages, err := show.KindByName(client.Packages)
 	if err != nil {
 		return nil, nil, err
 	}
-	deployments, err := kindByName(client.Deployments)
+	deployments, err := show.KindByName(client.Deployments)
 	if err != nil {
 		return nil, nil, err
 	}
 	owners = map[string]string{}
 	for _, d := range set.Deployments {
-		targets, owners[d.Key] = append(targets, target{deployments, d.Key}), d.PackageName
+		targets, owners[d.Key] = append(targets, show.Target{deployments, d.Key}), d.PackageName
 	}
 	for _, pkg := range slices.Backward(set.Packages) {
-		targets = append(targets, target{packages, pkg.Name})
+		targets = append(targets, show.Target{packages, pkg.Name})
 	}
-	clusters, err := kindByName(client.Clusters)
+	clusters, err := show.KindByName(client.Clusters)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, cluster := range set.Clusters {
-		targets = append(targets, target{clusters, cluster.Name})
+		targets = append(targets, show.Target{clusters, cluster.Name})
 	}
 	return targets, owners, nil
 }
@@ -186,8 +187,8 @@ type departure struct {
 	target string
 }
 
-func (d *deletion) delete(ctx context.Context, t target) error {
-	name := t.kind.singular + "/" + t.name
+func (d *deletion) delete(ctx context.Context, t show.Target) error {
+	name := t.Kind.Singular + "/" + t.Name
 	ending, err := d.ending(ctx, t)
 	if err != nil {
 		return fmt.Errorf("delete %s: %w", name, err)
@@ -223,43 +224,43 @@ func (d *deletion) delete(ctx context.Context, t target) error {
 	}
 	for _, deployment := range ending {
 		d.leaving = append(d.leaving, departure{key: deployment.Key})
-		d.p.Errorf("%s", endText(deployment, t.kind.collection == client.Packages))
+		d.p.Errorf("%s", endText(deployment, t.Kind.Collection == client.Packages))
 	}
 	if waits {
 		d.leaving[len(d.leaving)-1].target = name
 	}
-	if t.kind.collection == client.Clusters && result.Message != "" {
+	if t.Kind.Collection == client.Clusters && result.Message != "" {
 		// Without a warning there is no message.
 		_, _ = fmt.Fprintf(d.p.Err, "warning: %s: %s\n", name, cli.Cell(result.Message))
 	}
 	return nil
 }
 
-func (d *deletion) send(ctx context.Context, t target) (client.WriteResult, error) {
+func (d *deletion) send(ctx context.Context, t show.Target) (client.WriteResult, error) {
 	switch {
-	case t.kind.collection == client.Clusters:
-		return d.c.DeleteCluster(ctx, t.name, client.WriteOptions{Force: d.o.force})
+	case t.Kind.Collection == client.Clusters:
+		return d.c.DeleteCluster(ctx, t.Name, client.WriteOptions{Force: d.o.force})
 	case d.o.cluster != "":
 		// The server does the waiting: the deployment stays, so the client can't wait for it to
 		// disappear.
-		return d.deleteDeployment(ctx, t.name, client.WriteOptions{Cluster: d.o.cluster, Wait: d.o.wait})
-	case t.kind.collection == client.Deployments:
-		return d.deleteDeployment(ctx, t.name, client.WriteOptions{})
+		return d.deleteDeployment(ctx, t.Name, client.WriteOptions{Cluster: d.o.cluster, Wait: d.o.wait})
+	case t.Kind.Collection == client.Deployments:
+		return d.deleteDeployment(ctx, t.Name, client.WriteOptions{})
 	}
-	return d.c.DeletePackage(ctx, t.name, client.WriteOptions{Cascade: d.o.cascade})
+	return d.c.DeletePackage(ctx, t.Name, client.WriteOptions{Cascade: d.o.cascade})
 }
 
 // ending returns the deployments that are deleted with a target.
-func (d *deletion) ending(ctx context.Context, t target) ([]model.Deployment, error) {
+func (d *deletion) ending(ctx context.Context, t show.Target) ([]model.Deployment, error) {
 	switch {
-	case t.kind.collection == client.Packages && d.o.cascade:
-		return d.c.ListDeployments(ctx, url.Values{"package_name": {t.name}})
-	case t.kind.collection != client.Deployments || d.o.cluster != "":
+	case t.Kind.Collection == client.Packages && d.o.cascade:
+		return d.c.ListDeployments(ctx, url.Values{"package_name": {t.Name}})
+	case t.Kind.Collection != client.Deployments || d.o.cluster != "":
 		return nil, nil
 	}
-	deployment, err := d.c.GetDeployment(ctx, t.name)
+	deployment, err := d.c.GetDeployment(ctx, t.Name)
 	if client.NotFound(err) {
-		return []model.Deployment{{Key: t.name}}, nil // let the delete request decide
+		return []model.Deployment{{Key: t.Name}}, nil // let the delete request decide
 	}
 	return []model.Deployment{deployment}, err
 }
@@ -320,7 +321,7 @@ func (d *deletion) waitGone(ctx context.Context) error {
 
 // left describes where a deployment still has units and why, as far as that is known.
 func (d *deletion) left(ctx context.Context, key string) string {
-	ctx, cancel := context.WithTimeout(ctx, askingFor)
+	ctx, cancel := context.WithTimeout(ctx, show.AskingFor)
 	defer cancel()
 	units, err := d.c.ListUnits(ctx, key)
 	if err != nil || len(units) == 0 {
@@ -329,7 +330,7 @@ func (d *deletion) left(ctx context.Context, key string) string {
 	places := make([]string, len(units))
 	for i, u := range units {
 		places[i] = u.Cluster
-		if text := unitText(u); text != "" {
+		if text := show.UnitText(u); text != "" {
 			places[i] += " (" + cli.Cell(text) + ")"
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -46,7 +47,7 @@ needs access to Kubernetes (see clusters access).`,
   oprc-pm invoke thumbnails resize --data @photo.jpg > small.jpg
   echo '{"item": "tea"}' | oprc-pm invoke cart add --object ann --data @- --cluster edge`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
-		ValidArgsFunction: p.completeFirst(1, client.Deployments),
+		ValidArgsFunction: show.CompleteFirst(p.Env, 1, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			call.Method = args[1]
 			if call.Object != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -104,7 +105,7 @@ majority, you need --force.`,
 		Example: `  oprc-pm cluster remove n3
   oprc-pm cluster remove 6b1f0c8e5d2a4f93a7c41d0e9f8b7a65`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Members),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Members),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.administer(cmd.Context(), []string{"members", args[0], "remove"}, forceQuery(force), nil)
 		},
@@ -121,7 +122,7 @@ func (p commands) clusterTransferCommand() *cobra.Command {
 		Example: `  oprc-pm cluster transfer-leader
   oprc-pm cluster transfer-leader n2`,
 		Args:              cli.UsageArgs(cobra.MaximumNArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Members),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Members),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to := ""
 			if len(args) > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -34,9 +35,9 @@ To move a class from memory to a volume, under the same name:
 
 // objectsFlags sets up a command whose first argument is the deployment that holds the objects.
 func (p commands) objectsFlags(cluster *string, cmd *cobra.Command) *cobra.Command {
-	cmd.ValidArgsFunction = p.completeFirst(1, client.Deployments)
+	cmd.ValidArgsFunction = show.CompleteFirst(p.Env, 1, client.Deployments)
 	cmd.Flags().StringVar(cluster, "cluster", "", "`NAME` of the cluster, if the deployment runs in several")
-	cli.FlagCompletion(cmd, "cluster", p.completeNames(client.Clusters))
+	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	return p.ClientFlags(cmd)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/classes/objects"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -36,7 +37,7 @@ With --gateway the objects go through the platform's gateway, so the control pla
 no access to Kubernetes. Then large objects fail, and --overwrite deletes no entries.`,
 		Example:           `  oprc-pm objects copy cart cart-test`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(2)),
-		ValidArgsFunction: p.completeFirst(2, client.Deployments),
+		ValidArgsFunction: show.CompleteFirst(p.Env, 2, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if u, err := url.Parse(gateway); cmd.Flags().Changed("gateway") && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 				return cli.Usagef("name the platform's gateway: --gateway http://HOST:PORT")
@@ -96,7 +97,7 @@ func (p commands) partitionPairs(ctx context.Context, c *client.Client, from, to
 		if err != nil {
 			return nil, fmt.Errorf("read deployment/%s: %w", key, err)
 		}
-		if waitsForObjects(d) {
+		if show.WaitsForObjects(d) {
 			return nil, fmt.Errorf("a change of deployment/%s waits, so its document may not name all that it holds: apply the former file first", key)
 		}
 		if key == to && d.VolumeClaim == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -48,7 +49,7 @@ func (p commands) listObjects(ctx context.Context, key string, query model.Objec
 	if err := findServer(ctx, c, key); err != nil {
 		return fmt.Errorf("list the objects of deployment/%s: %w", key, err)
 	}
-	list := &listing{p: p, kind: &kind{name: "objects"}, output: output}
+	list := &show.Listing{Env: p.Env, Kind: &show.Kind{Name: "objects"}, Output: output}
 	for {
 		page, err := c.ListObjects(ctx, key, query)
 		if err != nil {
@@ -60,30 +61,30 @@ func (p commands) listObjects(ctx context.Context, key string, query model.Objec
 				return fmt.Errorf("encode output: %w", err)
 			}
 		}
-		list.kind.tabulate = tabulate(objectColumns(page.Collections))
-		if err := list.add(raws); err != nil {
+		list.Kind.Tabulate = show.Tabulate(objectColumns(page.Collections))
+		if err := list.Add(raws); err != nil {
 			return err
 		}
 		if query.Cursor = page.Cursor; query.Cursor == "" {
-			list.end()
+			list.End()
 			return nil
 		}
 		// The next page may take long.
-		if len(list.held.Rows) > 0 {
-			list.writeRows()
+		if len(list.Held.Rows) > 0 {
+			list.WriteRows()
 		}
 	}
 }
 
 // objectColumns returns the columns for the objects in these collections.
-func objectColumns(collections []model.ObjectCollection) []column[model.ObjectSummary] {
+func objectColumns(collections []model.ObjectCollection) []show.Column[model.ObjectSummary] {
 	type object = model.ObjectSummary
-	return []column[object]{
-		{title: "ID", value: func(o object, _ time.Time) string { return o.ID }},
-		{title: "COLLECTION", wide: len(collections) < 2, value: func(o object, _ time.Time) string { return o.Collection }},
-		{title: "PARTITION", wide: !partitioned(collections), value: func(o object, _ time.Time) string { return strconv.FormatUint(uint64(o.Partition), 10) }},
-		{title: "ENTRIES", value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Entries, 10) }},
-		{title: "VERSION", value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Version, 10) }},
+	return []show.Column[object]{
+		{Title: "ID", Value: func(o object, _ time.Time) string { return o.ID }},
+		{Title: "COLLECTION", Wide: len(collections) < 2, Value: func(o object, _ time.Time) string { return o.Collection }},
+		{Title: "PARTITION", Wide: !partitioned(collections), Value: func(o object, _ time.Time) string { return strconv.FormatUint(uint64(o.Partition), 10) }},
+		{Title: "ENTRIES", Value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Entries, 10) }},
+		{Title: "VERSION", Value: func(o object, _ time.Time) string { return strconv.FormatUint(o.Version, 10) }},
 	}
 }
 

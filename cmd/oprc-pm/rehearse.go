@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/node"
 	"github.com/oprc/oprc-pm/internal/rehearse"
@@ -72,7 +73,7 @@ is stuck.`,
 	flags.DurationVar(&o.lookAhead, "look-ahead", defaults.Ahead, "maximum simulated time for each step")
 	p.OutputFlag(cmd, &o.output)
 	for _, name := range []string{"drain", "lose"} {
-		cli.FlagCompletion(cmd, name, p.completeNames(client.Clusters))
+		cli.FlagCompletion(cmd, name, show.CompleteNames(p.Env, client.Clusters))
 	}
 	return cmd
 }

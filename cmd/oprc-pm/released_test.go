@@ -23,6 +23,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
 
 // Interfaces that programs and scripts rely on must stay. Each list in testdata/released records
@@ -91,8 +92,8 @@ func TestReleasedCommands(t *testing.T) {
 		}
 	}
 	walk("oprc-pm", newRoot())
-	for _, k := range kinds {
-		for _, name := range append([]string{k.name, k.singular}, k.aliases...) {
+	for _, k := range show.Kinds {
+		for _, name := range append([]string{k.Name, k.Singular}, k.Aliases...) {
 			today["oprc-pm get "+name] = true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -49,7 +50,7 @@ objects import when the rollout is complete.`,
 		loseObjectsFlag(cmd, &lose)
 	}
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
-	cmd.ValidArgsFunction = p.completeNames(client.Deployments)
+	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Deployments)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := p.Client()
 		if err != nil {
@@ -106,9 +107,9 @@ undo rolls back to one of them.`,
 		Example: `  oprc-pm rollout history Record
   oprc-pm rollout history Record -o yaml`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return p.printList(cmd.Context(), client.Revisions, url.Values{"deployment": {args[0]}}, output)
+			return show.PrintList(cmd.Context(), p.Env, client.Revisions, url.Values{"deployment": {args[0]}}, output)
 		},
 	})
 	p.OutputFlag(cmd, &output)
@@ -131,7 +132,7 @@ differs, until you apply the deployment's own file again.`,
 		Example: `  oprc-pm rollout undo Record
   oprc-pm rollout undo Record --to-revision=3 --wait`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.rolloutUndo(cmd.Context(), args[0], revision, wait)
 		},

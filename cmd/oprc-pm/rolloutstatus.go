@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -29,7 +30,7 @@ is complete, with 1 if it failed, was rolled back or is paused, and with 5 on ti
 		Example: `  oprc-pm rollout status Record
   oprc-pm rollout status Record --wait=10m`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.rolloutStatus(cmd.Context(), args[0], wait)
 		},
@@ -49,7 +50,7 @@ func (p commands) rolloutStatus(ctx context.Context, key string, wait time.Durat
 		if err != nil {
 			return err
 		}
-		revision, err := currentRevision(ctx, c, d)
+		revision, err := show.CurrentRevision(ctx, c, d)
 		if err != nil {
 			return err
 		}
@@ -62,8 +63,8 @@ func (p commands) rolloutStatus(ctx context.Context, key string, wait time.Durat
 
 // rolloutLine formats the state of a rollout, with the user's next step.
 func rolloutLine(d model.Deployment, cause string) string {
-	line := rolloutText(d, cause)
-	if next := rolloutNext(d); next != "" {
+	line := show.RolloutText(d, cause)
+	if next := show.RolloutNext(d); next != "" {
 		line += "; " + next
 	}
 	return line
@@ -89,7 +90,7 @@ func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model
 		return err
 	}
 	for _, u := range units {
-		if text := unitText(u); u.Revision == d.RolloutStatus.Revision && u.Phase != model.UnitRunning && text != "" {
+		if text := show.UnitText(u); u.Revision == d.RolloutStatus.Revision && u.Phase != model.UnitRunning && text != "" {
 			p.Printf("  %s in %s is %s: %s\n", u.ID, u.Cluster, u.Phase, cli.Cell(text))
 		}
 	}
@@ -116,7 +117,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		if first == 0 {
 			first = last.Generation
 		}
-		revision, err := currentRevision(ctx, c, last)
+		revision, err := show.CurrentRevision(ctx, c, last)
 		if err != nil {
 			return false, 0, err
 		}
@@ -130,7 +131,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 			}
 			p.Printf("%s", secrets.news())
 		}
-		return rolloutOver(last), meta.Index, nil
+		return show.RolloutOver(last), meta.Index, nil
 	}, func(change client.Change) bool {
 		return change.Key == key || strings.HasPrefix(change.Key, key+"/") && model.LacksSecret(string(change.Document))
 	})
@@ -143,7 +144,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		return cli.ExitWith(cli.ExitFailure, cli.ErrSilent)
 	case last.Generation > first:
 		// A rollback is a separate rollout, and that one succeeds.
-		revision, err := currentRevision(ctx, c, last)
+		revision, err := show.CurrentRevision(ctx, c, last)
 		if err == nil && revision.IsReturn() {
 			err = fmt.Errorf("the change of deployment/%s was rolled back: %s; describe deployment tells why", key, revision.Cause)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
 
 const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
@@ -56,7 +57,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
 	root.SetHelpCommandGroupID("other")
 	for _, cmd := range slices.Concat(
-		p.showCommands(),
+		show.Commands(p.Env),
 		p.applyCommands(),
 		p.operateCommands(),
 		p.objectsCommands(),
@@ -71,6 +72,6 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		cmd.GroupID = cmp.Or(helpGroups[cmd.Name()], "client")
 		root.AddCommand(cmd)
 	}
-	takePrintedNames(root)
+	show.TakePrintedNames(root)
 	return root
 }

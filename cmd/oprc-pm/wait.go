@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -128,7 +129,7 @@ func (r *rollout) look(ctx context.Context) error {
 		r.deployments[key] = d
 		if _, looked := r.before[key]; !looked {
 			r.before[key] = model.RolloutStatus{}
-			if rolloutOver(d) {
+			if show.RolloutOver(d) {
 				r.before[key] = *d.RolloutStatus
 			}
 		}
@@ -293,8 +294,8 @@ func (r *rollout) reason(d model.Deployment) string {
 		return d.Status.LastError
 	}
 	for _, u := range r.sorted(d.Key) {
-		if u.Phase == model.UnitDown && unitText(u) != "" {
-			return u.Cluster + ": " + cli.Cell(unitText(u))
+		if u.Phase == model.UnitDown && show.UnitText(u) != "" {
+			return u.Cluster + ": " + cli.Cell(show.UnitText(u))
 		}
 	}
 	if why := d.Summary().Why; why != "" {
@@ -312,7 +313,7 @@ func (r *rollout) waiting() []string {
 		case !known:
 			missing = append(missing, "deployment/"+key+" could not be read")
 		case d.Condition != model.DeploymentRunning || d.ObservedGeneration < d.Generation:
-			missing = append(missing, fmt.Sprintf("deployment/%s is %s: %s", key, conditionText(d), r.reason(d)))
+			missing = append(missing, fmt.Sprintf("deployment/%s is %s: %s", key, show.ConditionText(d), r.reason(d)))
 		case r.behind[key]:
 			missing = append(missing, "deployment/"+key+" still runs the previous version of its package (rollout status tells why)")
 		}
@@ -330,10 +331,10 @@ func (r *rollout) table() cli.Table {
 		d := r.deployments[key]
 		units := r.sorted(key)
 		if len(units) == 0 {
-			t.Rows = append(t.Rows, []string{cli.Cell(key), conditionText(d), "-", "-", "-", "-"})
+			t.Rows = append(t.Rows, []string{cli.Cell(key), show.ConditionText(d), "-", "-", "-", "-"})
 		}
 		for i, u := range units {
-			row := []string{cli.Cell(key), conditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), cli.Cell(string(u.Phase)), cli.Cell(cli.Shorten(withoutSecretCommands(unitText(u)), 60))}
+			row := []string{cli.Cell(key), show.ConditionText(d), cli.Cell(u.Cluster), cli.Cell(u.ID), cli.Cell(string(u.Phase)), cli.Cell(cli.Shorten(withoutSecretCommands(show.UnitText(u)), 60))}
 			if i > 0 {
 				row[0], row[1] = "", ""
 			}
@@ -372,7 +373,7 @@ func (r *rollout) show() {
 			}
 			units = append(units, text)
 		}
-		line := fmt.Sprintf("deployment/%s %s", key, conditionText(r.deployments[key]))
+		line := fmt.Sprintf("deployment/%s %s", key, show.ConditionText(r.deployments[key]))
 		if len(units) > 0 {
 			line += " (" + strings.Join(units, ", ") + ")"
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -121,7 +122,7 @@ func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
 
 // reasons describes the state of the remaining deployments.
 func (w *drainWait) reasons(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askingFor) // the wait has already timed out
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), show.AskingFor) // the wait has already timed out
 	defer cancel()
 	var reasons []string
 	for _, key := range w.owners {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -32,7 +33,7 @@ func (p commands) waitHealthy(ctx context.Context, c *client.Client, name string
 		if cluster.Health == nil {
 			cluster.Health = &model.ClusterHealth{}
 		}
-		status := orUnknown(cluster.Health.Status)
+		status := show.OrUnknown(cluster.Health.Status)
 		if status != said {
 			said = status
 			_, _ = fmt.Fprintf(p.Err, "cluster/%s %s\n", name, status)

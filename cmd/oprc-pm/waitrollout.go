@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
@@ -21,8 +22,8 @@ type pausedError struct{ deployment model.Deployment }
 func (e *pausedError) Error() string {
 	d := e.deployment
 	next := "oprc-pm rollout resume " + d.Key + " continues it"
-	if waitsForObjects(d) || waitsForAccess(d) {
-		next = rolloutNext(d)
+	if show.WaitsForObjects(d) || show.WaitsForAccess(d) {
+		next = show.RolloutNext(d)
 	}
 	return fmt.Sprintf("the rollout of deployment/%s is paused: %s; %s", d.Key, d.RolloutStatus.Message, next)
 }
@@ -77,7 +78,7 @@ func (r *rollout) concluded(ctx context.Context) error {
 		for _, u := range r.units[key] {
 			newest = max(newest, u.Revision)
 		}
-		for d := r.deployments[key]; !rolloutOver(d) || d.RolloutStatus.Revision < newest; {
+		for d := r.deployments[key]; !show.RolloutOver(d) || d.RolloutStatus.Revision < newest; {
 			if !wait.For(ctx, 20*time.Millisecond) {
 				return nil // it is running, which is what the user waited for
 			}
@@ -155,7 +156,7 @@ func comes(c plan.Change) bool {
 // outdated reports whether a failure refers to a status that the leader has yet to replace. A change
 // of the package leaves the deployment's generation as it is, so only the plan can tell.
 func (r *rollout) outdated(ctx context.Context, failure error) bool {
-	if paused, is := errors.AsType[*pausedError](failure); is && (waitsForObjects(paused.deployment) || waitsForAccess(paused.deployment)) {
+	if paused, is := errors.AsType[*pausedError](failure); is && (show.WaitsForObjects(paused.deployment) || show.WaitsForAccess(paused.deployment)) {
 		planned, err := r.c.GetPlan(ctx, paused.deployment.Key)
 		return err == nil && planned.Reason == "" && planned.Waits == ""
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,7 +29,7 @@ func (m *missingSecrets) note(u model.UnitStatus) {
 	id := u.DeploymentKey + "/" + u.Cluster + "/" + u.ID
 	switch {
 	case u.Phase == model.UnitDeleting:
-	case model.LacksSecret(unitText(u)):
+	case model.LacksSecret(show.UnitText(u)):
 		if m.units == nil {
 			m.units, m.told = map[string]model.UnitStatus{}, map[[2]string]bool{}
 		}
@@ -64,7 +65,7 @@ func (m *missingSecrets) text(chosen func(id, command string) bool) string {
 	clusters := map[lack][]string{}
 	for _, id := range slices.Sorted(maps.Keys(m.units)) {
 		u := m.units[id]
-		why, command, _ := model.CutSecretCommand(cli.Cell(unitText(u)))
+		why, command, _ := model.CutSecretCommand(cli.Cell(show.UnitText(u)))
 		if !chosen(id, command) {
 			continue
 		}
@@ -93,7 +94,7 @@ func (m *missingSecrets) explain(err error) error {
 	// The error may quote the units, whose messages follow whole.
 	text := withoutSecretCommands(err.Error())
 	for _, u := range m.units {
-		why := withoutSecretCommands(cli.Cell(unitText(u)))
+		why := withoutSecretCommands(cli.Cell(show.UnitText(u)))
 		for _, before := range []string{"; " + u.Cluster + " says ", ": " + u.Cluster + " says ", "; " + u.Cluster + ": ", ": " + u.Cluster + ": "} {
 			text = strings.ReplaceAll(text, before+why, "")
 		}
@@ -127,7 +128,7 @@ func (r *rollout) awaitsSecret(d model.Deployment) bool {
 	awaits := surelyLacksSecret(d.Summary().Why)
 	for _, u := range r.units[d.Key] {
 		if u.Phase == model.UnitDown {
-			if !surelyLacksSecret(unitText(u)) {
+			if !surelyLacksSecret(show.UnitText(u)) {
 				return false
 			}
 			awaits = true

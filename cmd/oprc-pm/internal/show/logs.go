@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -31,7 +31,7 @@ needs access to Kubernetes (see clusters access).`,
   oprc-pm logs Record --previous
   oprc-pm logs Record --data-grid --cluster edge -f`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
+		ValidArgsFunction: CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if q.Tail < 1 || q.Tail > model.MaxLogLines {
 				return cli.Usagef("--tail must be from 1 to %d", model.MaxLogLines)

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// currentRevision returns the revision that a deployment runs or is rolling out, or zero if there
+// CurrentRevision returns the revision that a deployment runs or is rolling out, or zero if there
 // is none.
-func currentRevision(ctx context.Context, c *client.Client, d model.Deployment) (model.Revision, error) {
+func CurrentRevision(ctx context.Context, c *client.Client, d model.Deployment) (model.Revision, error) {
 	if d.RolloutStatus == nil || d.RolloutStatus.Revision == 0 {
 		return model.Revision{}, nil
 	}
@@ -25,9 +25,9 @@ func currentRevision(ctx context.Context, c *client.Client, d model.Deployment) 
 	return revision, nil
 }
 
-// rolloutText formats the state of a rollout; cause is why its revision exists. The text has no
+// RolloutText formats the state of a rollout; cause is why its revision exists. The text has no
 // times, so that it changes only when the rollout does.
-func rolloutText(d model.Deployment, cause string) string {
+func RolloutText(d model.Deployment, cause string) string {
 	r := d.RolloutStatus
 	switch {
 	case d.DeletionRequestedAt != nil:
@@ -49,15 +49,15 @@ func rolloutText(d model.Deployment, cause string) string {
 	return text
 }
 
-// rolloutNext returns the user's next step for a rollout that can't proceed by itself.
-func rolloutNext(d model.Deployment) string {
+// RolloutNext returns the user's next step for a rollout that can't proceed by itself.
+func RolloutNext(d model.Deployment) string {
 	r := d.RolloutStatus
 	switch {
 	case r == nil || d.DeletionRequestedAt != nil || d.ObservedGeneration < d.Generation:
 		return ""
-	case waitsForObjects(d):
+	case WaitsForObjects(d):
 		return "describe deployment " + d.Key + " shows your options"
-	case waitsForAccess(d):
+	case WaitsForAccess(d):
 		return "it then continues by itself"
 	case r.Phase == model.RolloutFailed:
 		return "rollout resume tries it again, rollout undo rolls it back"
@@ -69,8 +69,8 @@ func rolloutNext(d model.Deployment) string {
 	return ""
 }
 
-// rolloutOver reports whether nothing more will happen by itself.
-func rolloutOver(d model.Deployment) bool {
+// RolloutOver reports whether nothing more will happen by itself.
+func RolloutOver(d model.Deployment) bool {
 	if d.RolloutStatus == nil || d.ObservedGeneration < d.Generation || unplannedChange(d) {
 		return false
 	}
@@ -83,21 +83,21 @@ func unplannedChange(d model.Deployment) bool {
 	return d.ObservedGeneration >= d.Generation && d.RolloutStatus != nil && d.RolloutStatus.Generation < d.Generation
 }
 
-// waitsForObjects reports whether a deployment's change is on hold because it would lose objects.
-func waitsForObjects(d model.Deployment) bool {
+// WaitsForObjects reports whether a deployment's change is on hold because it would lose objects.
+func WaitsForObjects(d model.Deployment) bool {
 	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
 		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonObjectsAtStake
 	})
 }
 
-// waitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
-func waitsForAccess(d model.Deployment) bool {
+// WaitsForAccess reports whether a deployment's change is on hold because a cluster can't set secrets.
+func WaitsForAccess(d model.Deployment) bool {
 	return slices.ContainsFunc(d.Conditions, func(c model.Condition) bool {
 		return c.Type == model.ConditionProgressing && c.Reason == model.ReasonSecretsNeedAccess
 	})
 }
 
-func unitText(u model.UnitStatus) string {
+func UnitText(u model.UnitStatus) string {
 	if u.LastError != "" {
 		return u.LastError
 	}

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 // packages may. onlyFirst means that the output has room for just one of them.
 func (p commands) warnOfNamesakes(ctx context.Context, c *client.Client, g targetGroup, count int, onlyFirst bool) error {
 	name := g.names[0]
-	text := fmt.Sprintf("%d %s have this name", count, g.kind.name)
+	text := fmt.Sprintf("%d %s have this name", count, g.kind.Name)
 	if g.kind.inPackages() {
 		packages, err := packagesWith(ctx, c, g)
 		if err != nil {
@@ -30,7 +30,7 @@ func (p commands) warnOfNamesakes(ctx context.Context, c *client.Client, g targe
 			}
 		}
 	}
-	p.Warn(g.kind.singular+"/"+name, text)
+	p.Warn(g.kind.Singular+"/"+name, text)
 	return nil
 }
 
@@ -44,8 +44,8 @@ func packagesWith(ctx context.Context, c *client.Client, g targetGroup) (names [
 	}
 	err = g.project.eachPackage(ctx, c, nil, func(raw json.RawMessage) error {
 		return decodeThen(raw, func(pkg parts) error {
-			if g.kind.collection == client.Functions && slices.Contains(pkg.Functions, part{g.names[0]}) ||
-				g.kind.collection == client.Classes && slices.ContainsFunc(pkg.Classes, func(class part) bool { return pkg.Name+"."+class.Key == g.names[0] }) {
+			if g.kind.Collection == client.Functions && slices.Contains(pkg.Functions, part{g.names[0]}) ||
+				g.kind.Collection == client.Classes && slices.ContainsFunc(pkg.Classes, func(class part) bool { return pkg.Name+"."+class.Key == g.names[0] }) {
 				names = append(names, pkg.Name)
 			}
 			return nil

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"testing"
@@ -34,9 +34,9 @@ func TestTablesSayNoMoreThanIsKnown(t *testing.T) {
 	var d model.Deployment
 	d.Generation, d.ObservedGeneration, d.Condition = 1, 1, model.DeploymentDown
 	d.RolloutStatus = &model.RolloutStatus{Total: 2}
-	testtext.Equal(t, conditionText(d), "DOWN")
+	testtext.Equal(t, ConditionText(d), "DOWN")
 	d.RolloutStatus.Updated = 1
-	testtext.Equal(t, conditionText(d), "DOWN (degraded)")
+	testtext.Equal(t, ConditionText(d), "DOWN (degraded)")
 	testtext.Equal(t, unitRevision(model.UnitStatus{Revision: 10}), "10")
 	testtext.Equal(t, unitRevision(model.UnitStatus{Revision: 10, Runs: "older"}), "10 (pending)")
 }

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 	if err != nil && !client.NotFound(err) {
 		return err
 	}
-	revision, err := currentRevision(ctx, d.c, dep)
+	revision, err := CurrentRevision(ctx, d.c, dep)
 	if err != nil {
 		return err
 	}
@@ -84,14 +84,14 @@ func (d *description) deploymentFields(dep model.Deployment, cause string, ways 
 	}
 	rollout := ""
 	if dep.RolloutStatus != nil {
-		rollout = rolloutText(dep, cause) + ", since " + d.when(&dep.RolloutStatus.Since)
+		rollout = RolloutText(dep, cause) + ", since " + d.when(&dep.RolloutStatus.Since)
 	}
 	next := ways
-	if !waitsForObjects(dep) || len(ways) == 0 {
-		next = []string{rolloutNext(dep)}
+	if !WaitsForObjects(dep) || len(ways) == 0 {
+		next = []string{RolloutNext(dep)}
 	}
 	fields := []string{"Deployment", dep.Key, "Package", dep.PackageName, "Class", dep.ClassKey,
-		"Condition", conditionText(dep), "Why", dep.Summary().Why, "Environments", strings.Join(dep.TargetEnvs, ", "), "Placed in", placesText(dep.PlacedOn),
+		"Condition", ConditionText(dep), "Why", dep.Summary().Why, "Environments", strings.Join(dep.TargetEnvs, ", "), "Placed in", placesText(dep.PlacedOn),
 		"Requirements", requirementsText(dep.NFRRequirements), "Availability", availability,
 		"Generation", metaText(dep.Meta), "Observed", observed, "Rollout", rollout, "Next", next[0]}
 	for _, way := range next[1:] {
@@ -175,20 +175,20 @@ func (d *description) methodsSection(ctx context.Context, key string) error {
 // Limits for the queries that describe sends to clusters about pending units.
 const (
 	maxAsked  = 5
-	askingFor = 3 * time.Second
+	AskingFor = 3 * time.Second
 )
 
 // askClusters adds the clusters' current message to pending units that have no recorded reason for
 // not running. Records change only when the phase changes, so they may lack it. If a cluster does
 // not respond, its units stay unchanged.
 func (d *description) askClusters(ctx context.Context, units []model.UnitStatus) {
-	ctx, cancel := context.WithTimeout(ctx, askingFor)
+	ctx, cancel := context.WithTimeout(ctx, AskingFor)
 	defer cancel()
 	var asking sync.WaitGroup
 	asked := 0
 	for i := range units {
 		u := &units[i]
-		if u.Phase != model.UnitDeploying || unitText(*u) != "" || asked == maxAsked {
+		if u.Phase != model.UnitDeploying || UnitText(*u) != "" || asked == maxAsked {
 			continue
 		}
 		asked++

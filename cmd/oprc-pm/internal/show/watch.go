@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"bytes"
@@ -18,15 +18,15 @@ import (
 )
 
 // getWatch prints the current list and then every change, until it is interrupted.
-func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []target, o getOptions) error {
+func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []Target, o getOptions) error {
 	groups := groupTargets(targets)
 	if len(groups) != 1 {
 		return cli.Usagef("--watch follows one kind at a time")
 	}
 	g := groups[0]
 	if g.kind.event == "" {
-		return cli.Usagef("%s cannot be watched; those that can are %s", g.kind.name,
-			strings.Join(kindNames(func(k *kind) bool { return k.event != "" }), ", "))
+		return cli.Usagef("%s cannot be watched; those that can are %s", g.kind.Name,
+			strings.Join(KindNames(func(k *Kind) bool { return k.event != "" }), ", "))
 	}
 	if o.output == cli.OutputYAML {
 		return cli.Usagef("--watch prints tables or JSON, not yaml")
@@ -194,7 +194,7 @@ func (w *watcher) removed(change client.Change) error {
 	if w.output == cli.OutputJSON {
 		return w.print(change)
 	}
-	t, err := w.group.kind.tabulate([]json.RawMessage{last}, w.output == cli.OutputWide, w.p.Now())
+	t, err := w.group.kind.Tabulate([]json.RawMessage{last}, w.output == cli.OutputWide, w.p.Now())
 	if err != nil {
 		return err
 	}

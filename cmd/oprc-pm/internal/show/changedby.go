@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"encoding/json"
@@ -32,13 +32,13 @@ func TestListsAreWrittenInParts(t *testing.T) {
 				t.Fatal(err)
 			}
 			p.Out = &got
-			list := &listing{p: p, kind: kinds[0], output: output}
+			list := &Listing{Env: p.Env, Kind: Kinds[0], Output: output}
 			for part := range slices.Chunk(all[:count], 3) {
-				if err := list.add(part); err != nil {
+				if err := list.Add(part); err != nil {
 					t.Fatal(err)
 				}
 			}
-			list.end()
+			list.End()
 			testtext.Equal(t, got.String(), want.String())
 		}
 	}
@@ -54,7 +54,7 @@ func TestTerminalGetsWholeCommand(t *testing.T) {
 	}
 	defer device.Close()
 	const lacksDB = "f: the Secret oaas.shop.db does not exist; to create it, run kubectl -n oaas create secret generic oaas.shop.db --from-literal=KEY=VALUE"
-	units, err := kindByName("units")
+	units, err := KindByName("units")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestTerminalGetsWholeCommand(t *testing.T) {
 
 func TestPipesGetWholeMessages(t *testing.T) {
 	t.Parallel()
-	events, err := kindByName("events")
+	events, err := KindByName("events")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,5 +93,5 @@ warning: cluster c did not answer (novel); what it holds is missing here
 warning: 7 more clusters did not answer; what they hold is missing here
 `)
 	// A member that is gone is known by its address only.
-	testtext.Equal(t, memberColumns[0].value(storage.Member{ClusterAddr: "10.0.0.2:7000"}, time.Time{}), "10.0.0.2:7000")
+	testtext.Equal(t, memberColumns[0].Value(storage.Member{ClusterAddr: "10.0.0.2:7000"}, time.Time{}), "10.0.0.2:7000")
 }

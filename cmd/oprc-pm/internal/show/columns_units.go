@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"encoding/json"
@@ -14,13 +14,13 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-var unitColumns = []column[model.UnitStatus]{
+var unitColumns = []Column[model.UnitStatus]{
 	{"DEPLOYMENT", false, func(u model.UnitStatus, _ time.Time) string { return u.DeploymentKey }},
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
 	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
 	{"SINCE", false, func(u model.UnitStatus, now time.Time) string { return cli.Age(now, &u.LastTransitionTime) }},
-	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
+	{"MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return UnitText(u) }},
 	{"GENERATION", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(u.Generation) }},
 	{"REVISION", true, func(u model.UnitStatus, _ time.Time) string { return unitRevision(u) }},
 	{"ATTEMPTS", true, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
@@ -29,7 +29,7 @@ var unitColumns = []column[model.UnitStatus]{
 }
 
 // unitDetailColumns are the columns of describe, which omits the deployment and shows full details.
-var unitDetailColumns = []column[model.UnitStatus]{
+var unitDetailColumns = []Column[model.UnitStatus]{
 	{"CLUSTER", false, func(u model.UnitStatus, _ time.Time) string { return u.Cluster }},
 	{"UNIT", false, func(u model.UnitStatus, _ time.Time) string { return u.ID }},
 	{"PHASE", false, func(u model.UnitStatus, _ time.Time) string { return string(u.Phase) }},
@@ -42,7 +42,7 @@ var unitDetailColumns = []column[model.UnitStatus]{
 	}},
 	{"ATTEMPTS", false, func(u model.UnitStatus, _ time.Time) string { return cli.UintText(uint64(u.Attempts)) }},
 	{"NEXT RETRY", false, func(u model.UnitStatus, now time.Time) string { return until(now, u.NextRetryAt) }},
-	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return unitText(u) }},
+	{"LAST ERROR OR MESSAGE", false, func(u model.UnitStatus, _ time.Time) string { return UnitText(u) }},
 }
 
 // unitRevision returns the revision of a unit, with a mark until its cluster has accepted the
@@ -65,7 +65,7 @@ func until(now time.Time, t *time.Time) string {
 	return "now"
 }
 
-var revisionColumns = []column[model.Revision]{
+var revisionColumns = []Column[model.Revision]{
 	{"DEPLOYMENT", false, func(r model.Revision, _ time.Time) string { return r.DeploymentKey }},
 	{"REVISION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Revision) }},
 	{"GENERATION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Generation) }},
@@ -83,7 +83,7 @@ var revisionColumns = []column[model.Revision]{
 	{senderTitle, true, func(r model.Revision, _ time.Time) string { return senderName(r.ChangedBy) }},
 }
 
-var eventColumns = []column[model.Event]{
+var eventColumns = []Column[model.Event]{
 	{"AGE", false, func(e model.Event, now time.Time) string { return cli.Age(now, &e.At) }},
 	{"TYPE", false, func(e model.Event, _ time.Time) string { return string(e.Type) }},
 	{"ABOUT", false, func(e model.Event, _ time.Time) string { return e.Kind + "/" + e.Name }},
@@ -105,7 +105,7 @@ func qualifiedClass(r model.DeploymentRecord) string {
 	return prefix + r.ClassKey
 }
 
-var recordColumns = []column[model.DeploymentRecord]{
+var recordColumns = []Column[model.DeploymentRecord]{
 	{"CLUSTER", false, func(r model.DeploymentRecord, _ time.Time) string { return cli.Optional(r.ClusterName) }},
 	{"ID", false, func(r model.DeploymentRecord, _ time.Time) string { return r.ID }},
 	{"CLASS", false, func(r model.DeploymentRecord, _ time.Time) string { return qualifiedClass(r) }},

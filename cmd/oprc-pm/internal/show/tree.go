@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -29,7 +29,7 @@ package holds at most 100 deployments, each with its 10 worst clusters.`,
   oprc-pm tree package/example
   oprc-pm tree Record -o json`,
 		Args:              cli.UsageArgs(cobra.RangeArgs(1, 2)),
-		ValidArgsFunction: p.completeNames(client.Deployments),
+		ValidArgsFunction: CompleteNames(p.Env, client.Deployments),
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.tree(cmd.Context(), args, output) },
 	})
 	p.OutputFlag(cmd, &output)
@@ -65,12 +65,12 @@ func treeTarget(args []string) (name string, collections []string, err error) {
 	if len(args) == 1 && args[0] != "" && !strings.Contains(args[0], "/") {
 		return args[0], []string{client.Deployments, client.Packages}, nil
 	}
-	targets, err := parseTargets(args)
+	targets, err := ParseTargets(args)
 	if err != nil {
 		return "", nil, err
 	}
-	if t := targets[0]; len(targets) == 1 && (t.kind.collection == client.Deployments || t.kind.collection == client.Packages) {
-		return t.name, []string{t.kind.collection}, nil
+	if t := targets[0]; len(targets) == 1 && (t.Kind.Collection == client.Deployments || t.Kind.Collection == client.Packages) {
+		return t.Name, []string{t.Kind.Collection}, nil
 	}
 	return "", nil, cli.Usagef("name one deployment or one package (see oprc-pm tree --help)")
 }

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func (d *description) troubleSection(ctx context.Context, dep model.Deployment, 
 	}
 	t := cli.Table{Header: []string{"CLUSTER", "STATUS", "SINCE", "REASON", "WHAT FOLLOWS"}}
 	for _, c := range clusters {
-		if status := orUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
+		if status := OrUnknown(c.Health.Status); at[c.Name] && status != model.ClusterHealthy {
 			reason := strings.TrimSuffix(c.Health.Reason+": "+c.Health.Message, ": ")
 			t.Rows = append(t.Rows, []string{cli.Cell(c.Name), cli.Cell(status), cli.Cell(cli.Age(d.now, c.Health.Since)), cli.Cell(reason),
 				consequence(dep, units, c.Name, status)})

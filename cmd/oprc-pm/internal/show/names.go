@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"os"
@@ -30,11 +30,11 @@ var flagKinds = map[string]string{
 	"deployment": "deployment", "package": "package", "project": "project", "project move to": "project",
 }
 
-// takePrintedNames lets cmd and its subcommands take names as the program prints them: KIND/NAME.
+// TakePrintedNames lets cmd and its subcommands take names as the program prints them: KIND/NAME.
 // The commands themselves see only bare names.
-func takePrintedNames(cmd *cobra.Command) {
+func TakePrintedNames(cmd *cobra.Command) {
 	for _, child := range cmd.Commands() {
-		takePrintedNames(child)
+		TakePrintedNames(child)
 	}
 	run := cmd.RunE
 	if run == nil {
@@ -89,8 +89,8 @@ func bareName(singular, text string) (string, error) {
 	if !qualified {
 		return text, nil
 	}
-	given, unknown := kindByName(word)
-	wanted, _ := kindByName(singular) // nil for the kinds that get does not list
+	given, unknown := KindByName(word)
+	wanted, _ := KindByName(singular) // nil for the kinds that get does not list
 	switch same := word == singular || unknown == nil && given == wanted; {
 	case same && strings.TrimSpace(name) != "":
 		return name, nil

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"bufio"
@@ -17,23 +17,25 @@ import (
 // rows may widen the columns.
 const heldRows = 10_000
 
-// listing prints documents of a kind as they arrive, in one of the formats of get: as one
+// Listing prints documents of a kind as they arrive, in one of the formats of get: as one
 // list, or alone when single is set.
-type listing struct {
-	p      commands
-	kind   *kind
-	output string
+type Listing struct {
+	Env    *cli.Env
+	Kind   *Kind
+	Output string
 	single bool
 
 	count  int
-	held   cli.Table
+	Held   cli.Table
 	widths []int
 	// titled is true once the table header is printed.
 	titled bool
 }
 
-// printList prints the documents of a kind that a query selects, for commands other than get.
-func (p commands) printList(ctx context.Context, kindName string, query url.Values, output string) error {
+// PrintList prints the documents of a kind that a query selects, for commands other than get.
+func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Values, output string) error {
+	p := commands{env}
+
 	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
@@ -42,7 +44,7 @@ func (p commands) printList(ctx context.Context, kindName string, query url.Valu
 		return err
 	}
 	defer c.Close()
-	k, err := kindByName(kindName)
+	k, err := KindByName(kindName)
 	if err != nil {
 		return err
 	}
@@ -50,17 +52,17 @@ func (p commands) printList(ctx context.Context, kindName string, query url.Valu
 	if err != nil {
 		return err
 	}
-	list := &listing{p: p, kind: k, output: output}
-	if err := list.add(found.Items); err != nil {
+	list := &Listing{Env: p.Env, Kind: k, Output: output}
+	if err := list.Add(found.Items); err != nil {
 		return err
 	}
-	list.end()
+	list.End()
 	return nil
 }
 
-// add prints some more documents.
-func (l *listing) add(raws []json.RawMessage) error {
-	out := bufio.NewWriterSize(l.p.Out, 1<<16)
+// Add prints some more documents.
+func (l *Listing) Add(raws []json.RawMessage) error {
+	out := bufio.NewWriterSize(l.Env.Out, 1<<16)
 	for _, raw := range raws {
 		if l.count++; l.single && l.count > 1 {
 			break
@@ -69,37 +71,37 @@ func (l *listing) add(raws []json.RawMessage) error {
 			return err
 		}
 	}
-	if l.output == cli.OutputJSON || l.output == cli.OutputYAML || len(raws) == 0 {
+	if l.Output == cli.OutputJSON || l.Output == cli.OutputYAML || len(raws) == 0 {
 		return out.Flush()
 	}
-	t, err := l.p.tableFor(l.kind, raws, l.output)
+	t, err := commands{l.Env}.tableFor(l.Kind, raws, l.Output)
 	if err != nil {
 		return err
 	}
-	l.held.Header, l.held.Rows = t.Header, append(l.held.Rows, t.Rows...)
-	if len(l.held.Rows) >= heldRows {
-		l.writeRows()
+	l.Held.Header, l.Held.Rows = t.Header, append(l.Held.Rows, t.Rows...)
+	if len(l.Held.Rows) >= heldRows {
+		l.WriteRows()
 	}
 	return nil
 }
 
 // document prints one document in a machine-readable format.
-func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
+func (l *Listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	var text []byte
 	var err error
 	switch {
-	case l.output == cli.OutputJSON && l.single:
+	case l.Output == cli.OutputJSON && l.single:
 		text, err = cli.IndentedJSON(raw, "")
-	case l.output == cli.OutputJSON:
+	case l.Output == cli.OutputJSON:
 		text, err = cli.IndentedJSON(raw, "  ")
 		between := ",\n  "
 		if l.count == 1 {
 			between = "[\n  "
 		}
 		_, _ = out.WriteString(between) // the writer keeps the error
-	case l.output == cli.OutputYAML && l.single:
+	case l.Output == cli.OutputYAML && l.single:
 		text, err = model.MarshalYAML(raw)
-	case l.output == cli.OutputYAML:
+	case l.Output == cli.OutputYAML:
 		text, err = model.MarshalYAML([]json.RawMessage{raw})
 	}
 	if err != nil {
@@ -109,28 +111,28 @@ func (l *listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	return err
 }
 
-// end finishes the list.
-func (l *listing) end() {
+// End finishes the list.
+func (l *Listing) End() {
 	switch {
-	case l.output == cli.OutputJSON && l.single:
-		l.p.Printf("\n")
-	case l.output == cli.OutputJSON && l.count == 0, l.output == cli.OutputYAML && l.count == 0:
-		l.p.Printf("[]\n")
-	case l.output == cli.OutputJSON:
-		l.p.Printf("\n]\n")
-	case l.output == cli.OutputYAML:
+	case l.Output == cli.OutputJSON && l.single:
+		l.Env.Printf("\n")
+	case l.Output == cli.OutputJSON && l.count == 0, l.Output == cli.OutputYAML && l.count == 0:
+		l.Env.Printf("[]\n")
+	case l.Output == cli.OutputJSON:
+		l.Env.Printf("\n]\n")
+	case l.Output == cli.OutputYAML:
 	case l.count == 0:
-		l.p.Errorf("no %s found\n", l.kind.name)
+		l.Env.Errorf("no %s found\n", l.Kind.Name)
 	default:
-		l.writeRows()
+		l.WriteRows()
 	}
 }
 
-// writeRows prints the buffered rows.
-func (l *listing) writeRows() {
-	l.widths = l.held.Widths(l.widths)
-	l.held.WriteWidths(l.p.Out, l.widths, !l.titled)
-	l.titled, l.held.Rows = true, nil
+// WriteRows prints the buffered rows.
+func (l *Listing) WriteRows() {
+	l.widths = l.Held.Widths(l.widths)
+	l.Held.WriteWidths(l.Env.Out, l.widths, !l.titled)
+	l.titled, l.Held.Rows = true, nil
 }
 
 // widestSentence is the maximum width of a message in a table, in terminal columns.
@@ -138,8 +140,8 @@ const widestSentence = 100
 
 // tableFor builds the table for the documents. Long messages are truncated only on a terminal, and
 // never with -o wide.
-func (p commands) tableFor(k *kind, raws []json.RawMessage, output string) (cli.Table, error) {
-	t, err := k.tabulate(raws, output == cli.OutputWide, p.Now())
+func (p commands) tableFor(k *Kind, raws []json.RawMessage, output string) (cli.Table, error) {
+	t, err := k.Tabulate(raws, output == cli.OutputWide, p.Now())
 	if output == cli.OutputWide || !p.Terminal(p.Out) {
 		return t, err
 	}

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"encoding/json"
@@ -53,7 +53,7 @@ func addFilterFlags(cmd *cobra.Command) {
 
 // queryOf turns the given filters into the kind's query. A filter that the kind does not support is
 // a usage error, so that it does not silently match everything.
-func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
+func queryOf(cmd *cobra.Command, k *Kind) (url.Values, error) {
 	query := url.Values{}
 	setBy := map[string]string{}
 	set := func(flag, parameter, value string) error {
@@ -70,7 +70,7 @@ func queryOf(cmd *cobra.Command, k *kind) (url.Values, error) {
 		}
 		parameter, ok := k.filters[f.name]
 		if !ok {
-			return nil, cli.Usagef("--%s does not apply to %s", f.name, k.name)
+			return nil, cli.Usagef("--%s does not apply to %s", f.name, k.Name)
 		}
 		value := cmd.Flags().Lookup(f.name).Value.String()
 		if f.name == "tag" {

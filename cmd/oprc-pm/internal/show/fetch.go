@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"cmp"
@@ -49,7 +49,7 @@ func eachFound(ctx context.Context, c *client.Client, g targetGroup, query url.V
 		}
 		return list.More, fn(list)
 	case g.kind.below == "" && g.kind.addressable && !g.kind.unpaged && g.project == nil:
-		return c.EachPage(ctx, client.Resource(g.kind.collection), query, limit, fn)
+		return c.EachPage(ctx, client.Resource(g.kind.Collection), query, limit, fn)
 	}
 	// Lists without paging, and filtered ones, are truncated here.
 	read, told := 0, false
@@ -92,16 +92,16 @@ func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url
 	case g.kind.below != "":
 		return eachBelow(ctx, c, g, query, fn)
 	case g.kind.addressable && !g.kind.unpaged:
-		_, err := c.EachPage(ctx, client.Resource(g.kind.collection), query, 0, fn)
+		_, err := c.EachPage(ctx, client.Resource(g.kind.Collection), query, 0, fn)
 		return err
 	case g.kind.addressable: // few
-		list, err := c.ListRaw(ctx, client.Resource(g.kind.collection), query, 0)
+		list, err := c.ListRaw(ctx, client.Resource(g.kind.Collection), query, 0)
 		if err != nil {
 			return err
 		}
 		return fn(list)
 	}
-	return c.EachPart(ctx, client.Resource(g.kind.collection), query, fn)
+	return c.EachPart(ctx, client.Resource(g.kind.Collection), query, fn)
 }
 
 // fetchNamed reads the named documents, and fails if one is missing.
@@ -109,7 +109,7 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 	var list client.List
 	if g.kind.below == "" && g.kind.addressable {
 		for _, name := range g.names {
-			raw, meta, err := c.GetRaw(ctx, client.Resource(g.kind.collection, name), pick(query, "consistency", "min_index", "cluster"))
+			raw, meta, err := c.GetRaw(ctx, client.Resource(g.kind.Collection, name), pick(query, "consistency", "min_index", "cluster"))
 			if err != nil {
 				return client.List{}, err
 			}
@@ -148,7 +148,7 @@ func (g targetGroup) missing(name string) error {
 	if g.project != nil {
 		where = " in project " + g.project.name
 	}
-	return model.Errorf(model.CodeNotFound, "%s %q does not exist%s", g.kind.singular, name, where)
+	return model.Errorf(model.CodeNotFound, "%s %q does not exist%s", g.kind.Singular, name, where)
 }
 
 // fetchNewest reads the newest documents of a list that is sorted oldest first. The server
@@ -162,7 +162,7 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 	if g.project != nil {
 		query.Set("limit", strconv.Itoa(storage.MaxEvents)) // the newest may all be of other projects
 	}
-	list, err := c.ListRaw(ctx, client.Resource(g.kind.collection), query, 0)
+	list, err := c.ListRaw(ctx, client.Resource(g.kind.Collection), query, 0)
 	if err == nil {
 		list.Items, err = g.project.keep(ctx, c, g.kind, list.Items)
 	}
@@ -177,7 +177,7 @@ func fetchNewest(ctx context.Context, c *client.Client, g targetGroup, query url
 func eachBelow(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
 	fresh := pick(query, "consistency", "min_index")
 	of := func(owner string) (client.List, error) {
-		found, err := c.ListRaw(ctx, client.Resource(g.kind.below, owner, g.kind.name), fresh, 0)
+		found, err := c.ListRaw(ctx, client.Resource(g.kind.below, owner, g.kind.Name), fresh, 0)
 		found.Items = slices.DeleteFunc(found.Items, func(raw json.RawMessage) bool { return !g.kind.matches(raw, query) })
 		return found, err
 	}

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"cmp"
@@ -27,9 +27,9 @@ type projectFilter struct {
 
 // projectFilter returns the filter for a kind, if --project was typed. OPRC_PROJECT only chooses
 // where changes go. Clusters and members are in no project.
-func (p commands) projectFilter(cmd *cobra.Command, c *client.Client, k *kind, query url.Values) (*projectFilter, error) {
+func (p commands) projectFilter(cmd *cobra.Command, c *client.Client, k *Kind, query url.Values) (*projectFilter, error) {
 	var f *projectFilter
-	if !cmd.Flags().Changed("project") || p.Project == "" || p.Project == model.AllProjects || k.collection == client.Clusters || k.collection == client.Members {
+	if !cmd.Flags().Changed("project") || p.Project == "" || p.Project == model.AllProjects || k.Collection == client.Clusters || k.Collection == client.Members {
 		return f, nil
 	}
 	f = &projectFilter{name: p.Project, fresh: pick(query, "consistency"), owners: map[string]bool{}}
@@ -52,15 +52,15 @@ func (f *projectFilter) has(raw json.RawMessage) bool {
 }
 
 // passes reports whether a document of a kind is in the project.
-func (f *projectFilter) passes(ctx context.Context, c *client.Client, k *kind, raw json.RawMessage) (bool, error) {
+func (f *projectFilter) passes(ctx context.Context, c *client.Client, k *Kind, raw json.RawMessage) (bool, error) {
 	switch {
 	case f == nil || k.inPackages(): // eachPart reads only the project's packages
 		return true, nil
 	case k.below != "":
 		return f.hasOwner(ctx, c, k.below, keyOf("deployment_key")(raw))
-	case k.collection == client.Records || k.collection == client.ClassRuntimes:
+	case k.Collection == client.Records || k.Collection == client.ClassRuntimes:
 		return f.hasOwner(ctx, c, client.Packages, keyOf("package_name")(raw))
-	case k.collection == client.Events:
+	case k.Collection == client.Events:
 		about := keyOf("kind")(raw)
 		return about != model.EventAboutCluster && about != model.EventAboutNode && f.has(raw), nil
 	}
@@ -85,7 +85,7 @@ func (f *projectFilter) hasOwner(ctx context.Context, c *client.Client, collecti
 }
 
 // keep returns the documents that are in the project.
-func (f *projectFilter) keep(ctx context.Context, c *client.Client, k *kind, raws []json.RawMessage) ([]json.RawMessage, error) {
+func (f *projectFilter) keep(ctx context.Context, c *client.Client, k *Kind, raws []json.RawMessage) ([]json.RawMessage, error) {
 	kept := raws[:0]
 	for _, raw := range raws {
 		in, err := f.passes(ctx, c, k, raw)
@@ -116,7 +116,7 @@ func (f *projectFilter) eachPackage(ctx context.Context, c *client.Client, query
 }
 
 // eachPart reads the classes or functions of the project, one package at a time.
-func (f *projectFilter) eachPart(ctx context.Context, c *client.Client, k *kind, query url.Values, fn func(client.List) error) error {
+func (f *projectFilter) eachPart(ctx context.Context, c *client.Client, k *Kind, query url.Values, fn func(client.List) error) error {
 	return f.eachPackage(ctx, c, f.fresh, func(raw json.RawMessage) error {
 		name := keyOf("name")(raw)
 		if only := query.Get("package"); only != "" && only != name {
@@ -124,6 +124,6 @@ func (f *projectFilter) eachPart(ctx context.Context, c *client.Client, k *kind,
 		}
 		own := maps.Clone(query)
 		own.Set("package", name)
-		return c.EachPart(ctx, client.Resource(k.collection), own, fn)
+		return c.EachPart(ctx, client.Resource(k.Collection), own, fn)
 	})
 }

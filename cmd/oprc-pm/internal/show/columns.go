@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-var packageColumns = []column[model.Package]{
+var packageColumns = []Column[model.Package]{
 	{"NAME", false, func(p model.Package, _ time.Time) string { return p.Name }},
 	{"VERSION", false, func(p model.Package, _ time.Time) string { return cli.Optional(p.Version) }},
 	{"CLASSES", false, func(p model.Package, _ time.Time) string { return strconv.Itoa(len(p.Classes)) }},
@@ -27,11 +27,11 @@ var packageColumns = []column[model.Package]{
 	{"CHANGED BY", true, func(p model.Package, _ time.Time) string { return senderName(p.ChangedBy) }},
 }
 
-var deploymentColumns = []column[model.Deployment]{
+var deploymentColumns = []Column[model.Deployment]{
 	{"KEY", false, func(d model.Deployment, _ time.Time) string { return d.Key }},
 	{"PACKAGE", false, func(d model.Deployment, _ time.Time) string { return d.PackageName }},
 	{"CLASS", false, func(d model.Deployment, _ time.Time) string { return d.ClassKey }},
-	{"CONDITION", false, func(d model.Deployment, _ time.Time) string { return conditionText(d) }},
+	{"CONDITION", false, func(d model.Deployment, _ time.Time) string { return ConditionText(d) }},
 	{"ENVIRONMENTS", false, func(d model.Deployment, _ time.Time) string { return strings.Join(environmentsOf(d), ",") }},
 	{"AGE", false, func(d model.Deployment, now time.Time) string { return cli.Age(now, d.CreatedAt) }},
 	{"OBJECTS IN", false, objectPlaces},
@@ -65,10 +65,10 @@ func objectPlaces(d model.Deployment, _ time.Time) string {
 	return model.Counted(int(d.Status.ObjectPlaces), "place")
 }
 
-// conditionText says DELETING until the last unit of a deleted deployment is
+// ConditionText says DELETING until the last unit of a deleted deployment is
 // gone, and marks a state that is of an older generation, or that an unreachable
 // cluster can't confirm.
-func conditionText(d model.Deployment) string {
+func ConditionText(d model.Deployment) string {
 	switch {
 	case d.DeletionRequestedAt != nil:
 		return "DELETING"
@@ -92,7 +92,7 @@ func environmentsOf(d model.Deployment) []string {
 	return d.TargetEnvs
 }
 
-var classColumns = []column[model.Class]{
+var classColumns = []Column[model.Class]{
 	{"KEY", false, func(c model.Class, _ time.Time) string { return c.Key }},
 	{"FUNCTIONS", false, func(c model.Class, _ time.Time) string {
 		names := make([]string, len(c.FunctionBindings))
@@ -110,7 +110,7 @@ var classColumns = []column[model.Class]{
 	{"DESCRIPTION", true, func(c model.Class, _ time.Time) string { return cli.Shorten(cli.Optional(c.Description), 60) }},
 }
 
-var functionColumns = []column[model.Function]{
+var functionColumns = []Column[model.Function]{
 	{"KEY", false, func(f model.Function, _ time.Time) string { return f.Key }},
 	{"TYPE", false, func(f model.Function, _ time.Time) string { return string(f.FunctionType) }},
 	{"IMAGE", false, func(f model.Function, _ time.Time) string {
@@ -125,7 +125,7 @@ var functionColumns = []column[model.Function]{
 	{"DESCRIPTION", true, func(f model.Function, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
 }
 
-var memberColumns = []column[storage.Member]{
+var memberColumns = []Column[storage.Member]{
 	{"NAME", false, func(m storage.Member, _ time.Time) string {
 		if m.Name == "" {
 			return m.ClusterAddr // the node could not report it
@@ -162,7 +162,7 @@ var memberColumns = []column[storage.Member]{
 	{"VERSION", true, func(m storage.Member, _ time.Time) string { return m.Version }},
 }
 
-var runtimeStateColumns = []column[model.RuntimeState]{
+var runtimeStateColumns = []Column[model.RuntimeState]{
 	{"KEY", false, func(s model.RuntimeState, _ time.Time) string { return s.Key }},
 	{"CLASS", false, func(s model.RuntimeState, _ time.Time) string { return s.ClassKey }},
 	{"DEPLOYMENT", false, func(s model.RuntimeState, _ time.Time) string { return s.DeploymentID }},

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"encoding/json"
@@ -20,7 +20,7 @@ type clusterRow struct {
 	Weight *uint32 `json:"weight"`
 }
 
-var clusterColumns = []column[clusterRow]{
+var clusterColumns = []Column[clusterRow]{
 	{"NAME", false, func(c clusterRow, _ time.Time) string { return c.Name }},
 	{"STATUS", false, func(c clusterRow, _ time.Time) string { return clusterStatus(c) }},
 	{"NODES", false, func(c clusterRow, _ time.Time) string { return nodesText(c.Health) }},
@@ -62,7 +62,7 @@ var clusterColumns = []column[clusterRow]{
 
 // clusterStatus also shows why a healthy cluster gets no units.
 func clusterStatus(c clusterRow) string {
-	status := orUnknown(c.Health.Status)
+	status := OrUnknown(c.Health.Status)
 	if c.Draining {
 		return status + ",draining"
 	}
@@ -72,7 +72,7 @@ func clusterStatus(c clusterRow) string {
 	return status
 }
 
-func orUnknown(status string) string {
+func OrUnknown(status string) string {
 	if status == "" {
 		return model.ClusterUnknown
 	}
@@ -90,12 +90,12 @@ func nodesText(h model.ClusterHealth) string {
 	return ready + "/" + cli.UintText(uint64(*h.NodeCount))
 }
 
-// usualWeight is the default weight of a cluster.
-const usualWeight = 100
+// UsualWeight is the default weight of a cluster.
+const UsualWeight = 100
 
 func weightText(c clusterRow) string {
 	if c.Weight == nil {
-		return strconv.Itoa(usualWeight)
+		return strconv.Itoa(UsualWeight)
 	}
 	return cli.UintText(uint64(*c.Weight))
 }

@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -42,11 +42,13 @@ from the server (OPRC_SERVER), with a timeout of one second.`,
 	}
 }
 
-// completeTargets completes KIND, then the names of that kind.
-func (p commands) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
+// CompleteTargets completes KIND, then the names of that kind.
+func CompleteTargets(env *cli.Env, pass func(*Kind) bool) cobra.CompletionFunc {
+	p := commands{env}
+
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) == 0 && !strings.Contains(toComplete, "/") {
-			return kindNames(pass), cobra.ShellCompDirectiveNoFileComp
+			return KindNames(pass), cobra.ShellCompDirectiveNoFileComp
 		}
 		kindName, prefix := "", ""
 		if len(args) > 0 && !strings.Contains(args[0], "/") {
@@ -54,7 +56,7 @@ func (p commands) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 		} else if name, _, ok := strings.Cut(toComplete, "/"); ok {
 			kindName, prefix = name, name+"/"
 		}
-		k, err := kindByName(kindName)
+		k, err := KindByName(kindName)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -63,7 +65,7 @@ func (p commands) completeTargets(pass func(*kind) bool) cobra.CompletionFunc {
 }
 
 // resourceNames fetches names from the server. On error it returns no completions.
-func (p commands) resourceNames(ctx context.Context, k *kind, prefix string) []cobra.Completion {
+func (p commands) resourceNames(ctx context.Context, k *Kind, prefix string) []cobra.Completion {
 	if ctx == nil {
 		ctx = context.Background()
 	}
@@ -96,10 +98,12 @@ func (p commands) resourceNames(ctx context.Context, k *kind, prefix string) []c
 	return names
 }
 
-// completeNames completes the names of one kind.
-func (p commands) completeNames(collection string) cobra.CompletionFunc {
+// CompleteNames completes the names of one kind.
+func CompleteNames(env *cli.Env, collection string) cobra.CompletionFunc {
+	p := commands{env}
+
 	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		k, err := kindByName(collection)
+		k, err := KindByName(collection)
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -107,12 +111,12 @@ func (p commands) completeNames(collection string) cobra.CompletionFunc {
 	}
 }
 
-// completeFirst completes the first n arguments with the names of one kind.
-func (p commands) completeFirst(n int, collection string) cobra.CompletionFunc {
+// CompleteFirst completes the first n arguments with the names of one kind.
+func CompleteFirst(env *cli.Env, n int, collection string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) >= n {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return p.completeNames(collection)(cmd, args, begun)
+		return CompleteNames(env, collection)(cmd, args, begun)
 	}
 }

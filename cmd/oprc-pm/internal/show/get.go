@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"bytes"
@@ -52,7 +52,7 @@ change is one line, in the format of the API.`,
   oprc-pm get records --cluster oaas-1
   oprc-pm get members -o json`,
 		Args:              cli.UsageArgs(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: p.completeTargets(func(*kind) bool { return true }),
+		ValidArgsFunction: CompleteTargets(p.Env, func(*Kind) bool { return true }),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return p.get(cmd, args, o)
 		},
@@ -67,7 +67,7 @@ change is one line, in the format of the API.`,
 }
 
 func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
-	targets, err := parseTargets(args)
+	targets, err := ParseTargets(args)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 
 // getGroup prints the documents of a group as they arrive. alone means that it is the only group.
 func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
-	list := &listing{p: p, kind: g.kind, output: o.output, single: alone && len(g.names) == 1}
+	list := &Listing{Env: p.Env, Kind: g.kind, Output: o.output, single: alone && len(g.names) == 1}
 	first, count := true, 0
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
@@ -121,12 +121,12 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 			p.warnOld(part.Meta)
 		}
 		first, count = false, count+len(part.Items)
-		return list.add(part.Items)
+		return list.Add(part.Items)
 	})
 	if err != nil {
 		return more, err
 	}
-	list.end()
+	list.End()
 	if list.single && count > 1 {
 		err = p.warnOfNamesakes(ctx, c, g, count, o.output == cli.OutputJSON || o.output == cli.OutputYAML)
 	}
@@ -134,7 +134,7 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 }
 
 // warnMore warns that a list is incomplete.
-func (p commands) warnMore(k *kind, limit int) {
+func (p commands) warnMore(k *Kind, limit int) {
 	text := "there are more"
 	if k.newest > 0 {
 		text = "there are older ones"
@@ -197,23 +197,23 @@ func (p commands) warnOld(m client.Meta) {
 
 // targetGroup is the targets of one kind.
 type targetGroup struct {
-	kind  *kind
+	kind  *Kind
 	names []string
 	// project, if not nil, narrows the group to one project.
 	project *projectFilter
 }
 
 // groupTargets joins targets of the same kind, in order.
-func groupTargets(targets []target) []targetGroup {
+func groupTargets(targets []Target) []targetGroup {
 	var groups []targetGroup
 	for _, t := range targets {
-		i := slices.IndexFunc(groups, func(g targetGroup) bool { return g.kind == t.kind })
+		i := slices.IndexFunc(groups, func(g targetGroup) bool { return g.kind == t.Kind })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, targetGroup{kind: t.kind})
+			groups = append(groups, targetGroup{kind: t.Kind})
 		}
-		if t.name != "" {
-			groups[i].names = append(groups[i].names, t.name)
+		if t.Name != "" {
+			groups[i].names = append(groups[i].names, t.Name)
 		}
 	}
 	return groups

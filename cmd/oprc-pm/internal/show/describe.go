@@ -1,4 +1,4 @@
-package main
+package show
 
 import (
 	"context"
@@ -30,13 +30,13 @@ The output is meant for people. In scripts, use get -o json.`,
   oprc-pm describe package example
   oprc-pm describe cluster oaas-1`,
 		Args:              cli.UsageArgs(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: p.completeTargets(func(*kind) bool { return true }),
+		ValidArgsFunction: CompleteTargets(p.Env, func(*Kind) bool { return true }),
 		RunE:              func(cmd *cobra.Command, args []string) error { return p.describe(cmd.Context(), args) },
 	})
 }
 
 func (p commands) describe(ctx context.Context, args []string) error {
-	targets, err := parseTargets(args)
+	targets, err := ParseTargets(args)
 	if err != nil {
 		return err
 	}
@@ -46,10 +46,10 @@ func (p commands) describe(ctx context.Context, args []string) error {
 	}
 	defer c.Close()
 	for i, t := range targets {
-		if t.name == "" {
-			return cli.Usagef("say which of the %s to describe", t.kind.name)
+		if t.Name == "" {
+			return cli.Usagef("say which of the %s to describe", t.Kind.Name)
 		}
-		g := targetGroup{kind: t.kind, names: []string{t.name}}
+		g := targetGroup{kind: t.Kind, names: []string{t.Name}}
 		found, err := fetch(ctx, c, g, url.Values{}, 0)
 		if err == nil && len(found.Items) > 1 {
 			err = p.warnOfNamesakes(ctx, c, g, len(found.Items), false)
@@ -65,7 +65,7 @@ func (p commands) describe(ctx context.Context, args []string) error {
 			if n > 0 {
 				p.Printf("---\n")
 			}
-			if err := d.describe(ctx, t.kind, raw); err != nil {
+			if err := d.describe(ctx, t.Kind, raw); err != nil {
 				return err
 			}
 		}
@@ -80,8 +80,8 @@ type description struct {
 	now time.Time
 }
 
-func (d *description) describe(ctx context.Context, k *kind, raw json.RawMessage) error {
-	switch k.collection {
+func (d *description) describe(ctx context.Context, k *Kind, raw json.RawMessage) error {
+	switch k.Collection {
 	case client.Packages:
 		return decodeThen(raw, func(pkg model.Package) error { return d.describePackage(ctx, pkg) })
 	case client.Deployments:
@@ -200,7 +200,7 @@ func (d *description) deploymentsSection(ctx context.Context, query url.Values) 
 }
 
 // tableOf builds the table that get would print for these values.
-func tableOf[T any](values []T, columns []column[T], now time.Time) (cli.Table, error) {
+func tableOf[T any](values []T, columns []Column[T], now time.Time) (cli.Table, error) {
 	raws := make([]json.RawMessage, len(values))
 	for i, v := range values {
 		raw, err := json.Marshal(v)
@@ -209,5 +209,5 @@ func tableOf[T any](values []T, columns []column[T], now time.Time) (cli.Table, 
 		}
 		raws[i] = raw
 	}
-	return tabulate(columns)(raws, false, now)
+	return Tabulate(columns)(raws, false, now)
 }
