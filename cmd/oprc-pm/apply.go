@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -139,14 +140,14 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	if err := p.tellStakes(ctx, c, applied.deployments, o.lose); err != nil || o.wait == 0 {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, errWaitOver) // one timeout for all of them
+	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, progress.ErrWaitOver) // one timeout for all of them
 	defer cancel()
 	for _, name := range applied.clusters {
-		if err := p.waitHealthy(ctx, c, name, o.wait); err != nil {
+		if err := progress.WaitHealthy(ctx, p.Env, c, name, o.wait); err != nil {
 			return err
 		}
 	}
-	return p.waitRunning(ctx, c, applied.deployments, o.wait)
+	return progress.WaitRunning(ctx, p.Env, c, applied.deployments, o.wait)
 }
 
 // sent is the result of applying a set.
@@ -154,7 +155,7 @@ type sent struct {
 	// clusters that were created or changed. An unchanged cluster may have been down for a long
 	// time, which has nothing to do with this file.
 	clusters    []string
-	deployments []appliedDeployment
+	deployments []progress.Applied
 }
 
 // applyManifests sends a set and prints the result for each document. It stops at the first
@@ -184,9 +185,9 @@ func (p commands) applyManifests(ctx context.Context, c *client.Client, set mani
 		if err != nil {
 			return done, err
 		}
-		done.deployments = append(done.deployments, appliedDeployment{
-			key: d.Key, index: result.Index, generation: result.Generation,
-			repackaged: a.changed[d.PackageName], changed: result.Status != "unchanged",
+		done.deployments = append(done.deployments, progress.Applied{
+			Key: d.Key, Index: result.Index, Generation: result.Generation,
+			Repackaged: a.changed[d.PackageName], Changed: result.Status != "unchanged",
 		})
 	}
 	for _, state := range set.States {

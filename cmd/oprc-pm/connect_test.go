@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/client"
 )
@@ -127,7 +128,7 @@ func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 	}
 	defer c.Close()
 	p := commands{&cli.Env{Err: io.Discard}}
-	if err := p.waitRunning(t.Context(), c, []appliedDeployment{{key: "D", repackaged: true}}, patience); err != nil {
+	if err := progress.WaitRunning(t.Context(), p.Env, c, []progress.Applied{{Key: "D", Repackaged: true}}, patience); err != nil {
 		t.Fatalf("the wait ended with %q, want that the deployment runs", err)
 	}
 	(<-lifted).want(t, cli.ExitOK)

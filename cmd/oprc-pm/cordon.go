@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 )
@@ -79,10 +80,10 @@ func (p commands) actOnClusters(ctx context.Context, action string, names []stri
 	if wait == nil || *wait == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, *wait, errWaitOver)
+	ctx, cancel := context.WithTimeoutCause(ctx, *wait, progress.ErrWaitOver)
 	defer cancel()
 	for _, name := range names {
-		if err := p.waitDrained(ctx, c, name, since, *wait); err != nil {
+		if err := progress.WaitDrained(ctx, p.Env, c, name, since, *wait); err != nil {
 			return err
 		}
 	}

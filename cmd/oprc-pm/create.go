@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/auth/secretfile"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -171,5 +172,5 @@ func (p commands) createCluster(ctx context.Context, name string, o clusterOptio
 	if o.waitUntilHealthy == 0 {
 		return nil
 	}
-	return p.waitHealthy(ctx, c, name, o.waitUntilHealthy)
+	return progress.WaitHealthy(ctx, p.Env, c, name, o.waitUntilHealthy)
 }

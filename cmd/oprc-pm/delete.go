@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -297,7 +298,7 @@ func (d *deletion) waitGone(ctx context.Context) error {
 	if wait == 0 {
 		wait = cli.DefaultWait
 	}
-	waiting, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
+	waiting, cancel := context.WithTimeoutCause(ctx, wait, progress.ErrWaitOver)
 	defer cancel()
 	for len(d.leaving) > 0 {
 		next := d.leaving[0]
@@ -310,7 +311,7 @@ func (d *deletion) waitGone(ctx context.Context) error {
 			} else if next.target != "" {
 				d.p.Printf("%s deleted\n", next.target)
 			}
-		case errors.Is(context.Cause(waiting), errWaitOver):
+		case errors.Is(context.Cause(waiting), progress.ErrWaitOver):
 			return cli.Timeoutf("after %v deployment/%s still has units%s; its deletion continues", wait, next.key, d.left(ctx, next.key))
 		case model.CodeOf(err) != model.CodeGone:
 			return fmt.Errorf("wait for the deletion of deployment/%s: %w", next.key, err)

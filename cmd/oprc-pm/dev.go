@@ -20,6 +20,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/deploy/examples"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -256,18 +257,18 @@ func (p commands) devApply(ctx context.Context, c *client.Client, set manifests)
 		return err
 	}
 	applied := done.deployments
-	err = p.waitRunning(ctx, c, applied, devWait)
+	err = progress.WaitRunning(ctx, p.Env, c, applied, devWait)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
 		_, _ = fmt.Fprint(p.Err, cli.ErrorText(err))
 	}
-	if p.Terminal(p.Err) && len(applied) <= maxLive {
+	if p.Terminal(p.Err) && len(applied) <= progress.MaxLive {
 		return nil // the table was already printed
 	}
 	p.Printf("\n")
-	return p.printUnits(ctx, c, applied)
+	return progress.PrintUnits(ctx, p.Env, c, applied)
 }
 
 // simulators are the clusters of a development node. urls are the addresses of their CRMs. controls

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
@@ -45,29 +46,29 @@ func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set man
 // tellStakes reports which of the applied deployments are on hold because their change would lose
 // objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
 // report this is an older one, whose dispatcher never holds a change.
-func (p commands) tellStakes(ctx context.Context, c *client.Client, applied []appliedDeployment, lose bool) error {
+func (p commands) tellStakes(ctx context.Context, c *client.Client, applied []progress.Applied, lose bool) error {
 	for i := range applied {
-		if !applied[i].changed && !applied[i].repackaged && !lose {
+		if !applied[i].Changed && !applied[i].Repackaged && !lose {
 			continue
 		}
-		planned, err := c.GetPlan(ctx, applied[i].key)
+		planned, err := c.GetPlan(ctx, applied[i].Key)
 		switch {
 		case client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable:
 			continue
 		case err != nil:
-			return fmt.Errorf("plan deployment/%s: %w", applied[i].key, err)
+			return fmt.Errorf("plan deployment/%s: %w", applied[i].Key, err)
 		case planned.Reason == plan.ReasonInvalidSecrets, planned.Reason != "" && strings.Contains(planned.Message, plan.WithoutAccess):
 			_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s cannot be placed (%s): %s\n", planned.ID, cli.Cell(planned.Reason), cli.Cell(planned.Message))
 		case planned.Waits == "":
 		case !lose, len(planned.Ways) == 0: // without ways it does not wait for objects
 			p.warnOfStakes(planned)
 		default:
-			result, err := c.ActOnDeployment(ctx, applied[i].key, client.LoseObjects, client.WriteOptions{})
+			result, err := c.ActOnDeployment(ctx, applied[i].Key, client.LoseObjects, client.WriteOptions{})
 			if err != nil {
-				return fmt.Errorf("let deployment/%s lose objects: %w", applied[i].key, err)
+				return fmt.Errorf("let deployment/%s lose objects: %w", applied[i].Key, err)
 			}
-			p.Printf("deployment/%s may lose objects by this change\n", applied[i].key)
-			applied[i].index, applied[i].generation = result.Index, result.Generation
+			p.Printf("deployment/%s may lose objects by this change\n", applied[i].Key)
+			applied[i].Index, applied[i].Generation = result.Index, result.Generation
 		}
 	}
 	return nil

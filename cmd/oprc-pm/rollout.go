@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 )
@@ -20,7 +21,7 @@ func (p commands) rolloutCommand() *cobra.Command {
 		Example: `  oprc-pm rollout status Record --wait
   oprc-pm rollout undo Record`,
 	})
-	cmd.AddCommand(p.rolloutStatusCommand(), p.rolloutActionCommand(client.Pause), p.rolloutActionCommand(client.Resume),
+	cmd.AddCommand(progress.RolloutStatusCommand(p.Env), p.rolloutActionCommand(client.Pause), p.rolloutActionCommand(client.Resume),
 		p.rolloutHistoryCommand(), p.rolloutUndoCommand(), p.rolloutRestartCommand())
 	return cmd
 }
@@ -75,7 +76,7 @@ objects import when the rollout is complete.`,
 				continue
 			}
 			// resume alone does not release a change that would lose objects.
-			if err := p.tellStakes(cmd.Context(), c, []appliedDeployment{{key: key, changed: true}}, false); err != nil {
+			if err := p.tellStakes(cmd.Context(), c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
 				return err
 			}
 		}
@@ -163,5 +164,5 @@ func (p commands) rolloutUndo(ctx context.Context, key string, revision uint64, 
 	if wait == 0 {
 		return nil
 	}
-	return p.waitRunning(ctx, c, []appliedDeployment{{key: key, index: result.Index, generation: result.Generation}}, wait)
+	return progress.WaitRunning(ctx, p.Env, c, []progress.Applied{{Key: key, Index: result.Index, Generation: result.Generation}}, wait)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -128,7 +129,7 @@ func (r *functionRestart) begin(ctx context.Context, key string) (failures []str
 }
 
 func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errWaitOver)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, progress.ErrWaitOver)
 	defer cancel()
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		var open []string
@@ -152,7 +153,7 @@ func (r *functionRestart) wait(ctx context.Context, keys []string, limit time.Du
 		case len(open) == 0:
 			return nil
 		case wait.For(ctx, pause):
-		case errors.Is(context.Cause(ctx), errWaitOver):
+		case errors.Is(context.Cause(ctx), progress.ErrWaitOver):
 			// A line may end with a command to paste.
 			return cli.Timeoutf("after %v old pods may still run: %s", limit, strings.Join(open, "\n"))
 		default:

@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"strings"
@@ -30,7 +30,7 @@ func TestRedraw(t *testing.T) {
 // unrelated.
 func TestWaitingNamesWhatIsToBlame(t *testing.T) {
 	t.Parallel()
-	r := &rollout{order: []string{"a", "b"}, applied: map[string]appliedDeployment{"a": {repackaged: true}, "b": {repackaged: true}}}
+	r := &rollout{order: []string{"a", "b"}, applied: map[string]Applied{"a": {Repackaged: true}, "b": {Repackaged: true}}}
 	r.reset()
 	running, down := model.Deployment{Key: "a"}, model.Deployment{Key: "b"}
 	running.Condition, down.Condition = model.DeploymentRunning, model.DeploymentDown
@@ -67,7 +67,7 @@ func TestWaitingEndsWithoutAPlan(t *testing.T) {
 				{Type: "Planned", Status: model.ConditionFalse, Reason: test.reason, Message: "why"},
 				{Type: "Progressing", Status: model.ConditionFalse, Reason: "NotPlanned"},
 			}
-			r := &rollout{order: []string{"d"}, applied: map[string]appliedDeployment{"d": {repackaged: test.repackaged}}}
+			r := &rollout{order: []string{"d"}, applied: map[string]Applied{"d": {Repackaged: test.repackaged}}}
 			r.reset()
 			r.deployments = map[string]model.Deployment{"d": d}
 			done, err := r.outcome()

@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"cmp"
@@ -18,7 +18,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-func (p commands) rolloutStatusCommand() *cobra.Command {
+func RolloutStatusCommand(env *cli.Env) *cobra.Command {
+	p := commands{env}
+
 	var wait time.Duration
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "status DEPLOYMENT",
@@ -99,7 +101,7 @@ func (p commands) printNotRunning(ctx context.Context, c *client.Client, d model
 
 // followRollout prints the state of a rollout whenever it changes, to its end.
 func (p commands) followRollout(ctx context.Context, c *client.Client, key string, wait time.Duration) (err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
+	ctx, cancel := context.WithTimeoutCause(ctx, wait, ErrWaitOver)
 	defer cancel()
 	var last model.Deployment
 	var first uint64 // the generation that was followed
@@ -136,7 +138,7 @@ func (p commands) followRollout(ctx context.Context, c *client.Client, key strin
 		return change.Key == key || strings.HasPrefix(change.Key, key+"/") && model.LacksSecret(string(change.Document))
 	})
 	switch {
-	case err != nil && errors.Is(context.Cause(ctx), errWaitOver):
+	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver):
 		return cli.Timeoutf("after %v the rollout of deployment/%s is not over: %s", wait, key, cli.Cell(cmp.Or(last.Summary().Why, "no reason is given")))
 	case err != nil:
 		return err

@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"context"
@@ -37,7 +37,7 @@ func (r *rollout) givenUp(d model.Deployment) error {
 	if s.Phase == model.RolloutPaused {
 		return &pausedError{d}
 	}
-	if before := r.before[d.Key]; r.applied[d.Key].repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
+	if before := r.before[d.Key]; r.applied[d.Key].Repackaged && s.Revision == before.Revision && s.Since.Equal(before.Since) {
 		return nil // that is the earlier rollout; the package's change is still to come
 	}
 	switch s.Phase {
@@ -100,7 +100,7 @@ func (r *rollout) concluded(ctx context.Context) error {
 // replaced returns an error if a deployment was rolled back. A rollback creates a new generation,
 // which may be running before this command reads the state.
 func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
-	wrote := r.applied[d.Key].generation
+	wrote := r.applied[d.Key].Generation
 	if wrote == 0 || d.Generation <= wrote {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (r *rollout) replaced(ctx context.Context, d model.Deployment) error {
 // running are one change, but arrive as two documents.
 func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	applied := r.applied[key]
-	if !applied.repackaged {
+	if !applied.Repackaged {
 		return true, nil
 	}
 	planned, err := r.c.GetPlan(ctx, key)
@@ -143,7 +143,7 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 		return false, nil
 	}
 	delete(r.behind, key)
-	applied.repackaged = false
+	applied.Repackaged = false
 	r.applied[key] = applied
 	return true, nil
 }
@@ -168,7 +168,7 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 		})
 	}
 	down, is := errors.AsType[*downError](failure)
-	if !is || !r.applied[down.key].repackaged {
+	if !is || !r.applied[down.key].Repackaged {
 		return false
 	}
 	planned, err := r.c.GetPlan(ctx, down.key)

@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"context"
@@ -19,23 +19,25 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// maxLive is the most deployments that are redrawn in place. The table must fit on the screen,
+// MaxLive is the most deployments that are redrawn in place. The table must fit on the screen,
 // because lines that scrolled off can't be overwritten.
-const maxLive = 8
+const MaxLive = 8
 
-// errWaitOver is the cancellation cause when --wait times out.
-var errWaitOver = errors.New("the time to wait is up")
+// ErrWaitOver is the cancellation cause when --wait times out.
+var ErrWaitOver = errors.New("the time to wait is up")
 
-// waitRunning follows deployments until all are running, one is down, or the wait times out.
-func (p commands) waitRunning(ctx context.Context, c *client.Client, applied []appliedDeployment, wait time.Duration) error {
+// WaitRunning follows deployments until all are running, one is down, or the wait times out.
+func WaitRunning(ctx context.Context, env *cli.Env, c *client.Client, applied []Applied, wait time.Duration) error {
+	p := commands{env}
+
 	if len(applied) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(wait, func() { cancel(errWaitOver) })
+	timer := time.AfterFunc(wait, func() { cancel(ErrWaitOver) })
 	defer timer.Stop()
-	r := &rollout{p: p, c: c, applied: map[string]appliedDeployment{}}
+	r := &rollout{p: p, c: c, applied: map[string]Applied{}}
 	r.opened = func() {
 		if wait == cli.DefaultWait { // a few shards may compile for longer than that
 			timer.Reset(wait)
@@ -43,13 +45,13 @@ func (p commands) waitRunning(ctx context.Context, c *client.Client, applied []a
 	}
 	r.reset()
 	for _, a := range applied {
-		r.order = append(r.order, a.key)
-		r.since = max(r.since, a.index)
-		r.applied[a.key] = a
+		r.order = append(r.order, a.Key)
+		r.since = max(r.since, a.Index)
+		r.applied[a.Key] = a
 	}
-	r.live = p.Terminal(p.Err) && len(r.order) <= maxLive
+	r.live = p.Terminal(p.Err) && len(r.order) <= MaxLive
 	err := r.run(ctx)
-	if err != nil && errors.Is(context.Cause(ctx), errWaitOver) {
+	if err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) {
 		err = cli.Timeoutf("after %v not everything runs: %s", wait, strings.Join(r.waiting(), "; "))
 	}
 	if err == nil {
@@ -66,7 +68,7 @@ type rollout struct {
 	since uint64
 	// applied holds what was sent; before holds the rollouts that were already over at the first
 	// read.
-	applied map[string]appliedDeployment
+	applied map[string]Applied
 	before  map[string]model.RolloutStatus
 	// behind holds the deployments that, at the last read, still ran the previous version of their
 	// package.
@@ -269,7 +271,7 @@ func (r *rollout) outcomeOf(key string) (running bool, err error) {
 	if err := r.givenUp(d); err != nil {
 		return false, err
 	}
-	if why := unplanned(d); why != "" && !r.applied[key].repackaged {
+	if why := unplanned(d); why != "" && !r.applied[key].Repackaged {
 		// After a package change this may be an outdated status; caughtUp checks that case.
 		return false, fmt.Errorf("deployment/%s cannot be planned (%s); what it runs is left as it is", key, why)
 	}
@@ -401,24 +403,26 @@ func redraw(w io.Writer, above string, t cli.Table, drawn int) int {
 	return len(t.Rows) + 1
 }
 
-// appliedDeployment is a deployment that was sent, and the index of the write.
-type appliedDeployment struct {
-	key   string
-	index uint64
-	// generation after the write.
-	generation uint64
-	// repackaged is true if its package was changed just before. The deployment may not have been
+// Applied is a deployment that was sent, and the index of the write.
+type Applied struct {
+	Key   string
+	Index uint64
+	// Generation after the write.
+	Generation uint64
+	// Repackaged is true if its package was changed just before. The deployment may not have been
 	// reconciled with that change yet.
-	repackaged bool
-	// changed is true if the write changed the deployment.
-	changed bool
+	Repackaged bool
+	// Changed is true if the write changed the deployment.
+	Changed bool
 }
 
-// printUnits prints the table of what was applied.
-func (p commands) printUnits(ctx context.Context, c *client.Client, applied []appliedDeployment) error {
+// PrintUnits prints the table of what was applied.
+func PrintUnits(ctx context.Context, env *cli.Env, c *client.Client, applied []Applied) error {
+	p := commands{env}
+
 	r := &rollout{p: p, c: c}
 	for _, a := range applied {
-		r.order = append(r.order, a.key)
+		r.order = append(r.order, a.Key)
 	}
 	r.reset()
 	if err := r.look(ctx); err != nil {

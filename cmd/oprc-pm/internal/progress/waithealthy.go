@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
-// waitHealthy follows a cluster until it is healthy, and then reports what it still lacks.
-func (p commands) waitHealthy(ctx context.Context, c *client.Client, name string, wait time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, wait, errWaitOver)
+// WaitHealthy follows a cluster until it is healthy, and then reports what it still lacks.
+func WaitHealthy(ctx context.Context, env *cli.Env, c *client.Client, name string, wait time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, wait, ErrWaitOver)
 	defer cancel()
 	var cluster model.Cluster
 	said := ""
@@ -36,18 +36,18 @@ func (p commands) waitHealthy(ctx context.Context, c *client.Client, name string
 		status := show.OrUnknown(cluster.Health.Status)
 		if status != said {
 			said = status
-			_, _ = fmt.Fprintf(p.Err, "cluster/%s %s\n", name, status)
+			_, _ = fmt.Fprintf(env.Err, "cluster/%s %s\n", name, status)
 		}
 		return status == model.ClusterHealthy, meta.Index, nil
 	}, func(change client.Change) bool { return change.Key == name })
-	if err != nil && errors.Is(context.Cause(ctx), errWaitOver) {
+	if err != nil && errors.Is(context.Cause(ctx), ErrWaitOver) {
 		return cli.Timeoutf("%s: %s", name, whyUnhealthy(cluster))
 	}
 	if err != nil {
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
 	}
 	if lack := cluster.Health.Message; lack != "" {
-		_, _ = fmt.Fprintf(p.Err, "%s: %s\n", name, lack)
+		_, _ = fmt.Fprintf(env.Err, "%s: %s\n", name, lack)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package progress
 
 import (
 	"context"
@@ -28,8 +28,10 @@ type drainWait struct {
 	moving string
 }
 
-// waitDrained follows the units of a cluster until none is left, or the remaining ones can't move.
-func (p commands) waitDrained(ctx context.Context, c *client.Client, name string, since uint64, wait time.Duration) error {
+// WaitDrained follows the units of a cluster until none is left, or the remaining ones can't move.
+func WaitDrained(ctx context.Context, env *cli.Env, c *client.Client, name string, since uint64, wait time.Duration) error {
+	p := commands{env}
+
 	w := &drainWait{p: p, c: c, name: name}
 	var stuck []string
 	said := ""
@@ -54,7 +56,7 @@ func (p commands) waitDrained(ctx context.Context, c *client.Client, name string
 		return strings.HasPrefix(rest, name+"/")
 	})
 	switch {
-	case err != nil && errors.Is(context.Cause(ctx), errWaitOver):
+	case err != nil && errors.Is(context.Cause(ctx), ErrWaitOver):
 		return cli.Timeoutf("after %v %s still in %s%s", wait, hasUnits(w.owners), name, w.reasons(ctx))
 	case err != nil:
 		return fmt.Errorf("wait for cluster/%s: %w", name, err)
