@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cluster/datadir"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/sim"
@@ -107,10 +108,10 @@ func (p commands) dev(ctx context.Context, o devOptions) error {
 		}
 		p.In, o.apply = strings.NewReader(examples.Echo), append(o.apply, "-")
 	}
-	var set manifests
+	var set apply.Manifests
 	if len(o.apply) > 0 {
 		var err error
-		if set, err = p.loadSource(ctx, source{files: o.apply}, false); err != nil {
+		if set, err = apply.LoadSource(ctx, p.Env, apply.Source{Files: o.apply}, false); err != nil {
 			return err
 		}
 	}
@@ -176,7 +177,7 @@ func devConfig(o devOptions) config.Config {
 }
 
 // devReady applies the requested files and prints the addresses.
-func (p commands) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set manifests) error {
+func (p commands) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set apply.Manifests) error {
 	url := "http://" + s.Addresses().HTTPAddr
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{url}
@@ -250,13 +251,13 @@ func (p commands) devTry(url string, sims *simulators) {
 
 // devApply applies a set and shows its progress. It reports deployments that don't come up, and
 // leaves the node running for inspection.
-func (p commands) devApply(ctx context.Context, c *client.Client, set manifests) error {
-	done, err := p.applyManifests(ctx, c, set)
+func (p commands) devApply(ctx context.Context, c *client.Client, set apply.Manifests) error {
+	done, err := apply.ApplyManifests(ctx, p.Env, c, set)
 	p.EndWarnings()
 	if err != nil {
 		return err
 	}
-	applied := done.deployments
+	applied := done.Deployments
 	err = progress.WaitRunning(ctx, p.Env, c, applied, devWait)
 	if ctx.Err() != nil {
 		return ctx.Err()

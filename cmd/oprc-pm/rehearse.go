@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
@@ -18,7 +19,7 @@ import (
 
 // rehearseOptions are the flags of rehearse.
 type rehearseOptions struct {
-	source
+	apply.Source
 	force bool
 	take  bool
 
@@ -60,10 +61,10 @@ is stuck.`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.rehearse(cmd.Context(), o) },
 	})
-	sourceFlags(cmd, &o.source)
+	apply.SourceFlags(cmd, &o.Source)
 	flags := cmd.Flags()
 	flags.BoolVar(&o.force, "force", false, "store packages even if they drop deployed classes")
-	takeOverFlag(cmd, &o.take)
+	apply.TakeOverFlag(cmd, &o.take)
 	flags.StringSliceVar(&o.drain, "drain", nil, "`CLUSTER` to drain; may be repeated")
 	flags.StringSliceVar(&o.lose, "lose", nil, "`CLUSTER` that stops answering; may be repeated")
 	flags.StringVar(&o.fromBackup, "from-backup", "", "start from the backup in `FILE`")
@@ -86,39 +87,39 @@ func (p commands) rehearse(ctx context.Context, o rehearseOptions) error {
 	if err != nil {
 		return err
 	}
-	var set manifests
-	if len(o.files) > 0 {
-		if set, err = p.loadSource(ctx, o.source, true); err != nil {
+	var set apply.Manifests
+	if len(o.Files) > 0 {
+		if set, err = apply.LoadSource(ctx, p.Env, o.Source, true); err != nil {
 			return err
 		}
-		p.warnIneffective(set)
+		apply.WarnIneffective(p.Env, set)
 		p.EndWarnings()
-		set.force, set.takeOver = o.force, o.take
+		set.Force, set.TakeOver = o.force, o.take
 	}
 	state, err := p.rehearsalState(ctx, o)
 	if err != nil {
 		return err
 	}
-	if err := p.checkRunnable(ctx, state, set); err != nil {
+	if err := apply.CheckRunnable(ctx, p.Env, state, set); err != nil {
 		return err
 	}
 	if err := p.locateForRehearsal(ctx, o, state, set); err != nil {
 		return err
 	}
-	if err := p.tellNamed(ctx, state, set.functions, o.strict); err != nil {
+	if err := apply.TellNamed(ctx, p.Env, state, set.Functions, o.Strict); err != nil {
 		return err
 	}
-	if err := p.keepSwitches(ctx, state, &set); err != nil {
+	if err := apply.KeepSwitches(ctx, p.Env, state, &set); err != nil {
 		return err
 	}
-	targets, err := stateTargets(state)
+	targets, err := apply.StateTargets(state)
 	if err != nil {
 		return err
 	}
-	p.warnOfTargets(set, targets)
+	apply.WarnOfTargets(p.Env, set, targets)
 	report, err := p.runRehearsal(ctx, state, cfg, rehearse.Plan{Apply: documentsOf(set), Drain: o.drain, Lose: o.lose})
 	if err != nil {
-		return fmt.Errorf("rehearse: %w%s", err, forceHint(err, o.force))
+		return fmt.Errorf("rehearse: %w%s", err, apply.ForceHint(err, o.force))
 	}
 	if o.output == cli.OutputJSON || o.output == cli.OutputYAML {
 		err = p.PrintStructured(o.output, report)
@@ -132,9 +133,9 @@ func (p commands) rehearse(ctx context.Context, o rehearseOptions) error {
 }
 
 // locateForRehearsal gives the modules in the files the URLs that apply would give them.
-func (p commands) locateForRehearsal(ctx context.Context, o rehearseOptions, state *rehearse.State, set manifests) error {
+func (p commands) locateForRehearsal(ctx context.Context, o rehearseOptions, state *rehearse.State, set apply.Manifests) error {
 	if o.fromBackup != "" || o.fromExport != "" {
-		set.modules.locateStored(ctx, state, set.Set)
+		set.Modules.LocateStored(ctx, state, set.Set)
 		return nil
 	}
 	c, err := p.Client()
@@ -142,12 +143,12 @@ func (p commands) locateForRehearsal(ctx context.Context, o rehearseOptions, sta
 		return err
 	}
 	defer c.Close()
-	return set.modules.locate(ctx, c)
+	return set.Modules.Locate(ctx, c)
 }
 
 func (o rehearseOptions) check() error {
 	switch {
-	case len(o.files)+len(o.drain)+len(o.lose) == 0:
+	case len(o.Files)+len(o.drain)+len(o.lose) == 0:
 		return cli.Usagef("say what to rehearse: -f FILE, --drain CLUSTER or --lose CLUSTER")
 	case o.fromBackup != "" && o.fromExport != "":
 		return cli.Usagef("give --from-backup or --from-export, not both")
@@ -177,8 +178,8 @@ func (p commands) rehearsalConfig(o rehearseOptions) (rehearse.Config, error) {
 	return cfg, nil
 }
 
-func documentsOf(set manifests) rehearse.Documents {
-	return rehearse.Documents{Clusters: set.Clusters, Packages: set.Packages, Deployments: set.Deployments, Force: set.force}
+func documentsOf(set apply.Manifests) rehearse.Documents {
+	return rehearse.Documents{Clusters: set.Clusters, Packages: set.Packages, Deployments: set.Deployments, Force: set.Force}
 }
 
 // progressEvery is the interval between progress messages of a rehearsal.

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
@@ -21,7 +22,7 @@ func (p commands) rehearsalState(ctx context.Context, o rehearseOptions) (state 
 	if o.fromExport != "" {
 		return p.exportedState(ctx, o.fromExport)
 	}
-	err = p.withBackup(ctx, o.fromBackup, func(source io.Reader) error {
+	err = apply.WithBackup(ctx, p.Env, o.fromBackup, func(source io.Reader) error {
 		state, err = rehearse.ReadBackup(source)
 		return err
 	})
@@ -39,17 +40,17 @@ func (p commands) rehearsalState(ctx context.Context, o rehearseOptions) (state 
 
 // exportedState builds the state from an export.
 func (p commands) exportedState(ctx context.Context, file string) (state *rehearse.State, err error) {
-	documents, err := p.loadDocuments(ctx, source{files: []string{file}})
+	documents, err := apply.LoadDocuments(ctx, p.Env, apply.Source{Files: []string{file}})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, documents.Close()) }()
-	if documents.doubt != "" {
-		p.Errorf("warning: %s\n", documents.doubt)
+	if documents.Doubt != "" {
+		p.Errorf("warning: %s\n", documents.Doubt)
 	}
-	set := manifests{}
+	set := apply.Manifests{}
 	for _, kind := range export.Kinds {
-		if err := documents.Each(kind, func(name string, text []byte) error { return set.decode(kind, name, text) }); err != nil {
+		if err := documents.Each(kind, func(name string, text []byte) error { return set.Decode(kind, name, text) }); err != nil {
 			return nil, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
@@ -48,7 +49,7 @@ objects import when the rollout is complete.`,
 			Example: `  oprc-pm rollout resume Record
   oprc-pm rollout resume Record --lose-objects`,
 		}
-		loseObjectsFlag(cmd, &lose)
+		apply.LoseObjectsFlag(cmd, &lose)
 	}
 	cmd.Args = cli.UsageArgs(cobra.MinimumNArgs(1))
 	cmd.ValidArgsFunction = show.CompleteNames(p.Env, client.Deployments)
@@ -76,7 +77,7 @@ objects import when the rollout is complete.`,
 				continue
 			}
 			// resume alone does not release a change that would lose objects.
-			if err := p.tellStakes(cmd.Context(), c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
+			if err := apply.TellStakes(cmd.Context(), p.Env, c, []progress.Applied{{Key: key, Changed: true}}, false); err != nil {
 				return err
 			}
 		}

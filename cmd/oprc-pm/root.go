@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
@@ -58,7 +59,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	root.SetHelpCommandGroupID("other")
 	for _, cmd := range slices.Concat(
 		show.Commands(p.Env),
-		p.applyCommands(),
+		apply.Commands(p.Env),
 		p.operateCommands(),
 		p.objectsCommands(),
 		p.accessCommands(),

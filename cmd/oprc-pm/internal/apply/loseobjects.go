@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -27,7 +27,7 @@ func (p commands) warnOfStakes(d client.Plan) {
 
 // warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
 // server can plan them.
-func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set manifests) {
+func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Manifests) {
 	found, err := askPlans(ctx, c, nil, set)
 	if err != nil {
 		_, _ = fmt.Fprintf(p.Err, "warning: can't tell whether objects would be lost: %v\n", err)
@@ -43,10 +43,12 @@ func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set man
 	}
 }
 
-// tellStakes reports which of the applied deployments are on hold because their change would lose
+// TellStakes reports which of the applied deployments are on hold because their change would lose
 // objects, or because their secrets can't be set. With lose it allows the loss. A server that can't
 // report this is an older one, whose dispatcher never holds a change.
-func (p commands) tellStakes(ctx context.Context, c *client.Client, applied []progress.Applied, lose bool) error {
+func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []progress.Applied, lose bool) error {
+	p := commands{env}
+
 	for i := range applied {
 		if !applied[i].Changed && !applied[i].Repackaged && !lose {
 			continue
@@ -74,7 +76,7 @@ func (p commands) tellStakes(ctx context.Context, c *client.Client, applied []pr
 	return nil
 }
 
-// loseObjectsFlag declares --lose-objects.
-func loseObjectsFlag(cmd *cobra.Command, lose *bool) {
+// LoseObjectsFlag declares --lose-objects.
+func LoseObjectsFlag(cmd *cobra.Command, lose *bool) {
 	cmd.Flags().BoolVar(lose, "lose-objects", false, "allow the change to delete data grids and the objects in them")
 }

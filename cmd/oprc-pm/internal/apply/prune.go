@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -38,7 +38,7 @@ type surplus struct {
 
 // surplusOf finds the surplus of a set. Without --yes it only prints the surplus and returns an
 // empty one. With dryRun it both prints and returns it.
-func (p commands) surplusOf(ctx context.Context, c *client.Client, set manifests, o pruneOptions, dryRun bool) (surplus, error) {
+func (p commands) surplusOf(ctx context.Context, c *client.Client, set Manifests, o pruneOptions, dryRun bool) (surplus, error) {
 	if !o.on {
 		if o.yes || len(o.tags) > 0 {
 			return surplus{}, cli.Usagef("--yes and --prune-tag belong to --prune")

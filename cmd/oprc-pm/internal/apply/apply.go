@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // applyOptions are the flags of apply.
 type applyOptions struct {
-	source
+	Source
 	dryRun string
 	force  bool
 	take   bool
@@ -71,11 +71,11 @@ missing, it prints the command that creates it, and keeps waiting.`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.apply(cmd.Context(), o) },
 	})
-	sourceFlags(cmd, &o.source)
+	SourceFlags(cmd, &o.Source)
 	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "none, client (validate the files, send nothing) or server (show what would change)")
 	cmd.Flags().BoolVar(&o.force, "force", false, "store packages even if they drop deployed classes, and values that no cluster can run")
-	takeOverFlag(cmd, &o.take)
-	loseObjectsFlag(cmd, &o.lose)
+	TakeOverFlag(cmd, &o.take)
+	LoseObjectsFlag(cmd, &o.lose)
 	pruneFlags(cmd, &o.prune)
 	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the clusters are healthy and the deployments are running")
 	cli.FixedCompletion(cmd, "dry-run", "none", "client", "server")
@@ -88,16 +88,16 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	default:
 		return cli.Usagef("--dry-run must be none, client or server, is %q", o.dryRun)
 	}
-	set, err := p.loadSource(ctx, o.source, o.force || o.dryRun != "client")
+	set, err := LoadSource(ctx, p.Env, o.Source, o.force || o.dryRun != "client")
 	if err != nil {
 		return err
 	}
 	if o.dryRun != "none" {
-		p.warnIneffective(set)
+		WarnIneffective(p.Env, set)
 	}
 	p.EndWarnings()
 	p.hintAtSecrets(set)
-	set.force, set.takeOver = o.force, o.take
+	set.Force, set.TakeOver = o.force, o.take
 	if o.dryRun == "client" {
 		set.Each(func(kind, name string) { p.Printf("%s/%s valid (dry run)\n", kind, name) })
 		return nil
@@ -107,17 +107,17 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 		return err
 	}
 	defer c.Close()
-	if err := p.checkRunnable(ctx, c, set); err != nil {
+	if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
 		return err
 	}
-	if err := set.modules.locate(ctx, c); err != nil {
+	if err := set.Modules.Locate(ctx, c); err != nil {
 		return err
 	}
-	if err := p.tellNamed(ctx, c, set.functions, o.strict); err != nil {
+	if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
 		return err
 	}
 	set.switches = newSwitches(set.Set)
-	if err := p.keepSwitches(ctx, c, &set); err != nil {
+	if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
 		return err
 	}
 	surplus, err := p.surplusOf(ctx, c, set, o.prune, o.dryRun == "server")
@@ -126,10 +126,10 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	}
 	set.pruned = surplus.deployments
 	if o.dryRun == "server" {
-		p.warnOfTargets(set, serverTargets(ctx, c))
+		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 		return p.dryRunManifests(ctx, c, set)
 	}
-	applied, err := p.applyManifests(ctx, c, set)
+	applied, err := ApplyManifests(ctx, p.Env, c, set)
 	p.EndWarnings()
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	if err := p.deleteSurplus(ctx, c, surplus); err != nil {
 		return err
 	}
-	if err := p.tellStakes(ctx, c, applied.deployments, o.lose); err != nil || o.wait == 0 {
+	if err := TellStakes(ctx, p.Env, c, applied.Deployments, o.lose); err != nil || o.wait == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, o.wait, progress.ErrWaitOver) // one timeout for all of them
@@ -147,7 +147,7 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 			return err
 		}
 	}
-	return progress.WaitRunning(ctx, p.Env, c, applied.deployments, o.wait)
+	return progress.WaitRunning(ctx, p.Env, c, applied.Deployments, o.wait)
 }
 
 // sent is the result of applying a set.
@@ -155,13 +155,15 @@ type sent struct {
 	// clusters that were created or changed. An unchanged cluster may have been down for a long
 	// time, which has nothing to do with this file.
 	clusters    []string
-	deployments []progress.Applied
+	Deployments []progress.Applied
 }
 
-// applyManifests sends a set and prints the result for each document. It stops at the first
+// ApplyManifests sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
-func (p commands) applyManifests(ctx context.Context, c *client.Client, set manifests) (done sent, err error) {
-	if err := p.uploadModules(ctx, c, set.modules); err != nil {
+func ApplyManifests(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done sent, err error) {
+	p := commands{env}
+
+	if err := p.uploadModules(ctx, c, set.Modules); err != nil {
 		return done, err
 	}
 	for _, cluster := range set.Clusters {
@@ -185,7 +187,7 @@ func (p commands) applyManifests(ctx context.Context, c *client.Client, set mani
 		if err != nil {
 			return done, err
 		}
-		done.deployments = append(done.deployments, progress.Applied{
+		done.Deployments = append(done.Deployments, progress.Applied{
 			Key: d.Key, Index: result.Index, Generation: result.Generation,
 			Repackaged: a.changed[d.PackageName], Changed: result.Status != "unchanged",
 		})

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -146,8 +146,8 @@ func (s *moduleFiles) explain(problems []model.Problem) []model.Problem {
 	return problems
 }
 
-// locate asks the control plane for the URL of each module, and whether it has the module.
-func (s *moduleFiles) locate(ctx context.Context, c *client.Client) error {
+// Locate asks the control plane for the URL of each module, and whether it has the module.
+func (s *moduleFiles) Locate(ctx context.Context, c *client.Client) error {
 	if s == nil {
 		return nil
 	}
@@ -167,9 +167,9 @@ func (s *moduleFiles) locate(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// locateStored is locate without a control plane. A module that the stored versions of the
+// LocateStored is locate without a control plane. A module that the stored versions of the
 // documents name keeps its URL. For any other, all that matters is that its URL is new.
-func (s *moduleFiles) locateStored(ctx context.Context, state manifest.Stored, set manifest.Set) {
+func (s *moduleFiles) LocateStored(ctx context.Context, state manifest.Stored, set manifest.Set) {
 	if s == nil {
 		return
 	}
@@ -195,7 +195,7 @@ func (s *moduleFiles) locateStored(ctx context.Context, state manifest.Stored, s
 
 // uploadModules uploads the modules that the control plane lacks.
 func (p commands) uploadModules(ctx context.Context, c *client.Client, s *moduleFiles) error {
-	if err := s.locate(ctx, c); err != nil || s == nil {
+	if err := s.Locate(ctx, c); err != nil || s == nil {
 		return err
 	}
 	uploaded := map[string]bool{}

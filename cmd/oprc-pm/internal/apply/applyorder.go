@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 type application struct {
 	p   commands
 	c   *client.Client
-	set manifests
+	set Manifests
 	// begun holds the packages that are stored or about to be; changed holds those whose content
 	// changed.
 	begun, changed map[string]bool
@@ -24,7 +24,7 @@ type application struct {
 	stored map[string]client.WriteResult
 }
 
-func newApplication(p commands, c *client.Client, set manifests) *application {
+func newApplication(p commands, c *client.Client, set Manifests) *application {
 	return &application{p: p, c: c, set: set, begun: map[string]bool{}, changed: map[string]bool{}, stored: map[string]client.WriteResult{}}
 }
 
@@ -36,7 +36,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 		return nil
 	}
 	a.begun[pkg.Name] = true
-	options := client.WriteOptions{Force: a.set.force, TakeOver: a.set.takeOver, Project: a.set.projectOf(pkg.Project)}
+	options := client.WriteOptions{Force: a.set.Force, TakeOver: a.set.TakeOver, Project: a.set.projectOf(pkg.Project)}
 	result, err := a.c.PutPackage(ctx, pkg, options)
 	if dropsDeployed(err) {
 		leaving, known := leavers(ctx, a.c, a.set, pkg)
@@ -61,7 +61,7 @@ func (a *application) applyPackage(ctx context.Context, pkg model.Package) error
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("apply package/%s: %w%s", pkg.Name, err, forceHint(err, a.set.force))
+		return fmt.Errorf("apply package/%s: %w%s", pkg.Name, err, ForceHint(err, a.set.Force))
 	}
 	a.changed[pkg.Name] = result.Status != "unchanged"
 	a.p.PrintWritten("package", pkg.Name, result)
@@ -116,7 +116,7 @@ type leaving struct {
 }
 
 // leavers finds out what a set does with the deployments of classes that a package drops.
-func leavers(ctx context.Context, c *client.Client, set manifests, pkg model.Package) (leaving, error) {
+func leavers(ctx context.Context, c *client.Client, set Manifests, pkg model.Package) (leaving, error) {
 	present, err := c.ListDeployments(ctx, url.Values{"package_name": {pkg.Name}})
 	if err != nil {
 		return leaving{}, fmt.Errorf("list deployments of package/%s: %w", pkg.Name, err)
@@ -151,8 +151,8 @@ func dropsDeployed(err error) bool {
 	return ok && failed.Code == model.CodeConflict && slices.ContainsFunc(failed.Problems, func(p model.Problem) bool { return p.Path == "classes" })
 }
 
-// forceHint suggests --force if a package was refused for dropping a deployed class.
-func forceHint(err error, forced bool) string {
+// ForceHint suggests --force if a package was refused for dropping a deployed class.
+func ForceHint(err error, forced bool) string {
 	if forced || !dropsDeployed(err) {
 		return ""
 	}

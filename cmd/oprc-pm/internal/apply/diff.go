@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 )
 
 func (p commands) diffCommand() *cobra.Command {
-	var from source
+	var from Source
 	var take bool
 	cmd := p.ClientFlags(&cobra.Command{
 		Use:   "diff -f FILE|DIR|-",
@@ -29,38 +29,38 @@ would change something.`,
 		Args: cli.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return p.diff(cmd.Context(), from, take) },
 	})
-	sourceFlags(cmd, &from)
-	takeOverFlag(cmd, &take)
+	SourceFlags(cmd, &from)
+	TakeOverFlag(cmd, &take)
 	return cmd
 }
 
-func (p commands) diff(ctx context.Context, from source, take bool) (err error) {
+func (p commands) diff(ctx context.Context, from Source, take bool) (err error) {
 	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	from.locator = c
-	set, err := p.loadDocuments(ctx, from)
+	set, err := LoadDocuments(ctx, p.Env, from)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
-	if err := p.tellMistakes(set.functions.Problems(), from.strict); err != nil {
+	if err := p.tellMistakes(set.functions.Problems(), from.Strict); err != nil {
 		return err
 	}
 	p.EndWarnings()
-	if err := p.checkRunnable(ctx, c, manifests{Set: manifest.Set{Doubts: set.doubts}, modules: set.modules}); err != nil {
+	if err := CheckRunnable(ctx, p.Env, c, Manifests{Set: manifest.Set{Doubts: set.doubts}, Modules: set.modules}); err != nil {
 		return err
 	}
-	if err := p.tellNamed(ctx, c, set.functions, from.strict); err != nil {
+	if err := TellNamed(ctx, p.Env, c, set.functions, from.Strict); err != nil {
 		return err
 	}
 	d := &difference{p: p, c: c, changed: map[string]bool{}, targets: serverTargets(ctx, c)}
 	batches := 0
-	var last manifests
-	if err := eachBatch(set.Documents, func(part manifests) error {
-		part.takeOver = take
+	var last Manifests
+	if err := eachBatch(set.Documents, func(part Manifests) error {
+		part.TakeOver = take
 		batches, last = batches+1, part
 		return d.compare(ctx, part)
 	}); err != nil {
@@ -96,12 +96,12 @@ type difference struct {
 	targets *manifest.Targets
 }
 
-func (d *difference) compare(ctx context.Context, part manifests) error {
+func (d *difference) compare(ctx context.Context, part Manifests) error {
 	// The caller also sees what this carries over, because the slices are shared.
-	if err := d.p.keepSwitches(ctx, d.c, &part); err != nil {
+	if err := KeepSwitches(ctx, d.p.Env, d.c, &part); err != nil {
 		return err
 	}
-	d.p.warnOfTargets(part, d.targets)
+	WarnOfTargets(d.p.Env, part, d.targets)
 	for _, cluster := range part.Clusters {
 		if err := compareWith(ctx, d, storage.KindCluster, client.Resource(client.Clusters, cluster.Name), cluster.Name, cluster, model.ParseCluster, manifest.EncodeCluster); err != nil {
 			return err
@@ -144,23 +144,23 @@ func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, p
 // stakes warns about objects that the changes would lose, for sets that are too large to plan as a
 // whole. Each package is planned with its deployments.
 func (d *difference) stakes(ctx context.Context, set *export.Documents) error {
-	var part manifests
+	var part Manifests
 	together := map[string]bool{}
 	look := func() error {
 		err := set.Select(storage.KindDeployment, func(_ string, needs []string) bool { return together[needs[0]] }, func(name string, text []byte) error {
-			return part.decode(storage.KindDeployment, name, text)
+			return part.Decode(storage.KindDeployment, name, text)
 		})
 		if err == nil {
 			d.p.warnOfAllStakes(ctx, d.c, part)
 		}
-		part = manifests{}
+		part = Manifests{}
 		clear(together)
 		return err
 	}
 	isChanged := func(kind storage.Kind, name string) bool { return d.changed[export.Label(kind, name)] }
 	err := set.Select(storage.KindPackage, func(name string, _ []string) bool { return isChanged(storage.KindPackage, name) }, func(name string, text []byte) error {
 		together[name] = true
-		if err := part.decode(storage.KindPackage, name, text); err != nil || len(part.Packages) < batchDocuments {
+		if err := part.Decode(storage.KindPackage, name, text); err != nil || len(part.Packages) < batchDocuments {
 			return err
 		}
 		return look()
@@ -174,7 +174,7 @@ func (d *difference) stakes(ctx context.Context, set *export.Documents) error {
 	err = set.Select(storage.KindDeployment, func(name string, needs []string) bool {
 		return isChanged(storage.KindDeployment, name) && !isChanged(storage.KindPackage, needs[0])
 	}, func(name string, text []byte) error {
-		if err := part.decode(storage.KindDeployment, name, text); err != nil || len(part.Deployments) < batchDocuments {
+		if err := part.Decode(storage.KindDeployment, name, text); err != nil || len(part.Deployments) < batchDocuments {
 			return err
 		}
 		return look()

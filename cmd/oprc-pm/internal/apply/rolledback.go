@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -29,6 +29,6 @@ func (p commands) tellRolledBack(ctx context.Context, c *client.Client, pkg stri
 }
 
 // hasDeployment reports whether the files contain a deployment.
-func (s *manifests) hasDeployment(key string) bool {
+func (s *Manifests) hasDeployment(key string) bool {
 	return slices.ContainsFunc(s.Deployments, func(d model.Deployment) bool { return d.Key == key })
 }

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -14,13 +14,13 @@ import (
 // A deployment belongs to the package that it names. If two files use the same key, perhaps in two
 // teams, they must not silently overwrite each other's deployment.
 
-// takeOverFlag declares --take-over.
-func takeOverFlag(cmd *cobra.Command, take *bool) {
+// TakeOverFlag declares --take-over.
+func TakeOverFlag(cmd *cobra.Command, take *bool) {
 	cmd.Flags().BoolVar(take, "take-over", false, "let the packages in the files take over deployments that belong to other packages")
 }
 
 // describes reports whether a package is in the set.
-func (s *manifests) describes(pkg string) bool {
+func (s *Manifests) describes(pkg string) bool {
 	if s.described != nil {
 		return s.described(pkg)
 	}
@@ -29,9 +29,9 @@ func (s *manifests) describes(pkg string) bool {
 
 // checkOwner refuses a deployment that belongs to another package, before anything is sent. The
 // move is allowed if the set contains both packages, or if the old package no longer exists.
-func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.Deployment, set manifests) error {
+func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.Deployment, set Manifests) error {
 	owner := present.PackageName
-	if owner == "" || owner == wanted.PackageName || present.DeletionRequestedAt != nil || set.takeOver || set.describes(owner) {
+	if owner == "" || owner == wanted.PackageName || present.DeletionRequestedAt != nil || set.TakeOver || set.describes(owner) {
 		return nil
 	}
 	switch _, err := c.GetPackage(ctx, owner); {
@@ -45,14 +45,14 @@ func checkOwner(ctx context.Context, c manifest.Stored, present, wanted model.De
 }
 
 // putDeployment stores a deployment of a set, if the ownership check allows it.
-func (p commands) putDeployment(ctx context.Context, c *client.Client, d model.Deployment, set manifests) (client.WriteResult, error) {
+func (p commands) putDeployment(ctx context.Context, c *client.Client, d model.Deployment, set Manifests) (client.WriteResult, error) {
 	return p.putSwitched(ctx, c, manifest.Set{Deployments: []model.Deployment{d}}, set, "deployment/"+d.Key, func(now manifest.Set, version uint64) (client.WriteResult, error) {
 		return putOwned(ctx, c, now.Deployments[0], set, version)
 	})
 }
 
-func putOwned(ctx context.Context, c *client.Client, d model.Deployment, set manifests, version uint64) (client.WriteResult, error) {
-	result, err := c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.force, TakeOver: set.takeOver})
+func putOwned(ctx context.Context, c *client.Client, d model.Deployment, set Manifests, version uint64) (client.WriteResult, error) {
+	result, err := c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.Force, TakeOver: set.TakeOver})
 	if model.CodeOf(err) != model.CodeConflict {
 		return result, err
 	}
@@ -63,7 +63,7 @@ func putOwned(ctx context.Context, c *client.Client, d model.Deployment, set man
 	if refused := checkOwner(ctx, c, present, d, set); refused != nil {
 		return result, refused
 	}
-	return c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.force, TakeOver: true})
+	return c.PutDeployment(ctx, d, client.WriteOptions{IfMatch: version, Force: set.Force, TakeOver: true})
 }
 
 // foreignError means that a deployment belongs to another package.

@@ -1,9 +1,10 @@
-package main
+package apply
 
 import (
 	"context"
 	"fmt"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
@@ -55,9 +56,9 @@ func (n noting) GetDeployment(ctx context.Context, key string) (model.Deployment
 	return d, err
 }
 
-// keepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
+// KeepSwitches copies pauses, cordons and drains from the server into a set, and reports them. It
 // also refuses deployments that belong to other packages.
-func (p commands) keepSwitches(ctx context.Context, c manifest.Stored, set *manifests) error {
+func KeepSwitches(ctx context.Context, env *cli.Env, c manifest.Stored, set *Manifests) error {
 	if set.switches != nil {
 		c = noting{c, set.switches.versions}
 	}
@@ -70,13 +71,13 @@ func (p commands) keepSwitches(ctx context.Context, c manifest.Stored, set *mani
 			}
 			set.switches.told[line] = true
 		}
-		_, _ = fmt.Fprint(p.Err, line)
+		_, _ = fmt.Fprint(env.Err, line)
 	}
 	return err
 }
 
 // putCluster stores a cluster of a set.
-func (p commands) putCluster(ctx context.Context, c *client.Client, cluster model.Cluster, set manifests) (client.WriteResult, error) {
+func (p commands) putCluster(ctx context.Context, c *client.Client, cluster model.Cluster, set Manifests) (client.WriteResult, error) {
 	return p.putSwitched(ctx, c, manifest.Set{Clusters: []model.Cluster{cluster}}, set, "cluster/"+cluster.Name, func(now manifest.Set, version uint64) (client.WriteResult, error) {
 		return c.PutCluster(ctx, now.Clusters[0], client.WriteOptions{IfMatch: version})
 	})
@@ -84,7 +85,7 @@ func (p commands) putCluster(ctx context.Context, c *client.Client, cluster mode
 
 // putSwitched calls put to store one document of a set, on condition that it is unchanged since it
 // was read. If it has changed, putSwitched retries with its current switches.
-func (p commands) putSwitched(ctx context.Context, c *client.Client, one manifest.Set, set manifests, id string,
+func (p commands) putSwitched(ctx context.Context, c *client.Client, one manifest.Set, set Manifests, id string,
 	put func(now manifest.Set, version uint64) (client.WriteResult, error),
 ) (client.WriteResult, error) {
 	if set.switches == nil {
@@ -105,7 +106,7 @@ func (p commands) putSwitched(ctx context.Context, c *client.Client, one manifes
 		if d, said := set.switches.deployments[id]; said {
 			now.Deployments = []model.Deployment{d}
 		}
-		if err := p.keepSwitches(ctx, c, &now); err != nil {
+		if err := KeepSwitches(ctx, p.Env, c, &now); err != nil {
 			return client.WriteResult{}, err
 		}
 		one = now.Set

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"bytes"
@@ -28,8 +28,8 @@ const (
 // loadedDocuments are the documents from -f, of any number and size.
 type loadedDocuments struct {
 	*export.Documents
-	// doubt names a file that may be a truncated export, and why; "" if there is none.
-	doubt string
+	// Doubt names a file that may be a truncated export, and why; "" if there is none.
+	Doubt string
 	// places holds the project of each package that names one.
 	places map[string]string
 	// doubts are values that no cluster can run. The code that stores them decides whether to
@@ -43,10 +43,12 @@ type loadedDocuments struct {
 	modules *moduleFiles
 }
 
-// loadDocuments reads and checks what -f names, one document at a time. Unknown fields are
+// LoadDocuments reads and checks what -f names, one document at a time. Unknown fields are
 // warnings, or with --strict problems. The caller closes what it returns.
-func (p commands) loadDocuments(ctx context.Context, from source) (*loadedDocuments, error) {
-	if len(from.files) == 0 {
+func LoadDocuments(ctx context.Context, env *cli.Env, from Source) (*loadedDocuments, error) {
+	p := commands{env}
+
+	if len(from.Files) == 0 {
 		return nil, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
 	set := &loadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
@@ -55,7 +57,7 @@ func (p commands) loadDocuments(ctx context.Context, from source) (*loadedDocume
 	}
 	err := p.readDocuments(ctx, set, from)
 	if err == nil && set.Len() == 0 {
-		err = cli.Usagef("%s: there are no documents in it", strings.Join(from.files, ", "))
+		err = cli.Usagef("%s: there are no documents in it", strings.Join(from.Files, ", "))
 	}
 	if err == nil {
 		err = set.Order()
@@ -66,13 +68,13 @@ func (p commands) loadDocuments(ctx context.Context, from source) (*loadedDocume
 	return set, nil
 }
 
-func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from source) error {
+func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from Source) error {
 	images, err := newImages(from.images)
 	if err != nil {
 		return err
 	}
 	var problems []model.Problem
-	for _, path := range from.files {
+	for _, path := range from.Files {
 		files, err := manifestFiles(path)
 		if err != nil {
 			return err
@@ -97,7 +99,7 @@ func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from 
 }
 
 // readStream reads one file.
-func (p commands) readStream(ctx context.Context, set *loadedDocuments, file string, from source, images *images) ([]model.Problem, error) {
+func (p commands) readStream(ctx context.Context, set *loadedDocuments, file string, from Source, images *images) ([]model.Problem, error) {
 	fetching, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
 	defer cancel()
 	source, err := p.openManifest(fetching, file)
@@ -120,11 +122,11 @@ func (p commands) readStream(ctx context.Context, set *loadedDocuments, file str
 		found, err := decodeDocument(d, formatOf(file))
 		problems = append(problems, inFile(file, err)...)
 		for _, m := range found {
-			problems = append(problems, p.unknownFields(file, m, from.strict)...)
+			problems = append(problems, p.unknownFields(file, m, from.Strict)...)
 			images.put(&m)
 			m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
 			set.modules.read(file, &m)
-			if err := set.modules.locate(ctx, from.locator); err != nil {
+			if err := set.modules.Locate(ctx, from.locator); err != nil {
 				return nil, err
 			}
 			set.functions.Add(m)
@@ -144,8 +146,8 @@ func (p commands) readStream(ctx context.Context, set *loadedDocuments, file str
 		return nil, cli.Usagef("%s was cut off: it ends within document %d, so nothing was changed. Export again, or end it with a line of three dots if it is complete",
 			fileName(file), last)
 	}
-	if end.Doubt != "" && set.doubt == "" {
-		set.doubt = fileName(file) + ": " + end.Doubt
+	if end.Doubt != "" && set.Doubt == "" {
+		set.Doubt = fileName(file) + ": " + end.Doubt
 	}
 	return problems, nil
 }
@@ -220,7 +222,7 @@ func addManifest(set *export.Documents, m model.Manifest) error {
 
 // eachBatch calls fn with all documents, so that they are validated together. If there are too
 // many, it calls fn in batches, in the order in which they are stored.
-func eachBatch(set *export.Documents, fn func(manifests) error) error {
+func eachBatch(set *export.Documents, fn func(Manifests) error) error {
 	whole := set.Size() <= wholeBytes
 	packages := set.Names(storage.KindPackage)
 	slices.Sort(packages)
@@ -228,10 +230,10 @@ func eachBatch(set *export.Documents, fn func(manifests) error) error {
 		_, found := slices.BinarySearch(packages, name)
 		return found
 	}
-	part, held := manifests{described: described}, 0
+	part, held := Manifests{described: described}, 0
 	flush := func() error {
 		full, count := part, held
-		part, held = manifests{described: described}, 0
+		part, held = Manifests{described: described}, 0
 		if count == 0 {
 			return nil
 		}
@@ -239,7 +241,7 @@ func eachBatch(set *export.Documents, fn func(manifests) error) error {
 	}
 	for _, kind := range export.Kinds {
 		err := set.Each(kind, func(name string, text []byte) error {
-			if err := part.decode(kind, name, text); err != nil {
+			if err := part.Decode(kind, name, text); err != nil {
 				return err
 			}
 			if held++; whole || held < batchDocuments {
@@ -257,8 +259,8 @@ func eachBatch(set *export.Documents, fn func(manifests) error) error {
 	return flush()
 }
 
-// decode adds a document of a kind.
-func (s *manifests) decode(kind storage.Kind, name string, text []byte) error {
+// Decode adds a document of a kind.
+func (s *Manifests) Decode(kind storage.Kind, name string, text []byte) error {
 	var err error
 	switch kind {
 	case storage.KindCluster:

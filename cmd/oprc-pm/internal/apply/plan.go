@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 
 // planOptions are the flags of plan.
 type planOptions struct {
-	source
+	Source
 	force  bool
 	take   bool
 	output string
@@ -43,9 +43,9 @@ The command exits with 0 if nothing would change, and with 1 if something would.
   oprc-pm plan Record`,
 		RunE: func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
 	})
-	sourceFlags(cmd, &o.source)
+	SourceFlags(cmd, &o.Source)
 	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages even if they drop deployed classes")
-	takeOverFlag(cmd, &o.take)
+	TakeOverFlag(cmd, &o.take)
 	p.OutputFlag(cmd, &o.output)
 	return cmd
 }
@@ -54,41 +54,41 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 	if err := cli.CheckOutput(o.output); err != nil {
 		return err
 	}
-	if len(names) > 0 && len(o.files) > 0 {
+	if len(names) > 0 && len(o.Files) > 0 {
 		return cli.Usagef("give names or -f, not both")
 	}
-	if len(names)+len(o.files) == 0 {
+	if len(names)+len(o.Files) == 0 {
 		return cli.Usagef("say what to plan: names of deployments, or -f FILE")
 	}
-	var set manifests
+	var set Manifests
 	if len(names) == 0 {
 		var err error
-		if set, err = p.loadSource(ctx, o.source, true); err != nil {
+		if set, err = LoadSource(ctx, p.Env, o.Source, true); err != nil {
 			return err
 		}
-		p.warnIneffective(set)
+		WarnIneffective(p.Env, set)
 		p.EndWarnings()
 	}
-	set.force, set.takeOver = o.force, o.take
+	set.Force, set.TakeOver = o.force, o.take
 	c, err := p.Client()
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := p.checkRunnable(ctx, c, set); err != nil {
+	if err := CheckRunnable(ctx, p.Env, c, set); err != nil {
 		return err
 	}
-	if err := set.modules.locate(ctx, c); err != nil {
+	if err := set.Modules.Locate(ctx, c); err != nil {
 		return err
 	}
-	if err := p.tellNamed(ctx, c, set.functions, o.strict); err != nil {
+	if err := TellNamed(ctx, p.Env, c, set.Functions, o.Strict); err != nil {
 		return err
 	}
-	if err := p.keepSwitches(ctx, c, &set); err != nil {
+	if err := KeepSwitches(ctx, p.Env, c, &set); err != nil {
 		return err
 	}
 	if len(set.Deployments) > 0 {
-		p.warnOfTargets(set, serverTargets(ctx, c))
+		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 	}
 	found, err := askPlans(ctx, c, names, set)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s plans) changed() bool {
 
 // askPlans requests the plans of a set, or of stored deployments. If a deployment's package is in
 // the set, it is sent along, because it may not be stored yet.
-func askPlans(ctx context.Context, c *client.Client, names []string, set manifests) (plans, error) {
+func askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (plans, error) {
 	found := plans{Packages: []client.PackagePlan{}, Deployments: []client.Plan{}}
 	for _, name := range names {
 		planned, err := c.GetPlan(ctx, name)
@@ -143,7 +143,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set manifes
 				along, sent[d.Key] = append(along, d), true
 			}
 		}
-		planned, err := c.PlanPackage(ctx, pkg, along, set.force)
+		planned, err := c.PlanPackage(ctx, pkg, along, set.Force)
 		if dropsDeployed(err) {
 			// Deployments may be moving to other packages of the set.
 			if leaving, unknown := leavers(ctx, c, set, pkg); unknown == nil && leaving.complete {
@@ -313,7 +313,7 @@ func verdictTable(verdicts []plan.Verdict, all bool) cli.Table {
 }
 
 // dryRunManifests prints what apply would do to each resource.
-func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set manifests) error {
+func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set Manifests) error {
 	for _, cluster := range set.Clusters {
 		before, err := serverForm(ctx, c, client.Resource(client.Clusters, cluster.Name), model.ParseCluster, manifest.EncodeCluster)
 		if err != nil {
@@ -349,7 +349,7 @@ func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set man
 
 // dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
 // specified. The same files may supply what it lacks.
-func (p commands) dryRunDeployment(d client.Plan, set manifests) {
+func (p commands) dryRunDeployment(d client.Plan, set Manifests) {
 	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):

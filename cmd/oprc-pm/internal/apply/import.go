@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -40,7 +40,7 @@ its documents. If that line is missing, the file may be truncated and --prune re
 	})
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "`FILE` that export wrote, or - for standard input")
 	cmd.Flags().BoolVar(&prune, "prune", false, "delete resources that are not in the stream")
-	takeOverFlag(cmd, &take)
+	TakeOverFlag(cmd, &take)
 	return cmd
 }
 
@@ -48,7 +48,7 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 	if file == "" {
 		return cli.Usagef("-f FILE is missing; - reads standard input")
 	}
-	set, err := p.loadDocuments(ctx, source{files: []string{file}, strict: true})
+	set, err := LoadDocuments(ctx, p.Env, Source{Files: []string{file}, Strict: true})
 	if err != nil {
 		return err
 	}
@@ -58,11 +58,11 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}
 	switch {
-	case set.doubt != "" && prune:
+	case set.Doubt != "" && prune:
 		return cli.Usagef("%s; --prune would delete what is missing in it, so nothing was changed. Export again, or end it with the line\n%s\nif it is complete",
-			set.doubt, export.ClosingLine(set.Len()))
-	case set.doubt != "":
-		p.Errorf("warning: %s; what it holds is stored\n", set.doubt)
+			set.Doubt, export.ClosingLine(set.Len()))
+	case set.Doubt != "":
+		p.Errorf("warning: %s; what it holds is stored\n", set.Doubt)
 	}
 	if len(set.Projects) > 0 && p.Project != "" {
 		return cli.Usagef("the file names the project of each document: leave out --project %s, or OPRC_PROJECT", p.Project)
@@ -72,7 +72,7 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 		return err
 	}
 	defer c.Close()
-	if err := p.tellNamed(ctx, c, set.functions, false); err != nil {
+	if err := TellNamed(ctx, p.Env, c, set.functions, false); err != nil {
 		return err
 	}
 	described, err := p.beginProjects(ctx, set.Projects)
@@ -85,9 +85,9 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 			return err
 		}
 	}
-	if err := eachBatch(set.Documents, func(part manifests) error {
-		part.force, part.takeOver, part.placed = true, take || prune, placed
-		_, err := p.applyManifests(ctx, c, part)
+	if err := eachBatch(set.Documents, func(part Manifests) error {
+		part.Force, part.TakeOver, part.placed = true, take || prune, placed
+		_, err := ApplyManifests(ctx, p.Env, c, part)
 		return err
 	}); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 // prune deletes everything that is not in set, dependents before their dependencies.
 func (p commands) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
 	var present export.Documents
-	err := p.withBackup(ctx, "", func(source io.Reader) error {
+	err := WithBackup(ctx, p.Env, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
 			if !p.prunes(set, a) {
 				return nil

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -76,15 +76,15 @@ func (p commands) writeExport(file string, h backup.Header, documents *export.Do
 
 // documents reads the desired state from a backup or a server. The caller closes the result.
 func (p commands) documents(ctx context.Context, from string, projects bool) (documents *export.Documents, h backup.Header, err error) {
-	err = p.withBackup(ctx, from, func(source io.Reader) error {
+	err = WithBackup(ctx, p.Env, from, func(source io.Reader) error {
 		documents, h, err = export.ReadBackup(source, projects)
 		return err
 	})
 	return documents, h, err
 }
 
-// withBackup opens the backup file from or, if from is "", a new backup from the server.
-func (p commands) withBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
+// WithBackup opens the backup file from or, if from is "", a new backup from the server.
+func WithBackup(ctx context.Context, env *cli.Env, from string, fn func(io.Reader) error) error {
 	if from != "" {
 		file, err := os.Open(filepath.Clean(from))
 		if err != nil {
@@ -92,7 +92,7 @@ func (p commands) withBackup(ctx context.Context, from string, fn func(io.Reader
 		}
 		return errors.Join(fn(file), file.Close())
 	}
-	c, err := p.Client()
+	c, err := env.Client()
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"maps"
@@ -11,7 +11,7 @@ import (
 )
 
 // hintAtSecrets prints one hint if the files seem to hold credentials in config. It names no value.
-func (p commands) hintAtSecrets(set manifests) {
+func (p commands) hintAtSecrets(set Manifests) {
 	keys := set.CredentialKeys()
 	if len(keys) == 0 {
 		return

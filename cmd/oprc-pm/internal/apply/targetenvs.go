@@ -1,8 +1,9 @@
-package main
+package apply
 
 import (
 	"context"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/internal/rehearse"
@@ -22,8 +23,8 @@ func serverTargets(ctx context.Context, c *client.Client) *manifest.Targets {
 	return &names
 }
 
-// stateTargets returns the targets in the initial state of a rehearsal.
-func stateTargets(state *rehearse.State) (*manifest.Targets, error) {
+// StateTargets returns the targets in the initial state of a rehearsal.
+func StateTargets(state *rehearse.State) (*manifest.Targets, error) {
 	clusters, err := state.Clusters()
 	var names manifest.Targets
 	for i := range clusters {
@@ -32,9 +33,9 @@ func stateTargets(state *rehearse.State) (*manifest.Targets, error) {
 	return &names, err
 }
 
-// warnOfTargets warns about clusters that are neither known nor in the set. It is for commands that
+// WarnOfTargets warns about clusters that are neither known nor in the set. It is for commands that
 // send no write, whose response would carry the warning. It also adds the set's clusters to known.
-func (p commands) warnOfTargets(set manifests, known *manifest.Targets) {
+func WarnOfTargets(env *cli.Env, set Manifests, known *manifest.Targets) {
 	if known == nil {
 		return
 	}
@@ -43,11 +44,11 @@ func (p commands) warnOfTargets(set manifests, known *manifest.Targets) {
 	}
 	for i := range set.Deployments {
 		if text := known.Warning(set.Deployments[i].TargetEnvs); text != "" {
-			p.Warn("deployment/"+set.Deployments[i].Key, text)
+			env.Warn("deployment/"+set.Deployments[i].Key, text)
 		}
 		for _, text := range manifest.UnusedNames(&set.Deployments[i], known.IsCluster) {
-			p.Warn("deployment/"+set.Deployments[i].Key, text)
+			env.Warn("deployment/"+set.Deployments[i].Key, text)
 		}
 	}
-	p.EndWarnings()
+	env.EndWarnings()
 }

@@ -1,4 +1,4 @@
-package main
+package apply
 
 import (
 	"context"
@@ -11,19 +11,19 @@ import (
 	"github.com/oprc/oprc-pm/model"
 )
 
-// manifests is the content of a command's files, in the order in which it is applied.
-type manifests struct {
+// Manifests is the content of a command's files, in the order in which it is applied.
+type Manifests struct {
 	manifest.Set
-	// functions finds mistakes in the documents' use of functions.
-	functions manifest.Functions
+	// Functions finds mistakes in the documents' use of functions.
+	Functions manifest.Functions
 	// images are the values of --image; nil if the set was not read from files.
 	images *images
-	// modules are the files that the documents name by a path; nil if paths were not read.
-	modules *moduleFiles
-	// force stores packages that drop deployed classes, and values that no cluster can run.
-	force bool
-	// takeOver stores deployments even if they belong to packages outside the set.
-	takeOver bool
+	// Modules are the files that the documents name by a path; nil if paths were not read.
+	Modules *moduleFiles
+	// Force stores packages that drop deployed classes, and values that no cluster can run.
+	Force bool
+	// TakeOver stores deployments even if they belong to packages outside the set.
+	TakeOver bool
 	// pruned maps each deployment to delete to its package.
 	pruned map[string]string
 	// placed is true if each document goes to the project that it names.
@@ -36,7 +36,7 @@ type manifests struct {
 }
 
 // projectOf returns the project that a document is stored in, or "" if the set does not name one.
-func (s *manifests) projectOf(said string) string {
+func (s *Manifests) projectOf(said string) string {
 	if !s.placed {
 		return ""
 	}
@@ -45,25 +45,25 @@ func (s *manifests) projectOf(said string) string {
 
 // loadManifests reads files, directories (their .yml, .yaml and .json files, not recursively), URLs
 // and - for standard input. It reports the problems of all files together.
-func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptions) (manifests, error) {
+func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptions) (Manifests, error) {
 	if len(paths) == 0 {
-		return manifests{}, cli.Usagef("-f FILE is missing; - reads standard input")
+		return Manifests{}, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
 	images, err := newImages(o.images)
 	if err != nil {
-		return manifests{}, err
+		return Manifests{}, err
 	}
-	set := manifests{images: images, modules: o.modules}
+	set := Manifests{images: images, Modules: o.modules}
 	var problems []model.Problem
 	for _, path := range paths {
 		files, err := manifestFiles(path)
 		if err != nil {
-			return manifests{}, err
+			return Manifests{}, err
 		}
 		for _, file := range files {
 			data, err := p.readManifest(ctx, file)
 			if err != nil {
-				return manifests{}, err
+				return Manifests{}, err
 			}
 			found, err := model.DecodeManifestsToApply(data, formatOf(file))
 			problems = append(problems, inFile(file, err)...)
@@ -74,26 +74,26 @@ func (p commands) loadManifests(ctx context.Context, paths []string, o loadOptio
 				}
 				images.put(&m)
 				m.Unrunnable = inFile(file, model.Invalid(m.Unrunnable))
-				set.modules.read(file, &m)
+				set.Modules.read(file, &m)
 				set.Add(m)
-				set.functions.Add(m)
+				set.Functions.Add(m)
 			}
 		}
 	}
 	if !o.stored {
 		for _, doubt := range set.Doubts {
-			problems = append(problems, set.modules.explain(doubt.Problems)...)
+			problems = append(problems, set.Modules.explain(doubt.Problems)...)
 		}
 	}
 	problems = append(problems, set.Twice()...)
 	if err := model.Invalid(problems); err != nil {
-		return manifests{}, err
+		return Manifests{}, err
 	}
 	if set.Empty() {
-		return manifests{}, cli.Usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
+		return Manifests{}, cli.Usagef("%s: contains no package, deployment or cluster", strings.Join(paths, ", "))
 	}
 	if err := images.check(); err != nil {
-		return manifests{}, err
+		return Manifests{}, err
 	}
 	p.warnOfLostImages(images, images.overridden...)
 	return set, set.Order()
