@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
 
@@ -60,7 +61,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	for _, cmd := range slices.Concat(
 		show.Commands(p.Env),
 		apply.Commands(p.Env),
-		p.operateCommands(),
+		operate.Commands(p.Env),
 		p.objectsCommands(),
 		p.accessCommands(),
 		p.certsCommands(),
