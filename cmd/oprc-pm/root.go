@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
@@ -62,7 +63,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		show.Commands(p.Env),
 		apply.Commands(p.Env),
 		operate.Commands(p.Env),
-		p.objectsCommands(),
+		objects.Commands(p.Env),
 		p.accessCommands(),
 		p.certsCommands(),
 		p.adminCommands(),
