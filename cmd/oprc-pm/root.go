@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
@@ -64,7 +65,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		apply.Commands(p.Env),
 		operate.Commands(p.Env),
 		objects.Commands(p.Env),
-		p.accessCommands(),
+		access.Commands(p.Env),
 		p.certsCommands(),
 		p.adminCommands(),
 		p.serveCommands(),
