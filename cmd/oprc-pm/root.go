@@ -10,6 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/certs"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
@@ -66,7 +67,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		operate.Commands(p.Env),
 		objects.Commands(p.Env),
 		access.Commands(p.Env),
-		p.certsCommands(),
+		certs.Commands(p.Env),
 		p.adminCommands(),
 		p.serveCommands(),
 		p.takeoverCommands(),
