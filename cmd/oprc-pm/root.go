@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/access"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/certs"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
@@ -68,7 +69,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		objects.Commands(p.Env),
 		access.Commands(p.Env),
 		certs.Commands(p.Env),
-		p.adminCommands(),
+		admin.Commands(p.Env),
 		p.serveCommands(),
 		p.takeoverCommands(),
 		p.benchcmdCommands(),

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testetcd"
@@ -252,7 +253,7 @@ func TestRestoreLeavesAnEvent(t *testing.T) {
 		t.Errorf("after a refused restore: got %+v", got)
 	}
 	oprc(t, server, "", "cluster", "snapshot", "restore", file, "--force", "--yes").want(t, cli.ExitOK)
-	h, _, _, err := inspectFile(file)
+	h, _, _, err := admin.InspectFile(file)
 	got := restores()
 	if err != nil || len(got) != 1 || got[0].By == "" || got[0].Name != h.Node {
 		t.Fatalf("got %+v, %v", got, err)

@@ -1,4 +1,4 @@
-package main
+package admin
 
 import (
 	"context"
@@ -165,7 +165,7 @@ revoked token becomes valid again.`,
 }
 
 func (p commands) snapshotRestore(ctx context.Context, file string, force, yes bool) error {
-	h, named, size, err := inspectFile(file)
+	h, named, size, err := InspectFile(file)
 	if err != nil {
 		return err
 	}
@@ -213,8 +213,8 @@ func (p commands) snapshotRestore(ctx context.Context, file string, force, yes b
 	return nil
 }
 
-// inspectFile verifies a backup file from start to end. named lists the modules that it names.
-func inspectFile(path string) (h backup.Header, named []string, size int64, err error) {
+// InspectFile verifies a backup file from start to end. named lists the modules that it names.
+func InspectFile(path string) (h backup.Header, named []string, size int64, err error) {
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
 		return h, nil, 0, cli.Usagef("%v", err)
@@ -264,7 +264,7 @@ func (p commands) snapshotInspect(file, output string) error {
 	if err := cli.CheckOutput(output); err != nil {
 		return err
 	}
-	h, named, size, err := inspectFile(file)
+	h, named, size, err := InspectFile(file)
 	if err != nil {
 		return err
 	}
