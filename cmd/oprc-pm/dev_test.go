@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/internal/config"
 )
 
 // tell says something to a simulated cluster.
-func tell(t *testing.T, s *simulators, cluster, faults string) {
+func tell(t *testing.T, s *serve.Simulators, cluster, faults string) {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.controls[cluster]+"/sim/faults", strings.NewReader(faults))
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.Controls[cluster]+"/sim/faults", strings.NewReader(faults))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testleak"
 	"github.com/oprc/oprc-pm/internal/dev/testtext"
@@ -81,21 +82,21 @@ func startNode(t *testing.T) string {
 	return "http://" + s.Addresses().HTTPAddr
 }
 
-func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *simulators) {
+func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *serve.Simulators) {
 	t.Helper()
 	logger, err := node.NewLog(io.Discard, config.DefaultConfig().Observability)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	sims, err := startSims(t.Context(), dir, "127.0.0.1:0", logger.Logger)
+	sims, err := serve.StartSims(t.Context(), dir, "127.0.0.1:0", logger.Logger)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(sims.stop)
-	cfg := devConfig(devOptions{dataDir: dir, httpAddr: "127.0.0.1:0", logLevel: "info"})
+	t.Cleanup(sims.Stop)
+	cfg := serve.DevConfig(serve.DevOptions{DataDir: dir, HTTPAddr: "127.0.0.1:0", LogLevel: "info"})
 	cfg.Storage.Type = config.StorageMemory
-	for name, url := range sims.urls {
+	for name, url := range sims.URLs {
 		cluster := config.DefaultCRMCluster()
 		cluster.BaseURL = url
 		cfg.CRM.Clusters[name] = cluster
@@ -104,7 +105,7 @@ func startNodeWith(t *testing.T, change func(*config.Config)) (*node.Service, *s
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	s, err := startService(t.Context(), cfg, logger)
+	s, err := serve.StartService(t.Context(), cfg, logger)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/dev/testotlp"
 	"github.com/oprc/oprc-pm/internal/node"
@@ -54,7 +55,7 @@ func startConfigured(t *testing.T, text string) *configured {
 		t.Fatal(err)
 	}
 	n.again = node.NewReloader(cfg, log, read)
-	if n.Service, err = startService(t.Context(), cfg, log); err != nil {
+	if n.Service, err = serve.StartService(t.Context(), cfg, log); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Stop(10 * time.Second) }) // some are told to stop within less
@@ -176,7 +177,7 @@ func (n *configured) ended() string {
 	ctx, stop := context.WithCancel(n.t.Context())
 	stop()
 	p := commands{&cli.Env{Out: io.Discard, Err: io.Discard}}
-	_ = p.serve(ctx, n.Service, "", nil)
+	_ = serve.Run(ctx, p.Env, n.Service, "", nil)
 	return n.log.String()
 }
 

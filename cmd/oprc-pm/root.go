@@ -15,6 +15,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 )
 
@@ -70,7 +71,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		access.Commands(p.Env),
 		certs.Commands(p.Env),
 		admin.Commands(p.Env),
-		p.serveCommands(),
+		serve.Commands(p.Env),
 		p.takeoverCommands(),
 		p.benchcmdCommands(),
 		[]*cobra.Command{env.VersionCommand()},

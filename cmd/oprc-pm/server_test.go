@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/internal/config"
 	"github.com/oprc/oprc-pm/internal/node"
 )
@@ -25,9 +26,9 @@ func serverArgs(dir string, more ...string) []string {
 		"--ready-file", filepath.Join(dir, "ready.json")}, more...)
 }
 
-func awaitReadyFile(t *testing.T, path string) readiness {
+func awaitReadyFile(t *testing.T, path string) serve.Readiness {
 	t.Helper()
-	var ready readiness
+	var ready serve.Readiness
 	waitFor(t, "ready file", func() error {
 		data, err := os.ReadFile(path)
 		if err != nil {
@@ -85,16 +86,16 @@ func TestServerEndsOnAFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := devConfig(devOptions{dataDir: t.TempDir(), httpAddr: "127.0.0.1:0", logLevel: "error"})
+	cfg := serve.DevConfig(serve.DevOptions{DataDir: t.TempDir(), HTTPAddr: "127.0.0.1:0", LogLevel: "error"})
 	cfg.Storage.Type = config.StorageMemory
-	s, err := startService(t.Context(), cfg, logger)
+	s, err := serve.StartService(t.Context(), cfg, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Fail(errors.New("the disk is gone"))
 	var errOut buffer
 	p := commands{&cli.Env{Out: &errOut, Err: &errOut}}
-	if code, want := p.Finish(t.Context(), p.serve(t.Context(), s, "", nil)), cli.ExitFault; code != want {
+	if code, want := p.Finish(t.Context(), serve.Run(t.Context(), p.Env, s, "", nil)), cli.ExitFault; code != want {
 		t.Errorf("exit code: got %d, want %d", code, want)
 	}
 	contains(t, errOut.String(), "error: the node was stopped by a fault: the disk is gone\n")

@@ -1,4 +1,4 @@
-package main
+package serve
 
 import (
 	"context"
@@ -107,26 +107,26 @@ func (p commands) server(cmd *cobra.Command, o serverOptions, settings []*config
 	again := node.NewReloader(cfg, logger, func() (config.Config, error) { return p.Settings(o.profile, o.configFile, settings...) })
 	ctx, done := cli.OnHangup(cmd.Context(), logger.Logger, again.Reload)
 	defer done()
-	s, err := startService(ctx, cfg, logger)
+	s, err := StartService(ctx, cfg, logger)
 	if err != nil {
 		return cli.Damaged(err)
 	}
 	again.Attach(s)
 	defer context.AfterFunc(ctx, func() { tellManager(logger.Logger, daemon.SdNotifyStopping) })()
-	return p.serve(ctx, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
+	return Run(ctx, p.Env, s, o.readyFile, func(context.Context) error { tellManager(logger.Logger, daemon.SdNotifyReady); return nil })
 }
 
-// startService starts a node of this program.
-func startService(ctx context.Context, cfg config.Config, log *node.Log) (*node.Service, error) {
+// StartService starts a node of this program.
+func StartService(ctx context.Context, cfg config.Config, log *node.Log) (*node.Service, error) {
 	return node.Start(ctx, cfg, node.Deps{Log: log, Build: cli.BuildInfo(), Rehearse: rehearseInChild})
 }
 
-// serve runs a node until it must stop. Once the node is up, serve writes the ready file, if there
+// Run runs a node until it must stop. Once the node is up, serve writes the ready file, if there
 // is one, and calls ready, if that is not nil. An error from either stops the node.
-func (p commands) serve(ctx context.Context, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
+func Run(ctx context.Context, env *cli.Env, s *node.Service, readyFile string, ready func(ctx context.Context) error) error {
 	return s.Run(ctx, func() error {
 		if readyFile != "" {
-			data, err := json.Marshal(readiness{Addresses: s.Addresses(), PID: os.Getpid()})
+			data, err := json.Marshal(Readiness{Addresses: s.Addresses(), PID: os.Getpid()})
 			if err != nil {
 				return fmt.Errorf("encode ready file: %w", err)
 			}
@@ -152,8 +152,8 @@ func writeReadyFile(path string, data []byte) error {
 	return nil
 }
 
-// readiness is the content of the ready file.
-type readiness struct {
+// Readiness is the content of the ready file.
+type Readiness struct {
 	node.Addresses
 	PID int `json:"pid"`
 }

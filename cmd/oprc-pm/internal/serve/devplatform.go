@@ -1,4 +1,4 @@
-package main
+package serve
 
 import (
 	"context"
@@ -29,19 +29,19 @@ const devSecond = 100 * time.Millisecond
 // chooseKind checks --as, and selects the default directory of that kind unless the user named one.
 // It refuses a directory of the other kind: the node would find its units missing and deploy them
 // again, without their objects.
-func (o *devOptions) chooseKind(dirNamed bool) error {
+func (o *DevOptions) chooseKind(dirNamed bool) error {
 	other, advice := platformFolder, "was made with --as platform: add that flag"
 	switch {
 	case isPlatform(o.as):
 		other, advice = idealFolder, "was made without --as platform: leave that flag out"
 		if !dirNamed {
-			o.dataDir = platformDataDir
+			o.DataDir = platformDataDir
 		}
 	case o.as != "":
 		return cli.Usagef("--as must be platform, or left out")
 	}
-	if hasFolder(o.dataDir, other) {
-		return cli.Usagef("%s %s, or choose another --data-dir", o.dataDir, advice)
+	if hasFolder(o.DataDir, other) {
+		return cli.Usagef("%s %s, or choose another --data-dir", o.DataDir, advice)
 	}
 	return nil
 }
@@ -51,9 +51,9 @@ func hasFolder(dir, name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// startPlatform is like startSims, but the clusters simulate the platform. The node gets access to
+// startPlatform is like StartSims, but the clusters simulate the platform. The node gets access to
 // their Kubernetes.
-func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*simulators, error) {
+func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*Simulators, error) {
 	dir := filepath.Join(dataDir, platformFolder)
 	platform := sim.NewPlatform(sim.PlatformConfig{Second: devSecond})
 	save, err := sim.KeepPlatform(platform, dir, logger)
@@ -71,24 +71,24 @@ func startPlatform(ctx context.Context, dataDir, httpAddr string, logger *slog.L
 			}
 		}
 		if err != nil {
-			s.stop()
+			s.Stop()
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
 		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), Platform: platform, Logger: logger})
 		access = append(access, simulated.KubeAccess("http://"+endpoints.HTTP.Addr().String()))
-		s.urls[name] = "http://" + endpoints.GRPC.Addr().String()
+		s.URLs[name] = "http://" + endpoints.GRPC.Addr().String()
 		s.serve(run, name, simulated, endpoints)
 	}
 	if err := sim.WriteKubeconfig(s.kubeconfig, access...); err != nil {
-		s.stop()
+		s.Stop()
 		return nil, err
 	}
 	return s, nil
 }
 
 // configure adds the clusters to a node's configuration.
-func (s *simulators) configure(cfg *config.Config) {
-	for name, url := range s.urls {
+func (s *Simulators) configure(cfg *config.Config) {
+	for name, url := range s.URLs {
 		cluster := config.DefaultCRMCluster()
 		cluster.BaseURL = url
 		if s.kubeconfig != "" {

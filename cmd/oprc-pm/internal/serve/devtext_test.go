@@ -1,4 +1,4 @@
-package main
+package serve
 
 import (
 	"strings"
@@ -12,7 +12,7 @@ func TestDevTellsHowToStopACluster(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	p := commands{&cli.Env{Out: &out}}
-	sims := &simulators{controls: map[string]string{"oaas-1": "http://127.0.0.1:1", "oaas-2": "http://127.0.0.1:2"}}
+	sims := &Simulators{Controls: map[string]string{"oaas-1": "http://127.0.0.1:1", "oaas-2": "http://127.0.0.1:2"}}
 	p.devTry("http://127.0.0.1:8080", sims)
 	for _, want := range []string{
 		"oprc-pm get clusters --watch\n",

@@ -1,4 +1,4 @@
-package main
+package serve
 
 import (
 	"context"
@@ -46,20 +46,20 @@ const (
 	devTimeToRunning = 500 * time.Millisecond
 )
 
-// devOptions are the flags of dev.
-type devOptions struct {
+// DevOptions are the flags of dev.
+type DevOptions struct {
 	as       string
-	dataDir  string
-	httpAddr string
+	DataDir  string
+	HTTPAddr string
 	apply    []string
 	// example applies the built-in example; printExample only prints it.
 	example, printExample bool
-	logLevel              string
+	LogLevel              string
 	readyFile             string
 }
 
 func (p commands) devCommand() *cobra.Command {
-	var o devOptions
+	var o DevOptions
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run one node with two simulated clusters, for development",
@@ -91,17 +91,17 @@ that you can edit and apply it.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.as, "as", "", "platform: the clusters behave like the real platform; empty: ideal CRMs")
-	flags.StringVar(&o.dataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
-	flags.StringVar(&o.httpAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
+	flags.StringVar(&o.DataDir, "data-dir", idealDataDir, "`DIR` that holds all state; with --as platform the default is "+platformDataDir)
+	flags.StringVar(&o.HTTPAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` of the API")
 	flags.StringArrayVar(&o.apply, "apply", nil, "`FILE` or directory to apply once the node is ready; may be repeated")
 	flags.BoolVar(&o.example, "example", false, "apply the built-in example once the node is ready")
 	flags.BoolVar(&o.printExample, "print-example", false, "print the built-in example and exit")
-	flags.StringVar(&o.logLevel, "log-level", "error", "debug, info, warn or error")
+	flags.StringVar(&o.LogLevel, "log-level", "error", "debug, info, warn or error")
 	flags.StringVar(&o.readyFile, "ready-file", "", "`FILE` to write the addresses to, as JSON, once they are open")
 	return cmd
 }
 
-func (p commands) dev(ctx context.Context, o devOptions) error {
+func (p commands) dev(ctx context.Context, o DevOptions) error {
 	if o.example {
 		if slices.Contains(o.apply, "-") {
 			return cli.Usagef("--example and --apply - exclude each other")
@@ -115,49 +115,49 @@ func (p commands) dev(ctx context.Context, o devOptions) error {
 			return err
 		}
 	}
-	cfg := devConfig(o)
+	cfg := DevConfig(o)
 	if len(o.apply) > 0 && datadir.Used(cfg.Cluster.DataDir) {
-		p.Printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.dataDir)
+		p.Printf("The node continues from %s. The files are applied again, and overwrite later changes to their resources.\n", o.DataDir)
 	}
-	if o.dataDir == platformDataDir && !datadir.Used(cfg.Cluster.DataDir) && hasFolder(idealDataDir, idealFolder) {
-		p.Printf("The node starts empty, in %s. Your earlier state stays in %s, and `%s dev` continues with it.\n", o.dataDir, idealDataDir, invoked())
+	if o.DataDir == platformDataDir && !datadir.Used(cfg.Cluster.DataDir) && hasFolder(idealDataDir, idealFolder) {
+		p.Printf("The node starts empty, in %s. Your earlier state stays in %s, and `%s dev` continues with it.\n", o.DataDir, idealDataDir, invoked())
 	}
 	logger, err := node.NewLog(p.Err, cfg.Observability)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(o.dataDir, 0o700); err != nil {
+	if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	start := startSims
+	start := StartSims
 	if isPlatform(o.as) {
 		start = startPlatform
 	}
-	sims, err := start(ctx, o.dataDir, o.httpAddr, logger.Logger)
+	sims, err := start(ctx, o.DataDir, o.HTTPAddr, logger.Logger)
 	if err != nil {
 		return err
 	}
 	// Stopped last, so that the node's final calls still get responses.
-	defer sims.stop()
+	defer sims.Stop()
 	sims.configure(&cfg)
 	if err := cfg.Validate(); err != nil {
 		return cli.Usagef("the configuration is invalid:\n%w", err)
 	}
-	s, err := startService(ctx, cfg, logger)
+	s, err := StartService(ctx, cfg, logger)
 	if err != nil {
 		return err
 	}
-	return p.serve(ctx, s, o.readyFile, func(ctx context.Context) error { return p.devReady(ctx, s, sims, o, set) })
+	return Run(ctx, p.Env, s, o.readyFile, func(ctx context.Context) error { return p.devReady(ctx, s, sims, o, set) })
 }
 
-// devConfig configures a single node on loopback. Only the API port is fixed, because nothing else
+// DevConfig configures a single node on loopback. Only the API port is fixed, because nothing else
 // needs to find the other ports.
-func devConfig(o devOptions) config.Config {
+func DevConfig(o DevOptions) config.Config {
 	cfg := config.DefaultConfig()
-	cfg.Server.HTTPAddr = o.httpAddr
+	cfg.Server.HTTPAddr = o.HTTPAddr
 	cfg.Server.ShutdownTimeout = devShutdown
 	cfg.Cluster.NodeName = "dev"
-	cfg.Cluster.DataDir = filepath.Join(o.dataDir, "node")
+	cfg.Cluster.DataDir = filepath.Join(o.DataDir, "node")
 	cfg.Cluster.ClusterAddr = "127.0.0.1:0"
 	cfg.Cluster.GossipAddr = "127.0.0.1:0"
 	// There are no peers to wait for, so the node can elect itself sooner.
@@ -172,12 +172,12 @@ func devConfig(o devOptions) config.Config {
 	cfg.CRM.Failover.Toleration = 15 * time.Second
 	cfg.CRM.Failover.Recovery = 5 * time.Second
 	cfg.CRM.Clusters = map[string]config.CRMCluster{}
-	cfg.Observability.LogLevel = config.LogLevel(strings.ToLower(o.logLevel))
+	cfg.Observability.LogLevel = config.LogLevel(strings.ToLower(o.LogLevel))
 	return cfg
 }
 
 // devReady applies the requested files and prints the addresses.
-func (p commands) devReady(ctx context.Context, s *node.Service, sims *simulators, o devOptions, set apply.Manifests) error {
+func (p commands) devReady(ctx context.Context, s *node.Service, sims *Simulators, o DevOptions, set apply.Manifests) error {
 	url := "http://" + s.Addresses().HTTPAddr
 	cfg := client.DefaultConfig()
 	cfg.Servers = []string{url}
@@ -196,7 +196,7 @@ func (p commands) devReady(ctx context.Context, s *node.Service, sims *simulator
 			return err
 		}
 	}
-	p.Printf("\nThe node is up. State is kept in %s.\n", o.dataDir)
+	p.Printf("\nThe node is up. State is kept in %s.\n", o.DataDir)
 	p.Printf("  API      %s/api/v1/packages\n", url)
 	p.Printf("  UI       %s/\n", url)
 	p.Printf("  metrics  %s/metrics\n", url)
@@ -237,10 +237,10 @@ func (p commands) devGoOn(url string, empty bool) {
 }
 
 // devTry prints how to make a cluster fail and watch the control plane react.
-func (p commands) devTry(url string, sims *simulators) {
+func (p commands) devTry(url string, sims *Simulators) {
 	flag, name := serverFlag(url), invoked()
 	last := devClusters[len(devClusters)-1]
-	faults := sims.controls[last] + "/sim/faults"
+	faults := sims.Controls[last] + "/sim/faults"
 	p.Printf("\nTo see a cluster fail, stop %s:\n", last)
 	p.Printf("  curl -X PUT %s -d '{\"refuse\":true}'\n", faults)
 	p.Printf("  %s get clusters --watch%s\n", name, flag)
@@ -272,10 +272,10 @@ func (p commands) devApply(ctx context.Context, c *client.Client, set apply.Mani
 	return progress.PrintUnits(ctx, p.Env, c, applied)
 }
 
-// simulators are the clusters of a development node. urls are the addresses of their CRMs. controls
+// Simulators are the clusters of a development node. urls are the addresses of their CRMs. controls
 // are the addresses for fault injection, which work even while a CRM refuses all calls.
-type simulators struct {
-	urls, controls map[string]string
+type Simulators struct {
+	URLs, Controls map[string]string
 	// Only a simulated platform has a kubeconfig, and state to save at the end.
 	kubeconfig string
 	save       func() error
@@ -286,23 +286,23 @@ type simulators struct {
 }
 
 // newSimulators returns simulators without clusters, and the context in which those run.
-func newSimulators(ctx context.Context, logger *slog.Logger) (context.Context, *simulators) {
+func newSimulators(ctx context.Context, logger *slog.Logger) (context.Context, *Simulators) {
 	// They outlive ctx, whose cancellation stops the node.
 	run, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	return run, &simulators{urls: map[string]string{}, controls: map[string]string{}, cancel: cancel, logger: logger}
+	return run, &Simulators{URLs: map[string]string{}, Controls: map[string]string{}, cancel: cancel, logger: logger}
 }
 
-// startSims starts the clusters of a node whose API is at httpAddr.
-func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*simulators, error) {
+// StartSims starts the clusters of a node whose API is at HTTPAddr.
+func StartSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logger) (*Simulators, error) {
 	run, s := newSimulators(ctx, logger)
 	for i, name := range devClusters {
 		stateDir := filepath.Join(dataDir, idealFolder, name)
 		endpoints, err := s.open(ctx, stateDir, controlAddr(httpAddr, i))
 		if err != nil {
-			s.stop()
+			s.Stop()
 			return nil, fmt.Errorf("start simulated cluster %s: %w", name, err)
 		}
-		s.urls[name] = "http://" + endpoints.HTTP.Addr().String()
+		s.URLs[name] = "http://" + endpoints.HTTP.Addr().String()
 		simulated := sim.New(sim.Config{Name: name, Version: cli.Version(), StateDir: stateDir, TimeToRunning: devTimeToRunning, InPlace: true, Logger: logger})
 		s.serve(run, name, simulated, endpoints)
 	}
@@ -310,8 +310,8 @@ func startSims(ctx context.Context, dataDir, httpAddr string, logger *slog.Logge
 }
 
 // serve serves a cluster until stop.
-func (s *simulators) serve(run context.Context, name string, simulated *sim.Sim, endpoints sim.Endpoints) {
-	s.controls[name] = "http://" + endpoints.Control.Addr().String()
+func (s *Simulators) serve(run context.Context, name string, simulated *sim.Sim, endpoints sim.Endpoints) {
+	s.Controls[name] = "http://" + endpoints.Control.Addr().String()
 	s.wg.Go(func() {
 		if err := simulated.Serve(run, endpoints); err != nil && !errors.Is(err, context.Canceled) {
 			s.logger.Error("simulated cluster stopped", "cluster", name, "err", err)
@@ -330,7 +330,7 @@ func controlAddr(httpAddr string, i int) string {
 	return fmt.Sprintf("127.0.0.1:%d", port+101+i)
 }
 
-func (s *simulators) open(ctx context.Context, stateDir, controlAddr string) (sim.Endpoints, error) {
+func (s *Simulators) open(ctx context.Context, stateDir, controlAddr string) (sim.Endpoints, error) {
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {
 		return sim.Endpoints{}, fmt.Errorf("make state directory: %w", err)
 	}
@@ -348,7 +348,7 @@ func (s *simulators) open(ctx context.Context, stateDir, controlAddr string) (si
 	return sim.Endpoints{HTTP: calls, Control: control}, nil
 }
 
-func (s *simulators) stop() {
+func (s *Simulators) Stop() {
 	s.cancel()
 	s.wg.Wait()
 	if s.save == nil {
