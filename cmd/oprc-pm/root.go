@@ -17,6 +17,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/operate"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/takeover"
 )
 
 const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
@@ -72,7 +73,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		certs.Commands(p.Env),
 		admin.Commands(p.Env),
 		serve.Commands(p.Env),
-		p.takeoverCommands(),
+		takeover.Commands(p.Env),
 		p.benchcmdCommands(),
 		[]*cobra.Command{env.VersionCommand()},
 	) {
