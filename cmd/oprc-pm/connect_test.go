@@ -127,8 +127,8 @@ func TestWaitOutlastsAHoldThatIsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	p := commands{&cli.Env{Err: io.Discard}}
-	if err := progress.WaitRunning(t.Context(), p.Env, c, []progress.Applied{{Key: "D", Repackaged: true}}, patience); err != nil {
+	p := &cli.Env{Err: io.Discard}
+	if err := progress.WaitRunning(t.Context(), p, c, []progress.Applied{{Key: "D", Repackaged: true}}, patience); err != nil {
 		t.Fatalf("the wait ended with %q, want that the deployment runs", err)
 	}
 	(<-lifted).want(t, cli.ExitOK)

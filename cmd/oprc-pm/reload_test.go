@@ -41,10 +41,10 @@ func startConfigured(t *testing.T, text string) *configured {
 	n := &configured{t: t, dir: t.TempDir()}
 	n.file = filepath.Join(n.dir, "config.yaml")
 	n.write(text)
-	p := commands{&cli.Env{Environ: []string{
+	p := &cli.Env{Environ: []string{
 		"OPRC_HTTP_ADDR=127.0.0.1:0", "OPRC_CLUSTER_ADDR=127.0.0.1:0", "OPRC_GOSSIP_ADDR=127.0.0.1:0",
 		"OPRC_NODE_NAME=n1", "OPRC_DATA_DIR=" + filepath.Join(n.dir, "data"),
-	}}}
+	}}
 	read := func() (config.Config, error) { return p.Settings("", n.file) }
 	cfg, err := read()
 	if err != nil {
@@ -176,8 +176,8 @@ func (n *configured) hold(count int, path, metric string) {
 func (n *configured) ended() string {
 	ctx, stop := context.WithCancel(n.t.Context())
 	stop()
-	p := commands{&cli.Env{Out: io.Discard, Err: io.Discard}}
-	_ = serve.Run(ctx, p.Env, n.Service, "", nil)
+	p := &cli.Env{Out: io.Discard, Err: io.Discard}
+	_ = serve.Run(ctx, p, n.Service, "", nil)
 	return n.log.String()
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/access"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/admin"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/apply"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/benchcmd"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/certs"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/objects"
@@ -41,7 +42,6 @@ var helpGroups = map[string]string{
 
 // rootCommand returns the tree of all commands.
 func rootCommand(env *cli.Env) *cobra.Command {
-	p := commands{env}
 	root := cli.Group(&cobra.Command{
 		Use:   "oprc-pm",
 		Short: "Package Manager of an Object-as-a-Service platform",
@@ -65,16 +65,16 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	root.AddGroup(&cobra.Group{ID: "node", Title: "Run:"}, &cobra.Group{ID: "client", Title: "Use:"}, &cobra.Group{ID: "other", Title: "Other:"})
 	root.SetHelpCommandGroupID("other")
 	for _, cmd := range slices.Concat(
-		show.Commands(p.Env),
-		apply.Commands(p.Env),
-		operate.Commands(p.Env),
-		objects.Commands(p.Env),
-		access.Commands(p.Env),
-		certs.Commands(p.Env),
-		admin.Commands(p.Env),
-		serve.Commands(p.Env),
-		takeover.Commands(p.Env),
-		p.benchcmdCommands(),
+		show.Commands(env),
+		apply.Commands(env),
+		operate.Commands(env),
+		objects.Commands(env),
+		access.Commands(env),
+		certs.Commands(env),
+		admin.Commands(env),
+		serve.Commands(env),
+		takeover.Commands(env),
+		benchcmd.Commands(env),
 		[]*cobra.Command{env.VersionCommand()},
 	) {
 		cmd.GroupID = cmp.Or(helpGroups[cmd.Name()], "client")

@@ -94,8 +94,8 @@ func TestServerEndsOnAFault(t *testing.T) {
 	}
 	s.Fail(errors.New("the disk is gone"))
 	var errOut buffer
-	p := commands{&cli.Env{Out: &errOut, Err: &errOut}}
-	if code, want := p.Finish(t.Context(), serve.Run(t.Context(), p.Env, s, "", nil)), cli.ExitFault; code != want {
+	p := &cli.Env{Out: &errOut, Err: &errOut}
+	if code, want := p.Finish(t.Context(), serve.Run(t.Context(), p, s, "", nil)), cli.ExitFault; code != want {
 		t.Errorf("exit code: got %d, want %d", code, want)
 	}
 	contains(t, errOut.String(), "error: the node was stopped by a fault: the disk is gone\n")

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"github.com/spf13/cobra"
