@@ -56,6 +56,9 @@ func checkImports(tr *tree) []string {
 
 // ownImport says what is wrong with importing target from f, a file of r.
 func ownImport(r *room, f *sourceFile, target string) string {
+	if covers(devRooms, target) && !f.test && !covers(devRooms, f.dir()) {
+		return fmt.Sprintf("%s ships, so only its tests may import %s", f.dir(), target)
+	}
 	allowed := r.mayImport
 	if f.test {
 		allowed = slices.Concat(allowed, testSupport, r.testsMayImport)
@@ -112,7 +115,12 @@ func TestImportsCatches(t *testing.T) {
 		{"ok_downwards", "crm/health/a.go", module + "storage", ""},
 		{"ok_test_support", "httpapi/a_test.go", module + "fsm", ""},
 		{"ok_own_package_from_external_test", "httpapi/a_test.go", module + "httpapi", ""},
-		{"ok_root_sees_all", "cmd/oprc-pm/a.go", module + "cluster", ""},
+		{"ok_root_sees_all_commands", "cmd/oprc-pm/a.go", module + "cmd/oprc-pm/internal/admin", ""},
+		{"ok_commands_downwards", "cmd/oprc-pm/internal/apply/a.go", module + "cmd/oprc-pm/internal/show", ""},
+		{"ok_helper_in_a_test", "cmd/oprc-pm/a_test.go", module + "internal/dev/testtls", ""},
+		{"err_commands_upwards", "cmd/oprc-pm/internal/show/a.go", module + "cmd/oprc-pm/internal/apply", "may not import"},
+		{"err_work_in_the_root", "cmd/oprc-pm/a.go", module + "cluster", "may not import cluster"},
+		{"err_helper_ships", "cmd/oprc-pm/a.go", module + "internal/dev/testtls", "only its tests may import"},
 		{"ok_standard_library", "model/a.go", "encoding/json", ""},
 		{"err_upwards", "model/a.go", module + "storage", "model may not import storage"},
 		{"err_sideways", "crm/a.go", module + "cluster", "crm may not import cluster"},

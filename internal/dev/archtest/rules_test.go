@@ -19,7 +19,8 @@ type room struct {
 // rooms says who may import whom. A package without a room is an error: a new
 // package needs a row here, and so a reason.
 var rooms = []room{
-	{path: "cmd/oprc-pm", about: "the composition root: commands, flags, signals and exit codes; no logic", mayImport: []string{"*"}},
+	{path: "cmd/oprc-pm", about: "the process and the tree of commands; the end-to-end tests of all commands", mayImport: []string{"cmd/oprc-pm/internal/..."}, testsMayImport: []string{"*"}},
+	{path: "cmd/oprc-pm/internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
 	{path: "cmd/oprc-pm/internal/cli", about: "what all commands share: input and output, exit codes, common flags, the client, tables", mayImport: []string{"cluster/datadir", "deploy/config", "internal/auth/ownersocket", "internal/auth/secretfile", "internal/client", "internal/config", "internal/manifest", "internal/namedfile", "internal/node", "internal/shell", "model", "storage", "storage/etcd"}},
 	{path: "cmd/oprc-pm/internal/show", about: "get, describe, tree, logs and completion; the kinds and their columns", mayImport: []string{"cmd/oprc-pm/internal/cli", "crm/dispatch", "internal/client", "internal/manifest", "internal/wait", "model", "storage"}},
 	{path: "cmd/oprc-pm/internal/progress", about: "what --wait does: it follows rollouts, drains and the health of clusters", mayImport: []string{"cmd/oprc-pm/internal/cli", "cmd/oprc-pm/internal/show", "crm/plan", "internal/client", "internal/wait", "model", "storage"}},
@@ -68,7 +69,6 @@ var rooms = []room{
 	{path: "internal/export", about: "the file that an export is, and documents in any number", mayImport: []string{"model", "storage", "storage/backup"}},
 	{path: "internal/classes/objects", about: "exports, imports and copies the objects of data grids", mayImport: []string{"model", "internal/wait"}, testsMayImport: []string{"crm/kube", "crm/sim", "crm/crmpb"}},
 	{path: "internal/manifest", about: "what somebody applies: the documents of a text as one set, and how they differ from what is stored", mayImport: []string{"internal/export", "model"}},
-	{path: "cmd/oprc-pm/internal/aside", about: "this program once more, beside a node: less urgent, bounded, and ended with it"},
 	{path: "internal/namedfile", about: "writing the files that people name: links, pipes and permissions stay"},
 	{path: "internal/auth/pki", about: "the certificates and keys by which nodes and clients know each other", mayImport: []string{"internal/namedfile", "internal/auth/secretfile", "internal/shell"}},
 	{path: "internal/classes/scripts", about: "building modules from the sources of classes", mayImport: []string{"internal/classes/modules"}},
@@ -263,3 +263,16 @@ var topLevel = []string{"bench", "cluster", "cmd", "crm", "deploy", "docs", "fsm
 // maxFileLines is where a file has certainly become more than one concept.
 // Generated files are exempt.
 const maxFileLines = 800
+
+// The limits that keep the command line in packages that a reader can survey, and internal short.
+// Tests don't count.
+const (
+	commandRoot        = "cmd/oprc-pm"
+	maxRootFiles       = 3
+	maxCommandLines    = 3500
+	maxCommandMethods  = 80
+	maxInternalEntries = 14
+)
+
+// devRooms hold test helpers and tools. Only tests and these rooms themselves may import them.
+const devRooms = "internal/dev/..."
