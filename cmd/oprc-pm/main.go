@@ -2,10 +2,9 @@
 // replicated control plane (server, dev), the command line for its API (apply, get, describe, diff,
 // delete, cluster) and a simulated cluster (crm-sim).
 //
-// This package is the composition root. It builds a configuration from flags, environment and file,
-// and owns the process: signals, exit codes and the tuning of the runtime. internal/node assembles
-// a node from that configuration. The rules about packages, deployments, replication and clusters
-// are in model, fsm, cluster and crm. Each command has its own file.
+// This package owns the process and the tree of commands, and holds their end-to-end tests. The
+// commands are in the packages of its folder internal, and it may use only those. The rules about
+// packages, deployments, replication and clusters are in model, fsm, cluster and crm.
 package main
 
 import (
