@@ -104,6 +104,8 @@ linters:
       msg-style: lowercased
       no-mixed-args: true
       key-naming-case: snake
+      # Errors have one key, err, so that one filter finds them all.
+      forbidden-keys: [error]
     staticcheck:
       checks:
         - all

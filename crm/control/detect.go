@@ -26,7 +26,7 @@ func (c *Control) runDetection(ctx context.Context, term uint64) {
 		for _, name := range c.detected.take() {
 			// A failed write is retried after the next probe.
 			if err := c.writeDetected(ctx, term, name); err != nil && ctx.Err() == nil {
-				c.deps.Logger.Warn("cannot store the detected settings of a cluster", "cluster", name, "error", err)
+				c.deps.Logger.Warn("cannot store the detected settings of a cluster", "cluster", name, "err", err)
 			}
 		}
 	}

@@ -44,7 +44,7 @@ func (c *Control) readIdentity(ctx context.Context) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		c.deps.Logger.Warn("reading the fence for CRMs failed, will retry", "error", err)
+		c.deps.Logger.Warn("reading the fence for CRMs failed, will retry", "err", err)
 		wait.For(ctx, registerPause)
 	}
 }

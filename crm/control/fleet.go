@@ -81,6 +81,6 @@ func (c *Control) syncFleet() {
 	if err := c.deps.Fleet.Sync(clusters); err != nil {
 		// The other clusters still get their clients, and calls to the affected clusters report the
 		// problem.
-		c.deps.Logger.Warn("some clusters cannot be called from this node", "error", err)
+		c.deps.Logger.Warn("some clusters cannot be called from this node", "err", err)
 	}
 }

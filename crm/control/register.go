@@ -34,11 +34,11 @@ func (c *Control) register(ctx context.Context, term uint64) bool {
 			case err == nil:
 			case refused(err):
 				// A retry would be refused too, and the other clusters must not be blocked.
-				c.deps.Logger.Error("configured cluster was refused", "cluster", cluster.Name, "error", err)
+				c.deps.Logger.Error("configured cluster was refused", "cluster", cluster.Name, "err", err)
 			case ctx.Err() != nil:
 				return false
 			default:
-				c.deps.Logger.Warn("registering a configured cluster failed, will retry", "cluster", cluster.Name, "error", err)
+				c.deps.Logger.Warn("registering a configured cluster failed, will retry", "cluster", cluster.Name, "err", err)
 				failed = append(failed, cluster)
 			}
 		}
@@ -47,7 +47,7 @@ func (c *Control) register(ctx context.Context, term uint64) bool {
 		case ctx.Err() != nil:
 			return false
 		case err != nil:
-			c.deps.Logger.Warn("inventory is not up to date yet", "error", err)
+			c.deps.Logger.Warn("inventory is not up to date yet", "err", err)
 		case len(failed) == 0:
 			return true
 		}

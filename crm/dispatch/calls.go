@@ -243,7 +243,7 @@ func (r *run) logFailure(ctx context.Context, c unitCall, o callResult) {
 	case crm.ClassTerminal, crm.ClassNotSupported, crm.ClassFenced:
 		level = slog.LevelWarn
 	}
-	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "error", o.err)
+	r.deps.Logger.Log(ctx, level, "call to crm failed", "deployment", c.key, "unit", c.record.ID, "correlation_id", c.from.CorrelationID, "err", o.err)
 }
 
 func makeCall(ctx context.Context, client crm.Client, c unitCall) callResult {

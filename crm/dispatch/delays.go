@@ -42,7 +42,7 @@ func (r *run) tellFailure(ctx context.Context, key string, again time.Duration, 
 			level = slog.LevelDebug
 		}
 	}
-	r.deps.Logger.Log(ctx, level, "reconcile failed, will retry", "deployment", key, "after", again, "failures", failures, "error", err)
+	r.deps.Logger.Log(ctx, level, "reconcile failed, will retry", "deployment", key, "after", again, "failures", failures, "err", err)
 }
 
 // patientAfter is how many consecutive failures are retried with the short backoff.

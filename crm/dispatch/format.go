@@ -43,7 +43,7 @@ func (r *run) raiseFormat(ctx context.Context) (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.unraised.IsZero() {
-		r.deps.Logger.Info("units cannot be changed in place and objects cannot be moved until all nodes are upgraded", "error", err)
+		r.deps.Logger.Info("units cannot be changed in place and objects cannot be moved until all nodes are upgraded", "err", err)
 	}
 	r.unraised = time.Now()
 	return false, nil

@@ -138,7 +138,7 @@ func (r *run) runLister(ctx context.Context, cluster string, again chan struct{}
 			if isForbidden(err) {
 				pause = doubled(r.cfg.BackoffMin, r.cfg.BackoffMax, failures)
 			} else if failures == 0 && ctx.Err() == nil {
-				r.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "error", err)
+				r.deps.Logger.Warn("cannot list the units that a cluster already runs, will retry", "cluster", cluster, "err", err)
 			}
 			failures, retry = failures+1, time.After(pause)
 		}

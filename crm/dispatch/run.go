@@ -86,7 +86,7 @@ func (r *run) catchUp(ctx context.Context) bool {
 			return true
 		}
 		if ctx.Err() == nil {
-			r.deps.Logger.Warn("waiting for the inventory failed, will retry", "error", err)
+			r.deps.Logger.Warn("waiting for the inventory failed, will retry", "err", err)
 			wait.For(ctx, r.cfg.BackoffMin)
 		}
 	}
@@ -120,7 +120,7 @@ func (r *run) runWatch(ctx context.Context) {
 		}
 		var compacted *storage.CompactedError
 		if !errors.As(err, &compacted) {
-			r.deps.Logger.Warn("watching changes failed, will retry", "error", err)
+			r.deps.Logger.Warn("watching changes failed, will retry", "err", err)
 			wait.For(ctx, r.cfg.BackoffMax/10)
 		}
 		// The next watch begins with a resync.
@@ -235,7 +235,7 @@ func (r *run) runResync(ctx context.Context) {
 		case <-r.resyncNow:
 		}
 		if err := r.resync(ctx); err != nil && ctx.Err() == nil {
-			r.deps.Logger.Warn("resync failed, will retry", "error", err)
+			r.deps.Logger.Warn("resync failed, will retry", "err", err)
 			wait.For(ctx, r.cfg.BackoffMin)
 			r.requestResync()
 		}

@@ -91,7 +91,7 @@ func (r *run) searchIn(ctx context.Context, d model.Deployment, cluster string) 
 	}
 	notes, err := r.notesOf(ctx, cluster, watcher, d.Key, d.PackageName+"."+d.ClassKey)
 	if err != nil {
-		r.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "error", err)
+		r.deps.Logger.Warn("cannot check whether a cluster already runs a new deployment", "cluster", cluster, "deployment", d.Key, "err", err)
 		return
 	}
 	for _, note := range notes {

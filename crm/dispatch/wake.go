@@ -153,7 +153,7 @@ func (r *run) tellOf(ctx context.Context, cluster string, news clusterNews) {
 	}
 	targeting, err := r.list(ctx, storage.ByEnvironment, cluster)
 	if err != nil && ctx.Err() == nil {
-		r.deps.Logger.Warn("cannot list the deployments of a cluster, reconciling all deployments", "cluster", cluster, "error", err)
+		r.deps.Logger.Warn("cannot list the deployments of a cluster, reconciling all deployments", "cluster", cluster, "err", err)
 		r.requestResync()
 	}
 	for _, deployment := range targeting {

@@ -150,7 +150,7 @@ func (l *lookout) noteFailure(ctx context.Context, err error) {
 	l.figures.failed.Inc()
 	if !l.failing && !errors.Is(context.Cause(ctx), context.Canceled) {
 		l.failing = true
-		l.deps.Logger.Warn("records of a cluster cannot be listed", "cluster", l.name, "error", err)
+		l.deps.Logger.Warn("records of a cluster cannot be listed", "cluster", l.name, "err", err)
 	}
 }
 

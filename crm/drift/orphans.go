@@ -207,7 +207,7 @@ func (l *lookout) wakeClass(ctx context.Context, record model.DeploymentRecord) 
 		})
 	})
 	if err != nil {
-		l.deps.Logger.Warn("deployments of a package cannot be read", "package", record.PackageName, "error", err)
+		l.deps.Logger.Warn("deployments of a package cannot be read", "package", record.PackageName, "err", err)
 	}
 	for _, key := range keys {
 		l.deps.Sink.Wake(key)

@@ -19,7 +19,7 @@ func (l *lookout) recognize(ctx context.Context, client crm.Client, proven []mod
 	fence := l.fence()
 	notes, err := watcher.Notes(ctx, crm.Origin{Term: fence}, "")
 	if err != nil {
-		l.deps.Logger.Warn("cannot find out which deployments own the unknown units", "cluster", l.name, "error", err)
+		l.deps.Logger.Warn("cannot find out which deployments own the unknown units", "cluster", l.name, "err", err)
 		return proven
 	}
 	known := make(map[string]crm.Note, len(notes))

@@ -45,7 +45,7 @@ func (l *lookout) tellFound(ctx context.Context, proven []model.DeploymentRecord
 	}
 	told, err := l.toldBefore(ctx)
 	if err != nil {
-		l.deps.Logger.Warn("events cannot be read", "error", err)
+		l.deps.Logger.Warn("events cannot be read", "err", err)
 		return
 	}
 	var events []model.Event
@@ -105,7 +105,7 @@ func (l *lookout) tellKept(ctx context.Context, count, all int) {
 	if !l.keptBefore {
 		told, err := l.toldBefore(ctx)
 		if err != nil {
-			l.deps.Logger.Warn("events cannot be read", "error", err)
+			l.deps.Logger.Warn("events cannot be read", "err", err)
 			return
 		}
 		_, l.kept = told[ReasonOrphansKept]
@@ -170,7 +170,7 @@ func (l *lookout) write(ctx context.Context, events ...model.Event) bool {
 	defer cancel()
 	_, err := l.deps.Store.Apply(ctx, storage.Request{LeaderTerm: l.term, Command: storage.RecordEvents{Events: events}})
 	if err != nil && ctx.Err() == nil {
-		l.deps.Logger.Warn("events were not recorded", "cluster", l.name, "events", len(events), "error", err)
+		l.deps.Logger.Warn("events were not recorded", "cluster", l.name, "events", len(events), "err", err)
 	}
 	return err == nil
 }

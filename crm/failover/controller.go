@@ -155,7 +155,7 @@ func (r *run) follow(ctx context.Context) {
 		}
 		var compaction *storage.CompactedError
 		if !errors.As(err, &compaction) {
-			r.deps.Logger.Warn("reading deployments failed, will retry", "error", err)
+			r.deps.Logger.Warn("reading deployments failed, will retry", "err", err)
 			wait.For(ctx, retryPause)
 		}
 	}
@@ -172,7 +172,7 @@ func (r *run) decideUntil(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.deps.Logger.Warn("starting failover failed, will retry", "error", err)
+		r.deps.Logger.Warn("starting failover failed, will retry", "err", err)
 		wait.For(ctx, retryPause)
 	}
 	timer := time.NewTimer(0)

@@ -83,7 +83,7 @@ func (r *run) toldOfDrain(ctx context.Context, view inventory.ClusterView) (told
 	})
 	if err != nil {
 		if ctx.Err() == nil {
-			r.deps.Logger.Warn("events cannot be read", "error", err)
+			r.deps.Logger.Warn("events cannot be read", "err", err)
 		}
 		return drainTold{}, false
 	}

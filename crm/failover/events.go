@@ -61,7 +61,7 @@ func (r *run) record(ctx context.Context, events ...model.Event) {
 	if err != nil {
 		r.figures.failures.Inc()
 		if ctx.Err() == nil {
-			r.deps.Logger.Warn("recording events failed, will retry", "events", r.sending, "error", err)
+			r.deps.Logger.Warn("recording events failed, will retry", "events", r.sending, "err", err)
 		}
 		return
 	}
@@ -122,7 +122,7 @@ func (r *run) told(ctx context.Context, cluster, reason string, begin time.Time)
 		return e.Reason == reason && !e.At.Before(begin)
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		r.deps.Logger.Warn("events cannot be read", "error", err)
+		r.deps.Logger.Warn("events cannot be read", "err", err)
 	}
 	return exists
 }

@@ -133,10 +133,10 @@ func (r *Reporter) Run(ctx context.Context, term uint64) {
 		case err == nil, ctx.Err() != nil:
 		case code == model.CodeFailedPrecondition:
 			// Some node still runs an earlier release. The write is retried later.
-			r.deps.Logger.Debug("runtime states are not written yet", "error", err)
+			r.deps.Logger.Debug("runtime states are not written yet", "err", err)
 			continue
 		case !failing:
-			r.deps.Logger.Warn("runtime states were not written", "error", err)
+			r.deps.Logger.Warn("runtime states were not written", "err", err)
 		}
 		failing = err != nil
 	}

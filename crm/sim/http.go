@@ -42,7 +42,7 @@ func simOf(r *http.Request) *Sim { return r.Context().Value(asked{}).(*Sim) }
 // ServeHTTP implements http.Handler.
 func (s *Sim) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := s.open(); err != nil {
-		s.cfg.Logger.Error("simulated crm cannot open its state", "cluster", s.cfg.Name, "error", err)
+		s.cfg.Logger.Error("simulated crm cannot open its state", "cluster", s.cfg.Name, "err", err)
 		refuse(w, asRefusal(err))
 		return
 	}

@@ -148,7 +148,7 @@ func (c *controller) store(kind, namespace string) (cache.SharedIndexInformer, e
 		case apierrors.IsNotFound(err):
 			c.Logger.Warn("the resource definitions are not installed in Kubernetes: run make crds-deploy, or install chart oprc-pm-crds", "kind", kind, "namespace", namespace)
 		default:
-			c.Logger.Warn("cannot watch resources", "kind", kind, "namespace", namespace, "error", err)
+			c.Logger.Warn("cannot watch resources", "kind", kind, "namespace", namespace, "err", err)
 		}
 	})
 	if err != nil {
@@ -222,7 +222,7 @@ func (c *controller) work(ctx context.Context) {
 		end()
 		switch {
 		case err != nil && ctx.Err() == nil:
-			c.Logger.Warn("cannot reconcile a resource; retrying", "kind", next.kind, "namespace", next.namespace, "name", next.name, "error", err)
+			c.Logger.Warn("cannot reconcile a resource; retrying", "kind", next.kind, "namespace", next.namespace, "name", next.name, "err", err)
 			c.queue.AddRateLimited(next)
 		case again == tryAgain:
 			c.queue.AddRateLimited(next)

@@ -24,7 +24,7 @@ func (c *controller) follow(ctx context.Context, api *client.Client) {
 			told = false
 		})
 		if ctx.Err() == nil && !told {
-			c.Logger.Warn("cannot watch the control plane; retrying", "error", err)
+			c.Logger.Warn("cannot watch the control plane; retrying", "err", err)
 			told = true
 		}
 		wait.For(ctx, wait.Jitter(pause, 0.25))

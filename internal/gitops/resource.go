@@ -188,6 +188,6 @@ func (r *resource) record(ctx context.Context, reason, message string) {
 	}}
 	events := schema.GroupVersionResource{Version: "v1", Resource: "events"}
 	if _, err := r.c.Kubernetes.Resource(events).Namespace(r.item.namespace).Create(ctx, event, metav1.CreateOptions{}); err != nil {
-		r.c.Logger.Warn("cannot create an event", "error", err)
+		r.c.Logger.Warn("cannot create an event", "err", err)
 	}
 }

@@ -61,7 +61,10 @@ func (b *hclogBridge) Log(level hclog.Level, msg string, args ...any) {
 		return
 	}
 	out := make([]any, 0, len(args))
-	for _, a := range args {
+	for i, a := range args {
+		if key, _ := a.(string); i%2 == 0 && key == "error" {
+			a = "err" // the key of all other lines, so that one filter finds every failure
+		}
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
 			if format, ok := f[0].(string); ok {
 				a = fmt.Sprintf(format, f[1:]...)

@@ -28,8 +28,8 @@ func TestComplaintsAboutAPeerAreSpaced(t *testing.T) {
 		}
 		<-time.After(complaintPeriod)
 		logger.Error("failed to heartbeat to", "peer", "a", "error", "refused")
-		if got := lines(); len(got) != 1 || !strings.Contains(got[0], "left_out=9") {
-			t.Errorf("after the period: %q, want one line that counts the 9 left out", got)
+		if got := lines(); len(got) != 1 || !strings.Contains(got[0], " err=refused left_out=9") {
+			t.Errorf("after the period: %q, want one line with the key err that counts the 9 left out", got)
 		}
 		for range 3 {
 			logger.Warn("heartbeat timeout reached, starting election", "last-leader-addr", "a")
