@@ -276,7 +276,8 @@ func (m *mux) reply(p preamble, refused error) answer {
 	return a
 }
 
-// notSpoken is the text with which a node refuses a protocol that its release does not know.
+// notSpoken is the text with which a node refuses a protocol that its release does not know. It is
+// part of the protocol: a refusal has no code, so the caller recognizes an older node by these words.
 const notSpoken = "is not spoken here"
 
 // check returns an error if a preamble must be refused.
