@@ -9,7 +9,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -98,7 +98,7 @@ func TestDisabledPackage(t *testing.T) {
 	text := shopWith("target_envs: [oaas-1], replicas: {min: 2, max: 5, target: 3}")
 	oprc(t, server, text, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "plan", "D", "-o", "json").want(t, cli.ExitOK)
-	var planned struct{ Deployments []client.Plan }
+	var planned struct{ Deployments []plans.Plan }
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)
 	}

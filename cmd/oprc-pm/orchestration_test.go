@@ -10,7 +10,7 @@ import (
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
-	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -172,7 +172,7 @@ func TestPlan(t *testing.T) {
 	contains(t, r.out, "package/shop: would be created\n", "deployment/D: would be created\n", "CLUSTER   ACTION", "oaas-2    create", "SELECTED", "WHY")
 	equal(t, r.err, "")
 
-	var planned struct{ Deployments []client.Plan }
+	var planned struct{ Deployments []plans.Plan }
 	r = oprc(t, server, text, "plan", "-f", "-", "-o", "json").want(t, cli.ExitFailure)
 	if err := json.Unmarshal([]byte(r.out), &planned); err != nil {
 		t.Fatal(err)

@@ -9,78 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/model"
 )
-
-// Plan describes where a deployment should run, and the changes that get it there from the recorded
-// state.
-type Plan struct {
-	ID string `json:"id"`
-	// Would is what the write would do: create, update, roll (the deployment
-	// stays, its units change) or nothing.
-	Would string `json:"would"`
-	// Reason and Message say why there is no plan.
-	Reason       string                 `json:"reason,omitempty"`
-	Message      string                 `json:"message,omitempty"`
-	Units        []model.DeploymentUnit `json:"units,omitempty"`
-	PlacedOn     []model.PlacedCluster  `json:"placed_on,omitempty"`
-	Requirements plan.Requirements      `json:"requirements"`
-	Verdicts     []plan.Verdict         `json:"verdicts,omitempty"`
-	Changes      []plan.Change          `json:"changes"`
-	Shortfall    string                 `json:"shortfall,omitempty"`
-	UnknownEnvs  []string               `json:"unknown_envs,omitempty"`
-	Stranded     []string               `json:"stranded,omitempty"`
-	Stays        string                 `json:"stays,omitempty"`
-	Template     string                 `json:"template,omitempty"`
-	// Waits is set if the change is on hold, and says which objects it would lose.
-	Waits string `json:"waits,omitempty"`
-	// Ways are the user's options for a change that is on hold.
-	Ways []string `json:"ways,omitempty"`
-	// Objects says where the objects will be stored. Warning is about the volume of a persistent
-	// class.
-	Objects string `json:"objects,omitempty"`
-	Warning string `json:"warning,omitempty"`
-}
-
-// Changed reports whether anything would be done.
-func (p Plan) Changed() bool { return p.Would != "nothing" }
-
-// PackagePlan describes the effect of storing a package.
-type PackagePlan struct {
-	ID    string `json:"id"`
-	Would string `json:"would"`
-	// Deployments are the plans of the package's deployments, without Units, Verdicts, and the
-	// Changes that keep a unit.
-	Deployments []Plan `json:"deployments"`
-	// Plans are the full plans of the deployments that were sent with the package.
-	Plans []Plan `json:"plans"`
-	// Omitted is how many deployments were not planned.
-	Omitted int `json:"omitted"`
-}
-
-// PlanDeployment returns the effect of storing d, whichever package it belongs to now. It changes
-// nothing.
-func (c *Client) PlanDeployment(ctx context.Context, d model.Deployment) (Plan, error) {
-	body, err := ObjectOf(model.EncodeDeployment(d))
-	if err != nil {
-		return Plan{}, err
-	}
-	return dryRun[Plan](ctx, c, Resource(Deployments, d.Key), url.Values{"take_over": {"true"}}, body)
-}
-
-// PlanPackage returns the effect of storing p with the deployments. It changes nothing.
-func (c *Client) PlanPackage(ctx context.Context, p model.Package, deployments []model.Deployment, force bool) (PackagePlan, error) {
-	body, err := PackageBody(p, deployments)
-	if err != nil {
-		return PackagePlan{}, err
-	}
-	query := url.Values{"apply_deployments": {"true"}, "take_over": {"true"}}
-	if force {
-		query.Set("force", "true")
-	}
-	return dryRun[PackagePlan](ctx, c, Resource(Packages, p.Name), query, body)
-}
 
 // PutPackageWith is PutPackage with deployments of the package. If the package drops classes that
 // these deployments move away from, everything is stored atomically. The result includes the
@@ -120,23 +50,6 @@ func PackageBody(p model.Package, deployments []model.Deployment) ([]byte, error
 		return nil, fmt.Errorf("encode document: %w", err)
 	}
 	return body, nil
-}
-
-// dryRun sends a PUT that stores nothing.
-func dryRun[T any](ctx context.Context, c *Client, path string, query url.Values, body []byte) (T, error) {
-	var answer T
-	query.Set("dry_run", "true")
-	response, err := c.Do(ctx, Request{Method: http.MethodPut, Path: path, Query: query, Body: body})
-	if err != nil {
-		return answer, err
-	}
-	err = response.Decode(&answer)
-	return answer, err
-}
-
-// GetPlan reads where a stored deployment should run now, and why.
-func (c *Client) GetPlan(ctx context.Context, key string) (Plan, error) {
-	return Get[Plan](ctx, c, Resource(Deployments, key, "plan"), nil)
 }
 
 // GetCluster reads a cluster with its health.

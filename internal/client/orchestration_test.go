@@ -1,7 +1,6 @@
 package client
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -58,7 +57,6 @@ func TestOrchestrationCalls(t *testing.T) {
 		}, `POST /api/v1/deployments/d/rollback {"revision":3}`},
 		{"revisions", func() error { _, err := c.ListRevisions(ctx, "d"); return err }, "GET /api/v1/deployments/d/revisions"},
 		{"events", func() error { _, err := c.ListEvents(ctx, url.Values{"kind": {"cluster"}}); return err }, "GET /api/v1/events?kind=cluster"},
-		{"plan of a stored deployment", func() error { _, err := c.GetPlan(ctx, "d"); return err }, "GET /api/v1/deployments/d/plan"},
 		{"delete from one cluster", func() error {
 			_, err := c.DeleteDeployment(ctx, "d", WriteOptions{Cluster: "a"})
 			return err
@@ -70,37 +68,6 @@ func TestOrchestrationCalls(t *testing.T) {
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
-	}
-}
-
-// A package is planned together with the deployments that go with it.
-func TestPlanPackageSendsItsDeployments(t *testing.T) {
-	t.Parallel()
-	var query string
-	var sent struct {
-		Name        string
-		Deployments []model.Deployment
-	}
-	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		query = r.URL.RawQuery
-		if err := json.NewDecoder(r.Body).Decode(&sent); err != nil {
-			t.Error(err)
-		}
-		answer(w, http.StatusOK, `{"id":"shop","would":"update","deployments":[{"id":"d","would":"roll"}],"plans":[{"id":"d","would":"roll","units":[{"id":"u"}]}],"omitted":2}`)
-	})
-	c := newClient(t, nil, server)
-	planned, err := c.PlanPackage(t.Context(), model.Package{Name: "shop"}, []model.Deployment{{Key: "d", PackageName: "shop", ClassKey: "C"}}, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if query != "apply_deployments=true&dry_run=true&force=true&take_over=true" || sent.Name != "shop" || len(sent.Deployments) != 1 || sent.Deployments[0].Key != "d" {
-		t.Errorf("sent %+v with %s", sent, query)
-	}
-	if planned.Would != "update" || planned.Omitted != 2 || !planned.Deployments[0].Changed() || planned.Plans[0].Units[0].ID != "u" {
-		t.Errorf("got %+v", planned)
-	}
-	if _, err := c.PlanDeployment(t.Context(), model.Deployment{Key: "d"}); err != nil || query != "dry_run=true&take_over=true" {
-		t.Errorf("plan of a deployment: %v, query %s", err, query)
 	}
 }
 

@@ -32,8 +32,7 @@ func TestOlderNodeDoesNotDropSecrets(t *testing.T) {
 		_, putPackage := c.PutPackage(t.Context(), p, WriteOptions{})
 		_, putDeployment := c.PutDeployment(t.Context(), d, WriteOptions{})
 		_, embedded := c.PutPackageWith(t.Context(), model.Package{Name: "p"}, []model.Deployment{d}, WriteOptions{})
-		_, planned := c.PlanDeployment(t.Context(), d)
-		for i, err := range []error{putPackage, putDeployment, embedded, planned} {
+		for i, err := range []error{putPackage, putDeployment, embedded} {
 			if (err != nil) != test.refused || err != nil && !strings.Contains(err.Error(), "may run an older release") {
 				t.Errorf("%s, call %d: got %v, want refused %t", name, i, err, test.refused)
 			}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -24,7 +24,7 @@ func (p commands) hintAtSecrets(set Manifests) {
 }
 
 // printSecrets says which Secrets the units of a plan need, and in which clusters.
-func (p commands) printSecrets(d client.Plan) {
+func (p commands) printSecrets(d plans.Plan) {
 	clusters := map[string][]string{}
 	for _, u := range d.Units {
 		for _, f := range u.Functions {

@@ -11,12 +11,13 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/progress"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 )
 
 // warnOfStakes warns if a change is on hold because it would lose objects, and lists the user's
 // options.
-func (p commands) warnOfStakes(d client.Plan) {
+func (p commands) warnOfStakes(d plans.Plan) {
 	if d.Waits != "" {
 		_, _ = fmt.Fprintf(p.Err, "warning: deployment/%s waits: %s\n", d.ID, cli.Cell(d.Waits))
 		for _, way := range d.Ways {
@@ -53,7 +54,7 @@ func TellStakes(ctx context.Context, env *cli.Env, c *client.Client, applied []p
 		if !applied[i].Changed && !applied[i].Repackaged && !lose {
 			continue
 		}
-		planned, err := c.GetPlan(ctx, applied[i].Key)
+		planned, err := plans.Get(ctx, c, applied[i].Key)
 		switch {
 		case client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable:
 			continue

@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -112,24 +113,24 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 	return err
 }
 
-// plans is the machine-readable output of plan.
-type plans struct {
-	Packages    []client.PackagePlan `json:"packages"`
-	Deployments []client.Plan        `json:"deployments"`
+// planSet is the machine-readable output of plan.
+type planSet struct {
+	Packages    []plans.Package `json:"packages"`
+	Deployments []plans.Plan    `json:"deployments"`
 }
 
-func (s plans) changed() bool {
-	return slices.ContainsFunc(s.Deployments, client.Plan.Changed) || slices.ContainsFunc(s.Packages, func(p client.PackagePlan) bool {
-		return p.Would != "nothing" || slices.ContainsFunc(p.Deployments, client.Plan.Changed)
+func (s planSet) changed() bool {
+	return slices.ContainsFunc(s.Deployments, plans.Plan.Changed) || slices.ContainsFunc(s.Packages, func(p plans.Package) bool {
+		return p.Would != "nothing" || slices.ContainsFunc(p.Deployments, plans.Plan.Changed)
 	})
 }
 
 // askPlans requests the plans of a set, or of stored deployments. If a deployment's package is in
 // the set, it is sent along, because it may not be stored yet.
-func askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (plans, error) {
-	found := plans{Packages: []client.PackagePlan{}, Deployments: []client.Plan{}}
+func askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (planSet, error) {
+	found := planSet{Packages: []plans.Package{}, Deployments: []plans.Plan{}}
 	for _, name := range names {
-		planned, err := c.GetPlan(ctx, name)
+		planned, err := plans.Get(ctx, c, name)
 		if err != nil {
 			return found, fmt.Errorf("plan deployment/%s: %w", name, cli.OrFile(err, name))
 		}
@@ -143,11 +144,11 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 				along, sent[d.Key] = append(along, d), true
 			}
 		}
-		planned, err := c.PlanPackage(ctx, pkg, along, set.Force)
+		planned, err := plans.OfPackage(ctx, c, pkg, along, set.Force)
 		if dropsDeployed(err) {
 			// Deployments may be moving to other packages of the set.
 			if leaving, unknown := leavers(ctx, c, set, pkg); unknown == nil && leaving.complete {
-				planned, err = c.PlanPackage(ctx, pkg, along, true)
+				planned, err = plans.OfPackage(ctx, c, pkg, along, true)
 			}
 		}
 		if err != nil {
@@ -155,14 +156,14 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 		}
 		found.Deployments = append(found.Deployments, planned.Plans...)
 		planned.Plans = nil // they are in the combined list
-		planned.Deployments = slices.DeleteFunc(planned.Deployments, func(d client.Plan) bool { return sent[d.ID] })
+		planned.Deployments = slices.DeleteFunc(planned.Deployments, func(d plans.Plan) bool { return sent[d.ID] })
 		found.Packages = append(found.Packages, planned)
 	}
 	for _, d := range set.Deployments {
 		if sent[d.Key] {
 			continue
 		}
-		planned, err := c.PlanDeployment(ctx, d)
+		planned, err := plans.OfDeployment(ctx, c, d)
 		if err != nil {
 			return found, fmt.Errorf("plan deployment/%s: %w", d.Key, err)
 		}
@@ -172,7 +173,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 }
 
 // printPlans prints plans as text.
-func (p commands) printPlans(found plans, wide bool) {
+func (p commands) printPlans(found planSet, wide bool) {
 	for _, pkg := range found.Packages {
 		p.Printf("package/%s: %s\n", pkg.ID, wouldText(pkg.Would))
 		for _, d := range pkg.Deployments {
@@ -212,7 +213,7 @@ func wouldText(would string) string {
 	return "nothing would change"
 }
 
-func (p commands) printPlanProblems(d client.Plan) {
+func (p commands) printPlanProblems(d plans.Plan) {
 	if d.Reason != "" {
 		p.Printf("  cannot be placed (%s): %s\n", d.Reason, cli.Cell(d.Message))
 	}
@@ -239,7 +240,7 @@ func (p commands) printPlanProblems(d client.Plan) {
 	}
 }
 
-func (p commands) printRequirements(d client.Plan) {
+func (p commands) printRequirements(d plans.Plan) {
 	r := d.Requirements
 	if len(d.Units) == 0 {
 		return
@@ -258,7 +259,7 @@ func (p commands) printRequirements(d client.Plan) {
 	}
 }
 
-func (p commands) printChanges(d client.Plan) {
+func (p commands) printChanges(d plans.Plan) {
 	if len(d.Changes) == 0 {
 		return
 	}
@@ -272,7 +273,7 @@ func (p commands) printChanges(d client.Plan) {
 // maxVerdicts is how many unselected clusters are shown, except with -o wide.
 const maxVerdicts = 20
 
-func (p commands) printVerdicts(d client.Plan, wide bool) {
+func (p commands) printVerdicts(d plans.Plan, wide bool) {
 	t := verdictTable(d.Verdicts, wide)
 	if len(t.Rows) == 0 {
 		return
@@ -349,7 +350,7 @@ func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set Man
 
 // dryRunDeployment prints what apply would do to a deployment, and warns if it would not run as
 // specified. The same files may supply what it lacks.
-func (p commands) dryRunDeployment(d client.Plan, set Manifests) {
+func (p commands) dryRunDeployment(d plans.Plan, set Manifests) {
 	p.Printf("deployment/%s: %s (dry run)\n", d.ID, wouldText(d.Would))
 	switch {
 	case set.Supplies(d.UnknownEnvs):

@@ -7,13 +7,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 )
 
 // Selected clusters come first, and of the others only the best are shown.
 func TestVerdictTable(t *testing.T) {
 	t.Parallel()
-	var d client.Plan
+	var d plans.Plan
 	text := `{"verdicts":[{"cluster":"a","score":0.1,"reasons":["far"]},{"cluster":"b","score":0.9,"reasons":["near","big"]},
 	  {"cluster":"c","selected":true,"reasons":["named"]},{"cluster":"d","score":0.5,"reasons":[]}`
 	for i := range 30 {

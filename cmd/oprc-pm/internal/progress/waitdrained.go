@@ -13,6 +13,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -106,7 +107,7 @@ func (w *drainWait) stuck(ctx context.Context) ([]string, error) {
 
 // staysFor returns why a deployment can't leave the cluster, or "" if it can or that is unknown.
 func (w *drainWait) staysFor(ctx context.Context, key string) (string, error) {
-	planned, err := w.c.GetPlan(ctx, key)
+	planned, err := plans.Get(ctx, w.c, key)
 	if client.NotFound(err) || model.CodeOf(err) == model.CodeUnavailable {
 		return "", nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -124,7 +125,7 @@ func (r *rollout) caughtUp(ctx context.Context, key string) (bool, error) {
 	if !applied.Repackaged {
 		return true, nil
 	}
-	planned, err := r.c.GetPlan(ctx, key)
+	planned, err := plans.Get(ctx, r.c, key)
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
 		return false, fmt.Errorf("plan deployment/%s: %w", key, err)
 	}
@@ -157,12 +158,12 @@ func comes(c plan.Change) bool {
 // of the package leaves the deployment's generation as it is, so only the plan can tell.
 func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	if paused, is := errors.AsType[*pausedError](failure); is && (show.WaitsForObjects(paused.deployment) || show.WaitsForAccess(paused.deployment)) {
-		planned, err := r.c.GetPlan(ctx, paused.deployment.Key)
+		planned, err := plans.Get(ctx, r.c, paused.deployment.Key)
 		return err == nil && planned.Reason == "" && planned.Waits == ""
 	}
 	if failed, is := errors.AsType[*moduleError](failure); is {
 		u := failed.unit
-		planned, err := r.c.GetPlan(ctx, u.DeploymentKey)
+		planned, err := plans.Get(ctx, r.c, u.DeploymentKey)
 		return err == nil && planned.Reason == "" && !slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
 			return c.Cluster == u.Cluster && c.Unit == u.ID && c.Action == plan.ChangeKeep
 		})
@@ -171,7 +172,7 @@ func (r *rollout) outdated(ctx context.Context, failure error) bool {
 	if !is || !r.applied[down.key].Repackaged {
 		return false
 	}
-	planned, err := r.c.GetPlan(ctx, down.key)
+	planned, err := plans.Get(ctx, r.c, down.key)
 	return err == nil && slices.ContainsFunc(planned.Changes, func(c plan.Change) bool {
 		phase := r.units[down.key][c.Cluster+"/"+c.Unit].Phase
 		unseen := phase == "" && c.Action == plan.ChangeKeep // the stream lags behind the plan

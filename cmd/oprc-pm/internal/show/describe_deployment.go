@@ -14,6 +14,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/dispatch"
 	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/internal/client/plans"
 	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 )
@@ -28,7 +29,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	// Not every server can return a plan; without one, the reasons are omitted.
-	planned, err := d.c.GetPlan(ctx, dep.Key)
+	planned, err := plans.Get(ctx, d.c, dep.Key)
 	if err != nil && model.CodeOf(err) != model.CodeUnavailable && !client.NotFound(err) {
 		return err
 	}
@@ -119,7 +120,7 @@ func placesText(places []model.PlacedCluster) string {
 
 // placementSection lists where the deployment is placed, where it must not be,
 // and why.
-func (d *description) placementSection(dep model.Deployment, planned client.Plan) {
+func (d *description) placementSection(dep model.Deployment, planned plans.Plan) {
 	why := map[string]string{}
 	for _, v := range planned.Verdicts {
 		why[v.Cluster] = strings.Join(v.Reasons, "; ")

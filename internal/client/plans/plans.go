@@ -1,0 +1,99 @@
+// Package plans asks a server what a change would do, and why. Its answers hold the planner's own
+// types, so it is apart from package client: the public Go client must not pull the planner in.
+package plans
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/oprc/oprc-pm/crm/plan"
+	"github.com/oprc/oprc-pm/internal/client"
+	"github.com/oprc/oprc-pm/model"
+)
+
+// Plan describes where a deployment should run, and the changes that get it there from the recorded
+// state.
+type Plan struct {
+	ID string `json:"id"`
+	// Would is what the write would do: create, update, roll (the deployment
+	// stays, its units change) or nothing.
+	Would string `json:"would"`
+	// Reason and Message say why there is no plan.
+	Reason       string                 `json:"reason,omitempty"`
+	Message      string                 `json:"message,omitempty"`
+	Units        []model.DeploymentUnit `json:"units,omitempty"`
+	PlacedOn     []model.PlacedCluster  `json:"placed_on,omitempty"`
+	Requirements plan.Requirements      `json:"requirements"`
+	Verdicts     []plan.Verdict         `json:"verdicts,omitempty"`
+	Changes      []plan.Change          `json:"changes"`
+	Shortfall    string                 `json:"shortfall,omitempty"`
+	UnknownEnvs  []string               `json:"unknown_envs,omitempty"`
+	Stranded     []string               `json:"stranded,omitempty"`
+	Stays        string                 `json:"stays,omitempty"`
+	Template     string                 `json:"template,omitempty"`
+	// Waits is set if the change is on hold, and says which objects it would lose.
+	Waits string `json:"waits,omitempty"`
+	// Ways are the user's options for a change that is on hold.
+	Ways []string `json:"ways,omitempty"`
+	// Objects says where the objects will be stored. Warning is about the volume of a persistent
+	// class.
+	Objects string `json:"objects,omitempty"`
+	Warning string `json:"warning,omitempty"`
+}
+
+// Changed reports whether anything would be done.
+func (p Plan) Changed() bool { return p.Would != "nothing" }
+
+// Package describes the effect of storing a package.
+type Package struct {
+	ID    string `json:"id"`
+	Would string `json:"would"`
+	// Deployments are the plans of the package's deployments, without Units, Verdicts, and the
+	// Changes that keep a unit.
+	Deployments []Plan `json:"deployments"`
+	// Plans are the full plans of the deployments that were sent with the package.
+	Plans []Plan `json:"plans"`
+	// Omitted is how many deployments were not planned.
+	Omitted int `json:"omitted"`
+}
+
+// OfDeployment returns the effect of storing d, whichever package it belongs to now. It changes
+// nothing.
+func OfDeployment(ctx context.Context, c *client.Client, d model.Deployment) (Plan, error) {
+	body, err := client.ObjectOf(model.EncodeDeployment(d))
+	if err != nil {
+		return Plan{}, err
+	}
+	return dryRun[Plan](ctx, c, client.Resource(client.Deployments, d.Key), url.Values{"take_over": {"true"}}, body)
+}
+
+// OfPackage returns the effect of storing p with the deployments. It changes nothing.
+func OfPackage(ctx context.Context, c *client.Client, p model.Package, deployments []model.Deployment, force bool) (Package, error) {
+	body, err := client.PackageBody(p, deployments)
+	if err != nil {
+		return Package{}, err
+	}
+	query := url.Values{"apply_deployments": {"true"}, "take_over": {"true"}}
+	if force {
+		query.Set("force", "true")
+	}
+	return dryRun[Package](ctx, c, client.Resource(client.Packages, p.Name), query, body)
+}
+
+// dryRun sends a PUT that stores nothing.
+func dryRun[T any](ctx context.Context, c *client.Client, path string, query url.Values, body []byte) (T, error) {
+	var answer T
+	query.Set("dry_run", "true")
+	response, err := c.Do(ctx, client.Request{Method: http.MethodPut, Path: path, Query: query, Body: body})
+	if err != nil {
+		return answer, err
+	}
+	err = response.Decode(&answer)
+	return answer, err
+}
+
+// Get reads where a stored deployment should run now, and why.
+func Get(ctx context.Context, c *client.Client, key string) (Plan, error) {
+	return client.Get[Plan](ctx, c, client.Resource(client.Deployments, key, "plan"), nil)
+}
