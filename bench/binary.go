@@ -43,7 +43,7 @@ func staticallyLinked(path string) (static bool, why string, err error) {
 	file, err := elf.Open(path)
 	var format *elf.FormatError
 	if errors.As(err, &format) {
-		return false, "not an ELF file: cannot be told here", nil
+		return false, "unknown: not an ELF file", nil
 	}
 	if err != nil {
 		return false, "", fmt.Errorf("look at the executable: %w", err)

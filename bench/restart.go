@@ -236,7 +236,7 @@ func checkRebuilt(logFile string, after int, want bool) error {
 		return fmt.Errorf("read log: %w", err)
 	}
 	if got := strings.Contains(string(log[min(after, len(log)):]), rebuilding); got != want {
-		return fmt.Errorf("the node built its state anew: %t, want %t", got, want)
+		return fmt.Errorf("the node rebuilt its state: %t, want %t", got, want)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func (n *Node) startAnew(err, closing error) error {
 		return errors.Join(err, aerr)
 	}
 	n.logger.Warn("data directory is behind and was moved aside", "to", aside.To, "err", err)
-	return fmt.Errorf("%w; it was moved aside to %s, and the next start joins the cluster anew", err, aside.To)
+	return fmt.Errorf("%w; it was moved aside to %s, and the next start joins the cluster as a new node", err, aside.To)
 }
 
 // keepApplied refuses to delete applied entries. A leader only asks for that if a majority has lost

@@ -197,7 +197,7 @@ func (n *Node) tellCommit() (again bool) {
 			n.metrics.commitNews.Inc()
 			message := commitMessage(m.term, m.index, raft.ServerID(n.id.serverID), raft.ServerAddress(n.id.advertise))
 			if err := n.transport.AppendEntries(id, "", message, &raft.AppendEntriesResponse{}); err != nil {
-				n.logger.Debug("follower was not told of a commit", "server", id, "err", err)
+				n.logger.Debug("sending the commit index to a follower failed", "server", id, "err", err)
 			}
 		})
 	}

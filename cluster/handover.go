@@ -128,7 +128,7 @@ func (n *Node) awaitEnd(ctx context.Context, term, edge uint64, told <-chan erro
 		select {
 		case err := <-told:
 			if err != nil {
-				return fmt.Errorf("tell the successor: %w", err)
+				return fmt.Errorf("notify the successor: %w", err)
 			}
 		case <-changed:
 		case <-ctx.Done():

@@ -136,7 +136,7 @@ func (n *Node) raise(ctx context.Context, index uint64) error {
 		return err
 	}
 	if err := n.awaitVoters(ctx, index); err != nil {
-		n.logger.Warn("a voter has not followed to the raised index yet", "err", err)
+		n.logger.Warn("a voter has not reached the restore index yet", "err", err)
 	}
 	return nil
 }

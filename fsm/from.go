@@ -72,7 +72,7 @@ func (d *decoder) from(k kind) storage.From {
 		from.By = model.ChangedBy{By: string(d.text()), ByName: string(d.text())}
 		from.Projects = string(d.text())
 		if d.err == nil && (from.Projects != "") != (k == kindFromProjects) {
-			d.fail(fmt.Errorf("it says something of its request that this program does not know: it was written by a newer release"))
+			d.fail(fmt.Errorf("unknown request metadata: it was written by a newer release"))
 		}
 	}
 	return from
@@ -110,7 +110,7 @@ func (c *storableCheck) from(from storage.From) {
 	}
 	for _, text := range []string{from.By.By, from.By.ByName} {
 		if len(text) > storage.MaxSender || !utf8.ValidString(text) {
-			c.fail("who sent the request is not at most %d bytes of text: %.64q", storage.MaxSender, text)
+			c.fail("the sender of the request must be text of at most %d bytes: %.64q", storage.MaxSender, text)
 		}
 	}
 }

@@ -208,7 +208,7 @@ func (f *FSM) CloseWithin(ctx context.Context) error {
 		case synced:
 			f.closeErr = f.mark.setClean()
 		default:
-			f.cfg.Logger.Warn("no time was left to sync the state file: if the machine is started anew, it is rebuilt from snapshot and log")
+			f.cfg.Logger.Warn("state file not synced in time; after a reboot it is rebuilt from snapshot and log")
 		}
 	})
 	return f.closeErr

@@ -130,7 +130,7 @@ func (rq request) issuerFailed(name string, err error) error {
 	if model.CodeOf(err) != model.CodeInternal {
 		return err
 	}
-	rq.s.logger(rq.ctx).Warn("nobody can sign in at an issuer", "issuer", name, "err", err)
+	rq.s.logger(rq.ctx).Warn("sign-in at an issuer is unavailable", "issuer", name, "err", err)
 	return &model.Error{Code: model.CodeUnavailable, Message: "the issuer " + name + " cannot sign anybody in right now: the log of node " + rq.s.deps.NodeName + " says why", Err: err}
 }
 

@@ -171,7 +171,7 @@ func (d *Dir) verifySegment(name string, info types.SegmentInfo, marks logMarks)
 	case err != nil:
 		return 0, err
 	case scan.followed:
-		return 0, fmt.Errorf("it is damaged behind byte %d: what was written later can be read", scan.end)
+		return 0, fmt.Errorf("corrupt after byte %d, but valid entries follow", scan.end)
 	case scan.entries == 0:
 		return 0, nil
 	case stat.Size() < int64(info.SizeLimit) && marks.whole == info.ID+1:

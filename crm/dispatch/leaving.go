@@ -121,7 +121,7 @@ func (r *run) carriedStill(ctx context.Context, t unitCall) (copied time.Time, e
 	case err != nil:
 		return copied, err
 	case !done:
-		return copied, errors.New("others do not have all its objects any more")
+		return copied, errors.New("its successors no longer have all its objects")
 	case !copied.IsZero():
 		return copied, nil
 	}

@@ -35,7 +35,7 @@ func (s *Service) drain(delay time.Duration) {
 	select {
 	case <-timer.C:
 	case <-again:
-		s.logger.Info("told to stop again: the delay ends")
+		s.logger.Info("second stop signal: the drain delay ends")
 	case fault := <-s.faults:
 		s.logger.Error("a fault ended the delay", "err", fault)
 	}

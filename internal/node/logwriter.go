@@ -33,7 +33,7 @@ type LogWriter struct {
 func NewLogWriter(out io.Writer) *LogWriter {
 	w := &LogWriter{out: out, lines: make(chan []byte, logLines), stop: make(chan struct{}), done: make(chan struct{})}
 	w.tell = func(count uint64) {
-		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because nobody read them", "count", count)
+		slog.New(slog.NewTextHandler(out, nil)).Warn("log lines were dropped because the output was blocked", "count", count)
 	}
 	go w.run()
 	return w

@@ -59,7 +59,7 @@ func same(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, 
 // tellForeign reports that a key will be restored.
 func (s *Store) tellForeign(key string, removed bool) {
 	s.metrics.foreign.Inc()
-	s.logger.Warn("somebody else changed a key in etcd; it is put back", "key", key, "removed", removed)
+	s.logger.Warn("another program changed a key in etcd; restoring it", "key", key, "removed", removed)
 }
 
 func (s *Store) wakeAdopter() {

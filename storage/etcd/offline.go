@@ -39,7 +39,7 @@ func (s *Store) loadFirst(ctx context.Context) (*loaded, error) {
 		}
 		// The running nodes know the previous values, and are about to restore them.
 		if !wait.For(waiting, backOff(failures+3)) {
-			return nil, fmt.Errorf("%w; and nobody put it back (running nodes: %s)", err, orNobody(nodes))
+			return nil, fmt.Errorf("%w; and no node restored it (running nodes: %s)", err, orNobody(nodes))
 		}
 	}
 }

@@ -66,15 +66,15 @@ func parse(args []string) (o options, err error) {
 	}
 	flags.Float64Var(&o.minutes, "minutes", 10, "how long, without the build")
 	flags.DurationVar(&o.round, "round", 2*time.Minute, "how long each control plane lasts")
-	flags.Uint64Var(&o.seed, "seed", uint64(time.Now().Unix()), "what decides about the faults of the first round; the next has the next")
+	flags.Uint64Var(&o.seed, "seed", uint64(time.Now().Unix()), "seed of the first round; each round adds 1")
 	flags.StringVar(&o.only, "only", "", "the kinds of faults that may strike, with commas")
 	flags.StringVar(&o.without, "without", "", "the kinds of faults that may not strike, with commas")
 	flags.StringVar(&o.plant, "plant", "", "a fault to put into the program on purpose, which must be found; \"all\" for each in turn")
-	flags.StringVar(&o.release, "release", "", "the commit of an earlier release, from which every other control plane is upgraded under way")
+	flags.StringVar(&o.release, "release", "", "the commit of an earlier release; every second round starts with it and upgrades")
 	flags.BoolVar(&o.etcd, "etcd", false, "the documents are in an etcd, whose members fail")
 	flags.StringVar(&o.keep, "keep", "", "an empty folder for logs and data; default: a temporary one, which stays when something was found")
 	flags.BoolVar(&o.list, "list", false, "only list the kinds of faults, and those that can be planted")
-	flags.BoolVar(&o.verbose, "v", false, "tell of each fault")
+	flags.BoolVar(&o.verbose, "v", false, "print each fault")
 	// These are for the inner run, which cannot build programs.
 	flags.StringVar(&o.program, "program", "", "a program that was built for this before")
 	flags.StringVar(&o.failpoints, "failpoints", "", "its failpoints, with commas")

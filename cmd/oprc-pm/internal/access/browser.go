@@ -23,7 +23,7 @@ const (
 // browserLogin signs in through the browser. The issuer redirects it back to a port on this
 // machine.
 func (p commands) browserLogin(ctx context.Context, flow *issuers.Flow) (tokens issuers.Tokens, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, loginPatience, errors.New("nobody signed in"))
+	ctx, cancel := context.WithTimeoutCause(ctx, loginPatience, errors.New("the sign-in timed out"))
 	defer cancel()
 	var config net.ListenConfig
 	listener, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
