@@ -48,10 +48,18 @@ run: build ## one node with two simulated clusters and the example, until ^C
 cluster: build ## three nodes and two simulated clusters on loopback, until ^C
 	@deploy/local/cluster.sh $(BIN)
 
-# Compiled as `make build` compiles, so that what both need is compiled once.
+# Compiled as `make build` compiles, so that what both need is compiled once. With -json each package
+# is reported as soon as it has run.
+QUICK_TEST = CGO_ENABLED=0 $(GO_TEST) -trimpath -vet=off -p 4
+
 .PHONY: test
 test: ## the tests, without the slow ones that .ci/slow-tests names: a few minutes
-	@CGO_ENABLED=0 $(GO_TEST) -trimpath -vet=off -p 4 $(if $(GOTESTFLAGS),$(GOTESTFLAGS) ./...,-skip '^($(SLOW))$$' $(QUICK))
+ifeq ($(GOTESTFLAGS),)
+	$(info Compiling and running the tests; a line follows for each package. The first run compiles for some minutes.)
+	@$(QUICK_TEST) -json -skip '^($(SLOW))$$' $(QUICK) | CGO_ENABLED=0 $(GO) run -trimpath ./internal/dev/citool tests
+else
+	@$(QUICK_TEST) $(GOTESTFLAGS) ./...
+endif
 
 .PHONY: test-all
 test-all: ## every test, with the race detector and in random order: half an hour, and a C compiler
