@@ -154,7 +154,7 @@ func (l *lookout) remove(ctx context.Context, client crm.Client, record model.De
 	l.deps.Heard(l.name, began, fence, true, err)
 	log := l.deps.Logger.With("cluster", l.name, "unit", unit)
 	if err != nil {
-		log.Warn("orphan was not removed", "error", err)
+		log.Warn("orphan was not removed", "err", err)
 	} else {
 		log.Info("orphan was removed")
 		l.figures.removed.Inc()

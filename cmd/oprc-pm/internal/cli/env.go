@@ -60,7 +60,7 @@ func (p *Env) Terminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// Printf prints text to standard output. Unlike p.err, p.out itself does not escape, because it
+// Printf prints text to standard output. Unlike p.Err, p.Out itself does not escape, because it
 // also carries backups and archives.
 func (p *Env) Printf(format string, args ...any) {
 	// standardOutput records write errors.
