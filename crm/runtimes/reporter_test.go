@@ -37,7 +37,9 @@ func (w *world) Clusters() []inventory.ClusterView {
 
 func (w *world) UnitsOn(cluster string) []inventory.UnitRef { return w.units[cluster] }
 
-func (w *world) ClassOf(deployment string) string { return map[string]string{"cart": "shop.Cart"}[deployment] }
+func (w *world) ClassOf(deployment string) string {
+	return map[string]string{"cart": "shop.Cart"}[deployment]
+}
 
 func newWorld(t *testing.T) *world {
 	t.Helper()

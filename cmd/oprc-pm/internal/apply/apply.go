@@ -150,8 +150,8 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 	return progress.WaitRunning(ctx, p.Env, c, applied.Deployments, o.wait)
 }
 
-// sent is the result of applying a set.
-type sent struct {
+// Sent is the result of applying a set.
+type Sent struct {
 	// clusters that were created or changed. An unchanged cluster may have been down for a long
 	// time, which has nothing to do with this file.
 	clusters    []string
@@ -160,7 +160,7 @@ type sent struct {
 
 // ApplyManifests sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
-func ApplyManifests(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done sent, err error) {
+func ApplyManifests(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done Sent, err error) {
 	p := commands{env}
 
 	if err := p.uploadModules(ctx, c, set.Modules); err != nil {

@@ -152,17 +152,17 @@ func (p commands) targetsOfFiles(ctx context.Context, files []string) (targets [
 	}
 	owners = map[string]string{}
 	for _, d := range set.Deployments {
-		targets, owners[d.Key] = append(targets, show.Target{deployments, d.Key}), d.PackageName
+		targets, owners[d.Key] = append(targets, show.Target{Kind: deployments, Name: d.Key}), d.PackageName
 	}
 	for _, pkg := range slices.Backward(set.Packages) {
-		targets = append(targets, show.Target{packages, pkg.Name})
+		targets = append(targets, show.Target{Kind: packages, Name: pkg.Name})
 	}
 	clusters, err := show.KindByName(client.Clusters)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, cluster := range set.Clusters {
-		targets = append(targets, show.Target{clusters, cluster.Name})
+		targets = append(targets, show.Target{Kind: clusters, Name: cluster.Name})
 	}
 	return targets, owners, nil
 }

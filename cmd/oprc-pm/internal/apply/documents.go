@@ -25,8 +25,8 @@ const (
 	batchDocuments = 100
 )
 
-// loadedDocuments are the documents from -f, of any number and size.
-type loadedDocuments struct {
+// LoadedDocuments are the documents from -f, of any number and size.
+type LoadedDocuments struct {
 	*export.Documents
 	// Doubt names a file that may be a truncated export, and why; "" if there is none.
 	Doubt string
@@ -45,13 +45,13 @@ type loadedDocuments struct {
 
 // LoadDocuments reads and checks what -f names, one document at a time. Unknown fields are
 // warnings, or with --strict problems. The caller closes what it returns.
-func LoadDocuments(ctx context.Context, env *cli.Env, from Source) (*loadedDocuments, error) {
+func LoadDocuments(ctx context.Context, env *cli.Env, from Source) (*LoadedDocuments, error) {
 	p := commands{env}
 
 	if len(from.Files) == 0 {
 		return nil, cli.Usagef("-f FILE is missing; - reads standard input")
 	}
-	set := &loadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
+	set := &LoadedDocuments{Documents: &export.Documents{}, places: map[string]string{}}
 	if from.locator != nil {
 		set.modules = &moduleFiles{}
 	}
@@ -68,7 +68,7 @@ func LoadDocuments(ctx context.Context, env *cli.Env, from Source) (*loadedDocum
 	return set, nil
 }
 
-func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from Source) error {
+func (p commands) readDocuments(ctx context.Context, set *LoadedDocuments, from Source) error {
 	images, err := newImages(from.images)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (p commands) readDocuments(ctx context.Context, set *loadedDocuments, from 
 }
 
 // readStream reads one file.
-func (p commands) readStream(ctx context.Context, set *loadedDocuments, file string, from Source, images *images) ([]model.Problem, error) {
+func (p commands) readStream(ctx context.Context, set *LoadedDocuments, file string, from Source, images *images) ([]model.Problem, error) {
 	fetching, cancel := context.WithTimeout(ctx, fetchTimeout) // applies only to URLs
 	defer cancel()
 	source, err := p.openManifest(fetching, file)

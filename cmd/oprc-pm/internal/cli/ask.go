@@ -22,6 +22,8 @@ func (p *Env) Access(ctx context.Context, method string, path []string, body, an
 	return p.Ask(ctx, method, client.Resource(append([]string{"access"}, path...)...), body, answer)
 }
 
+// Ask connects, sends one request with body as JSON, and decodes the response into answer. Either
+// may be nil. A POST is never repeated.
 func (p *Env) Ask(ctx context.Context, method, path string, body, answer any) error {
 	c, err := p.Client()
 	if err != nil {

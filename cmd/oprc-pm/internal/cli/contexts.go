@@ -143,6 +143,7 @@ func (p *Env) ContextOf(servers []string) (LoginContext, error) {
 // ServerName normalizes the URL of a server.
 func ServerName(text string) string { return strings.TrimRight(strings.TrimSpace(text), "/") }
 
+// ContextCommand returns the command context. It is here because it works on the saved contexts.
 func (p *Env) ContextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "context [NAME]",

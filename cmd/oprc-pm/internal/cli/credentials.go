@@ -66,6 +66,7 @@ func (p *Env) OwnerFlags(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// SocketOf returns the URL of the admin socket in a data directory.
 func SocketOf(dir string) string { return "unix://" + filepath.Join(dir, ownersocket.Name) }
 
 // OwnNode selects the socket of the default local node if no server is given.

@@ -67,4 +67,5 @@ func (p *Env) Printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(Escaping{p.Out}, format, args...)
 }
 
+// Errorf prints a hint, a note or progress to standard error.
 func (p *Env) Errorf(format string, args ...any) { _, _ = fmt.Fprintf(p.Err, format, args...) }

@@ -31,6 +31,7 @@ func FixedCompletion(cmd *cobra.Command, flag string, values ...string) {
 	FlagCompletion(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
 
+// FlagCompletion completes the values of a flag, which must be declared already.
 func FlagCompletion(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, complete); err != nil {
 		panic(err) // the flag is not declared: a bug in the caller

@@ -85,6 +85,7 @@ func (t Table) Widths(atLeast []int) []int {
 	return widths
 }
 
+// WriteWidths prints the table in columns of these widths, so that it can continue an earlier one.
 func (t Table) WriteWidths(w io.Writer, widths []int, header bool) {
 	var text bytes.Buffer
 	rows := t.Rows
@@ -159,6 +160,7 @@ func (p *Env) PrintIndented(t Table) {
 	}
 }
 
+// YesNo formats a truth value for a table.
 func YesNo(b bool) string {
 	if b {
 		return "yes"
@@ -166,6 +168,8 @@ func YesNo(b bool) string {
 	return "no"
 }
 
+// UintText formats a number in decimal.
 func UintText(n uint64) string { return strconv.FormatUint(n, 10) }
 
+// ShareText formats a fraction, such as an availability, without rounding 0.9999 up to 1.
 func ShareText(share float64) string { return strconv.FormatFloat(share, 'g', 8, 64) }

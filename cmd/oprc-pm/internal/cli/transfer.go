@@ -42,6 +42,7 @@ func (r *Meter) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// End ends the line of progress, if there is one.
 func (r *Meter) End() {
 	if r.told {
 		_, _ = fmt.Fprintln(r.Out)

@@ -45,6 +45,7 @@ func BuildInfo() node.Build {
 	return info
 }
 
+// VersionCommand returns the command version.
 func (p *Env) VersionCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{

@@ -74,6 +74,7 @@ func (p *Env) EndWarnings() {
 	p.Warned = warnings{Ended: append(p.Warned.Ended, p.Warned.order...)}
 }
 
+// PrintWritten prints the result of a write, after its warnings.
 func (p *Env) PrintWritten(kind, name string, result client.WriteResult) {
 	for _, warning := range result.Warnings {
 		if manifest.TellsOfFunctions(warning) {

@@ -18,6 +18,7 @@ import (
 	"github.com/oprc/oprc-pm/storage"
 )
 
+// RolloutStatusCommand returns the command rollout status.
 func RolloutStatusCommand(env *cli.Env) *cobra.Command {
 	p := commands{env}
 

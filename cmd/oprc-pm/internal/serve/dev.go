@@ -348,6 +348,7 @@ func (s *Simulators) open(ctx context.Context, stateDir, controlAddr string) (si
 	return sim.Endpoints{HTTP: calls, Control: control}, nil
 }
 
+// Stop ends the clusters, and saves those of a simulated platform.
 func (s *Simulators) Stop() {
 	s.cancel()
 	s.wg.Wait()

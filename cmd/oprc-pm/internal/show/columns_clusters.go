@@ -72,6 +72,7 @@ func clusterStatus(c clusterRow) string {
 	return status
 }
 
+// OrUnknown returns a cluster's status, or Unknown if it has none yet.
 func OrUnknown(status string) string {
 	if status == "" {
 		return model.ClusterUnknown

@@ -97,6 +97,7 @@ func WaitsForAccess(d model.Deployment) bool {
 	})
 }
 
+// UnitText returns a unit's last error, or else its message.
 func UnitText(u model.UnitStatus) string {
 	if u.LastError != "" {
 		return u.LastError
