@@ -108,7 +108,7 @@ func TestDamageAfterACrash(t *testing.T) {
 		change func([]byte, int) []byte
 		says   string
 	}{
-		"in the middle": {func(data []byte, used int) []byte { data[used/2] ^= 1; return data }, "written later"},
+		"in the middle": {func(data []byte, used int) []byte { data[used/2] ^= 1; return data }, "valid entries follow"},
 		"cut":           {func(data []byte, used int) []byte { return data[:used/2] }, "end is missing"},
 		"no bytes":      {func([]byte, int) []byte { return nil }, "its end was lost"},
 		"zeros":         {func(data []byte, used int) []byte { clear(data[:used]); return data }, "its end was lost"},
