@@ -1,10 +1,13 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -182,6 +185,8 @@ func decodeManifests(data []byte, f Format, admit func(Manifest) error) ([]Manif
 			manifests = append(manifests, m)
 		}
 	}
+	// Decoding and each rule walk a document apart, but the reader mends it from the top.
+	slices.SortStableFunc(all.list, func(a, b Problem) int { return cmp.Compare(cmp.Or(a.Line, math.MaxInt), cmp.Or(b.Line, math.MaxInt)) })
 	if all.omitted > 0 {
 		// The rest of the input was not read, so their number is not known.
 		all.list = append(all.list, Problem{Message: "more problems are not listed"})

@@ -91,7 +91,7 @@ func fieldHint(t reflect.Type, path string) string {
 			}
 		}
 		if inner == t {
-			return cmp.Or(Suggestion(part.name, names), indentHint(t, part.name))
+			return cmp.Or(habitHint(t, part.name), Suggestion(part.name, names), indentHint(t, part.name))
 		}
 		t = inner
 	}
@@ -113,6 +113,20 @@ func indentHint(t reflect.Type, name string) string {
 				return ", did you mean it indented below " + f.name + "?"
 			}
 		}
+	}
+	return ""
+}
+
+// habitHint is for the fields of a Kubernetes container, written into a function.
+func habitHint(t reflect.Type, name string) string {
+	if t != reflect.TypeFor[Function]() && t != reflect.TypeFor[FunctionDeploymentSpec]() {
+		return ""
+	}
+	switch name {
+	case "image":
+		return ", did you mean provision_config.container_image?"
+	case "env":
+		return ", did you mean config?"
 	}
 	return ""
 }
