@@ -108,7 +108,7 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 # The platform's own package manager, for its web pages; empty leaves them out.
 FIELD_IMAGE       ?= ghcr.io/pawissanutt/oaas-rs/pm:latest
 MAKE_IMAGE = CGO_ENABLED=0 go -C deploy/tools run -trimpath ./image -out $(CURDIR)/bin/image -version '$(VERSION)' \
-	-revision '$(REVISION)' -time $(SOURCE_DATE_EPOCH) -max-bytes 20000000 $(if $(PUSH),-push '$(PUSH)')
+	-revision '$(REVISION)' -time $(SOURCE_DATE_EPOCH) -max-bytes 24000000 $(if $(PUSH),-push '$(PUSH)')
 
 .PHONY: image
 image: image-binaries ## container image for amd64 and arm64, an archive in bin/image; PUSH=NAME sends it, too

@@ -20,7 +20,7 @@ import (
 var harmlessWhenEmpty = map[string][]string{
 	"filters what is shown": {
 		"get --before", "get --by", "get --class", "get --cluster", "get --condition", "get --deployment", "get --env", "get --kind",
-		"get --name", "get --name-pattern", "get --package", "get --reason", "get --since", "get --status", "get --tag", "get --text",
+		"get --name", "get --name-pattern", "get --package", "get --reason", "get --selector", "get --since", "get --status", "get --tag", "get --text",
 		"get --type", "logs --cluster", "objects list --prefix", "debug --node", "rehearse --drain", "rehearse --lose",
 	},
 	"the command only reads": {
@@ -33,7 +33,7 @@ var harmlessWhenEmpty = map[string][]string{
 		"token revoke --project", "token rotate --project", "webhook --project",
 	},
 	"the command refuses it by itself": {
-		"apply --dry-run", "--image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
+		"apply --dry-run", "delete --dry-run", "--image", "get --disabled", "dev --apply", "--http-addr", "--cluster-addr", "--gossip-addr",
 		"objects copy --gateway", "create cluster --url", "crm-sim --name", "tls init --name",
 	},
 	"grants or serves less than a value would": {

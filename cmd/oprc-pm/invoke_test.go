@@ -141,7 +141,10 @@ func TestAClassThatHangsDelaysNothingElse(t *testing.T) {
 		t.Errorf("got %s for one call more, want 429", response.Status)
 	}
 	oprc(t, server, "", "invoke", "box", "put", "--object", "b").want(t, cli.ExitOK)
-	oprc(t, server, "", "logs", "counter", "--data-grid").want(t, cli.ExitOK)
+	if oprc(t, server, "", "logs", "counter", "--data-grid").want(t, cli.ExitOK).out == "" {
+		t.Error("the data grid has logged nothing")
+	}
+	equal(t, oprc(t, server, "", "logs", "counter", "--data-grid", "--tail", "0").want(t, cli.ExitOK).out, "")
 	oprc(t, server, strings.ReplaceAll(callableShop, "box:1", "box:2"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 }
 

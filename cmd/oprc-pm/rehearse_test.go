@@ -51,7 +51,7 @@ func TestRehearse(t *testing.T) {
 	r := oprc(t, server, changed, "rehearse", "-f", "-").want(t, cli.ExitOK)
 	contains(t, r.out, "apply: done after ", "DEPLOYMENT   UNIT      CLUSTER", "D            changes   oaas-1", "This does no harm.\n")
 	r = oprc(t, server, changed, "rehearse", "-f", "-", "--lose", "oaas-2").want(t, cli.ExitFailure)
-	contains(t, r.out, "lose oaas-2: done after ", "D            lost   oaas-2", "1 deployment runs in fewer places than wanted:\n", "1 of 2", "This does harm.\n")
+	contains(t, r.out, "lose oaas-2: done after ", "D            lost   oaas-2", "1 deployment runs in fewer places than wanted:\n", "1 of 2", "This does harm: ", "1 deployment would run in fewer places than wanted.\n")
 	r = oprc(t, server, "", "rehearse", "--lose", "oaas-2", "-o", "json").want(t, cli.ExitFailure)
 	var report rehearse.Report
 	if err := json.Unmarshal([]byte(r.out), &report); err != nil || len(report.Steps) != 1 || len(report.Steps[0].Units) != 1 || !report.Harm {

@@ -46,7 +46,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 		Use:   "oprc-pm",
 		Short: "Package Manager of an Object-as-a-Service platform",
 		Long:  rootLong,
-		Example: `  oprc-pm dev --apply deploy/examples/echo.yml
+		Example: `  oprc-pm dev --as platform --example
   oprc-pm get deployments`,
 		Version: cli.Version(),
 	})

@@ -26,6 +26,7 @@ type deleteOptions struct {
 	force          bool
 	cascade        bool
 	ignoreNotFound bool
+	dryRun         string
 	wait           time.Duration
 }
 
@@ -47,10 +48,12 @@ You can't delete a package that other packages depend on, or that has deployment
 
 You can't delete a cluster that has recorded units or that deployments name: first drain
 it, and remove it from those deployments. --force deletes it anyway. Units that still run
-there are then forgotten, not stopped.`,
+there are then forgotten, not stopped.
+
+--dry-run asks the server what the deletion would take with it, and deletes nothing.`,
 		Example: `  oprc-pm delete deployment Record --wait
   oprc-pm delete deployment Record --cluster oaas-2 --wait
-  oprc-pm delete package example --cascade
+  oprc-pm delete package example --cascade --dry-run
   oprc-pm delete cluster edge-7
   oprc-pm delete -f deploy/examples/echo.yml --ignore-not-found`,
 		Args:              cli.UsageArgs(cobra.ArbitraryArgs),
@@ -64,6 +67,9 @@ there are then forgotten, not stopped.`,
 	cmd.Flags().StringVar(&o.cluster, "cluster", "", "delete deployments from this cluster only")
 	cmd.Flags().BoolVar(&o.force, "force", false, "delete a cluster even if it has recorded units or deployments name it")
 	cmd.Flags().BoolVar(&o.ignoreNotFound, "ignore-not-found", false, "do not fail if a resource does not exist")
+	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
+	cmd.Flags().StringVar(&o.dryRun, "dry-run", "none", "server or client (both show what would be deleted, and delete nothing), or none")
+	cmd.Flags().Lookup("dry-run").NoOptDefVal = "server"
 	cli.WaitFlag(cmd, &o.wait, "wait up to this long until the deployments are gone from every cluster")
 	return cmd
 }
@@ -73,6 +79,12 @@ func deletable(k *show.Kind) bool {
 }
 
 func (p commands) delete(ctx context.Context, args []string, o deleteOptions) error {
+	switch {
+	case !slices.Contains([]string{"none", "client", "server"}, o.dryRun):
+		return cli.Usagef("--dry-run must be none, client or server, is %q", o.dryRun)
+	case o.dryRun != "none" && o.cluster != "":
+		return cli.Usagef("--dry-run and --cluster exclude each other")
+	}
 	targets, owners, err := p.deleteTargets(ctx, args, o)
 	if err != nil {
 		return err
@@ -83,6 +95,9 @@ func (p commands) delete(ctx context.Context, args []string, o deleteOptions) er
 	}
 	defer c.Close()
 	d := &deletion{p: p, c: c, o: o, owners: owners}
+	if o.dryRun != "none" {
+		return d.preview(ctx, targets)
+	}
 	for i, t := range targets {
 		if t.Kind.Collection != client.Deployments && len(o.files) > 0 && i > 0 {
 			// A package or cluster can be deleted only after its deployments are gone.

@@ -56,7 +56,8 @@ func (p commands) diff(ctx context.Context, from Source, take bool) (err error) 
 	if err := TellNamed(ctx, p.Env, c, set.functions, from.Strict); err != nil {
 		return err
 	}
-	d := &difference{p: p, c: c, changed: map[string]bool{}, targets: serverTargets(ctx, c)}
+	d := &difference{p: p, c: c, changed: map[string]bool{}, targets: serverTargets(ctx, c), done: p.NewCounter("compared")}
+	defer d.done.Clear()
 	batches := 0
 	var last Manifests
 	if err := eachBatch(set.Documents, func(part Manifests) error {
@@ -94,6 +95,7 @@ type difference struct {
 	updated []string
 	// targets are the clusters that deployments may name.
 	targets *manifest.Targets
+	done    *cli.Counter
 }
 
 func (d *difference) compare(ctx context.Context, part Manifests) error {
@@ -131,7 +133,9 @@ func compareWith[T any](ctx context.Context, d *difference, kind storage.Kind, p
 	if err != nil {
 		return err
 	}
+	d.done.Add()
 	if text := manifest.Diff("server/"+label, "file/"+label, before, after); text != "" {
+		d.done.Clear()
 		d.p.Printf("%s", text)
 		d.changed[label] = true
 		if kind == storage.KindPackage && before != "" {

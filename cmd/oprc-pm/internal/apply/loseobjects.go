@@ -29,7 +29,7 @@ func (p commands) warnOfStakes(d plans.Plan) {
 // warnOfAllStakes calls warnOfStakes for the changes that applying a set would make, as far as the
 // server can plan them.
 func (p commands) warnOfAllStakes(ctx context.Context, c *client.Client, set Manifests) {
-	found, err := askPlans(ctx, c, nil, set)
+	found, err := p.askPlans(ctx, c, nil, set)
 	if err != nil {
 		_, _ = fmt.Fprintf(p.Err, "warning: can't tell whether objects would be lost: %v\n", err)
 		return

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/client/plans"
@@ -42,7 +43,8 @@ The command exits with 0 if nothing would change, and with 1 if something would.
 		Example: `  oprc-pm plan -f deploy/examples/echo.yml
   oprc-pm plan -f deploy/examples -o json
   oprc-pm plan Record`,
-		RunE: func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
+		RunE:              func(cmd *cobra.Command, args []string) error { return p.plan(cmd.Context(), args, o) },
 	})
 	SourceFlags(cmd, &o.Source)
 	cmd.Flags().BoolVar(&o.force, "force", false, "plan packages even if they drop deployed classes")
@@ -91,7 +93,7 @@ func (p commands) plan(ctx context.Context, names []string, o planOptions) error
 	if len(set.Deployments) > 0 {
 		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 	}
-	found, err := askPlans(ctx, c, names, set)
+	found, err := p.askPlans(ctx, c, names, set)
 	if err != nil {
 		return err
 	}
@@ -127,7 +129,9 @@ func (s planSet) changed() bool {
 
 // askPlans requests the plans of a set, or of stored deployments. If a deployment's package is in
 // the set, it is sent along, because it may not be stored yet.
-func askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (planSet, error) {
+func (p commands) askPlans(ctx context.Context, c *client.Client, names []string, set Manifests) (planSet, error) {
+	done := p.NewCounter("planned")
+	defer done.Clear()
 	found := planSet{Packages: []plans.Package{}, Deployments: []plans.Plan{}}
 	for _, name := range names {
 		planned, err := plans.Get(ctx, c, name)
@@ -135,6 +139,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 			return found, fmt.Errorf("plan deployment/%s: %w", name, cli.OrFile(err, name))
 		}
 		found.Deployments = append(found.Deployments, planned)
+		done.Add()
 	}
 	sent := map[string]bool{}
 	for _, pkg := range set.Packages {
@@ -158,6 +163,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 		planned.Plans = nil // they are in the combined list
 		planned.Deployments = slices.DeleteFunc(planned.Deployments, func(d plans.Plan) bool { return sent[d.ID] })
 		found.Packages = append(found.Packages, planned)
+		done.Add()
 	}
 	for _, d := range set.Deployments {
 		if sent[d.Key] {
@@ -168,6 +174,7 @@ func askPlans(ctx context.Context, c *client.Client, names []string, set Manifes
 			return found, fmt.Errorf("plan deployment/%s: %w", d.Key, err)
 		}
 		found.Deployments = append(found.Deployments, planned)
+		done.Add()
 	}
 	return found, nil
 }
@@ -252,7 +259,7 @@ func (p commands) printRequirements(d plans.Plan) {
 	p.Printf("  availability %s of %s wanted (%s), %d of %d clusters\n",
 		cli.ShareText(r.AchievedAvailability), cli.ShareText(r.Availability), needs, len(d.Units), r.Clusters)
 	if r.MinScale > 0 {
-		p.Printf("  at least %d replicas of each function in each cluster\n", r.MinScale)
+		p.Printf("  at least %s of each function in each cluster\n", model.Counted(int(r.MinScale), "replica"))
 	}
 	for _, note := range r.Notes {
 		p.Printf("  %s\n", cli.Cell(note))
@@ -330,7 +337,7 @@ func (p commands) dryRunManifests(ctx context.Context, c *client.Client, set Man
 		}
 		p.Printf("cluster/%s: %s (dry run)\n", cluster.Name, wouldText(would))
 	}
-	found, err := askPlans(ctx, c, nil, set)
+	found, err := p.askPlans(ctx, c, nil, set)
 	if err != nil {
 		return err
 	}

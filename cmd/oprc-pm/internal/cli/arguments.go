@@ -14,10 +14,21 @@ import (
 
 // foreignCommands maps commands that users know from other tools to their equivalent here.
 var foreignCommands = map[string]string{
-	"rollback": "use oprc-pm rollout undo NAME",
-	"undo":     "use oprc-pm rollout undo NAME",
-	"explain":  "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
+	"oprc-pm rollback":         "use oprc-pm rollout undo NAME",
+	"oprc-pm rollout rollback": "use oprc-pm rollout undo NAME",
+	"oprc-pm undo":             "use oprc-pm rollout undo NAME",
+	"oprc-pm explain":          "oprc-pm dev --print-example prints a package to begin with, and docs/tutorial.md explains one",
+	"oprc-pm scale":            "set provision_config.min_scale of the function in its file, and run oprc-pm apply -f FILE",
+	"oprc-pm edit":             "save it with oprc-pm get KIND NAME -o yaml > FILE, change that, and run oprc-pm apply -f FILE",
+	"oprc-pm label":            "save the cluster with oprc-pm get cluster NAME -o yaml > FILE, change its labels, and run oprc-pm apply -f FILE",
+	"oprc-pm status":           "use oprc-pm get deployments, oprc-pm rollout status NAME, or oprc-pm cluster health for the control plane",
+	"oprc-pm wait":             "use oprc-pm rollout status NAME --wait, or add --wait to apply, delete or drain",
+	"oprc-pm validate":         "use oprc-pm apply -f FILE --strict --dry-run=client",
+	"oprc-pm top":              "oprc-pm get runtime-states shows what units use, and oprc-pm describe cluster NAME a cluster's load",
 }
+
+// dryRunHint is for --dry-run without a value, which kubectl once accepted.
+const dryRunHint = "--dry-run needs a value: --dry-run=client validates the files, and --dry-run=server shows what would change"
 
 // Group sets up a command that only has subcommands. Run alone, it shows its help. An unknown
 // subcommand is a usage error.
@@ -28,7 +39,7 @@ func Group(cmd *cobra.Command) *cobra.Command {
 			return nil
 		}
 		text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
-		if hint, known := foreignCommands[args[0]]; known {
+		if hint, known := foreignCommands[cmd.CommandPath()+" "+args[0]]; known {
 			text += ": " + hint
 		} else if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			text += ", did you mean " + strings.Join(near, " or ") + "?"
@@ -45,6 +56,9 @@ func UsageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if arg := takenForName(cmd, args); arg != "" {
 			return Usagef("%s is read as a name; for a time to wait write --wait=%s", arg, arg)
+		}
+		if dryRun := cmd.Flags().Lookup("dry-run"); dryRun != nil && strings.HasPrefix(dryRun.Value.String(), "-") {
+			return Usagef(dryRunHint) // it has taken the next flag for its value
 		}
 		if check(cmd, args) == nil {
 			return nil
@@ -98,6 +112,9 @@ func takenForName(cmd *cobra.Command, args []string) string {
 // FlagText rewords a flag error without the names of library functions.
 func FlagText(err error) string {
 	text := err.Error()
+	if text == "flag needs an argument: --dry-run" {
+		return dryRunHint
+	}
 	at := strings.Index(text, ": strconv.Parse")
 	if at < 0 {
 		return text

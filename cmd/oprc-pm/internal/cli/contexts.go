@@ -153,7 +153,8 @@ neither --server nor OPRC_SERVER is set. Contexts are stored in ~/.config/oprc-p
 token is sent only to the servers of its own context.`,
 		Example: `  oprc-pm context
   oprc-pm context production`,
-		Args: UsageArgs(cobra.MaximumNArgs(1)),
+		Args:      UsageArgs(cobra.MaximumNArgs(1)),
+		ValidArgs: slices.Sorted(maps.Keys(p.kept.Contexts)),
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if p.KeptErr != nil {

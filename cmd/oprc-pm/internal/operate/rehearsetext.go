@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"time"
 
+	"strings"
+
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/rehearse"
 	"github.com/oprc/oprc-pm/model"
@@ -75,7 +77,7 @@ func (p commands) printOutcome(r rehearse.Report, all bool) {
 		p.Printf("\n")
 	}
 	if r.Harm {
-		p.Printf("This does harm.\n")
+		p.Printf("This does harm: %s.\n", harmText(r))
 	} else {
 		p.Printf("This does no harm.\n")
 	}
@@ -102,4 +104,37 @@ func (p commands) printSome(t cli.Table, all bool) {
 	if hidden > 0 {
 		p.Printf("  and %d more; -o wide shows them\n", hidden)
 	}
+}
+
+// harmText sums up the harm that the tables above it show.
+func harmText(r rehearse.Report) string {
+	short, stuck, losing, restless := 0, map[string]bool{}, false, false
+	for _, d := range r.Short {
+		if !d.Before {
+			short++
+		}
+	}
+	for _, d := range r.Unfinished {
+		if !d.Before && d.Reason != string(model.RolloutPaused) {
+			stuck[d.Deployment] = true
+		}
+	}
+	for _, s := range r.Steps {
+		losing, restless = losing || len(s.Objects) > 0, restless || !s.Rested
+	}
+	var parts []string
+	for _, harm := range []struct {
+		done bool
+		text string
+	}{
+		{losing, "objects would be lost"},
+		{short > 0, model.Counted(short, "deployment") + " would run in fewer places than wanted"},
+		{len(stuck) > 0, model.Counted(len(stuck), "deployment") + " would wait for you"},
+		{restless, "the clusters would not settle in time"},
+	} {
+		if harm.done {
+			parts = append(parts, harm.text)
+		}
+	}
+	return strings.Join(parts, "; ")
 }

@@ -110,10 +110,16 @@ var classColumns = []Column[model.Class]{
 	{"DESCRIPTION", true, func(c model.Class, _ time.Time) string { return cli.Shorten(cli.Optional(c.Description), 60) }},
 }
 
-var functionColumns = []Column[model.Function]{
-	{"KEY", false, func(f model.Function, _ time.Time) string { return f.Key }},
-	{"TYPE", false, func(f model.Function, _ time.Time) string { return string(f.FunctionType) }},
-	{"IMAGE", false, func(f model.Function, _ time.Time) string {
+// functionRow is a function with its package, if that was read.
+type functionRow struct {
+	model.Function
+	Package string `json:"package"`
+}
+
+var functionColumns = []Column[functionRow]{
+	{"KEY", false, func(f functionRow, _ time.Time) string { return f.Key }},
+	{"TYPE", false, func(f functionRow, _ time.Time) string { return string(f.FunctionType) }},
+	{"IMAGE", false, func(f functionRow, _ time.Time) string {
 		if f.ProvisionConfig == nil {
 			return ""
 		}
@@ -122,7 +128,8 @@ var functionColumns = []Column[model.Function]{
 		}
 		return cli.Optional(f.ProvisionConfig.WasmModuleURL)
 	}},
-	{"DESCRIPTION", true, func(f model.Function, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
+	{"DESCRIPTION", true, func(f functionRow, _ time.Time) string { return cli.Shorten(cli.Optional(f.Description), 60) }},
+	{"PACKAGE", true, func(f functionRow, _ time.Time) string { return f.Package }},
 }
 
 var memberColumns = []Column[storage.Member]{

@@ -200,7 +200,7 @@ func (d *description) deploymentsSection(ctx context.Context, query url.Values) 
 }
 
 // tableOf builds the table that get would print for these values.
-func tableOf[T any](values []T, columns []Column[T], now time.Time) (cli.Table, error) {
+func tableOf[V, T any](values []V, columns []Column[T], now time.Time) (cli.Table, error) {
 	raws := make([]json.RawMessage, len(values))
 	for i, v := range values {
 		raw, err := json.Marshal(v)

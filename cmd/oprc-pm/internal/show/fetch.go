@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strconv"
 
+	"fmt"
+	"strings"
+
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
@@ -84,9 +87,12 @@ func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url
 		if part.Items, err = g.project.keep(ctx, c, g.kind, part.Items); err != nil {
 			return err
 		}
+		part.Items = slices.DeleteFunc(part.Items, g.unselected)
 		return next(part)
 	}
 	switch {
+	case g.withPackage:
+		return eachFunction(ctx, c, g, query, fn)
 	case g.project != nil && g.kind.inPackages():
 		return g.project.eachPart(ctx, c, g.kind, query, fn)
 	case g.kind.below != "":
@@ -102,6 +108,30 @@ func eachUnpaged(ctx context.Context, c *client.Client, g targetGroup, query url
 		return fn(list)
 	}
 	return c.EachPart(ctx, client.Resource(g.kind.Collection), query, fn)
+}
+
+// eachFunction reads the functions from their packages, and adds the name of its package to each.
+func eachFunction(ctx context.Context, c *client.Client, g targetGroup, query url.Values, fn func(client.List) error) error {
+	type functions struct {
+		Name      string
+		Functions []model.Function
+	}
+	return g.project.eachPackage(ctx, c, pick(query, "consistency"), func(raw json.RawMessage) error {
+		return decodeThen(raw, func(pkg functions) error {
+			if only := query.Get("package"); only != "" && only != pkg.Name {
+				return nil
+			}
+			var list client.List
+			for _, function := range pkg.Functions {
+				row, err := json.Marshal(functionRow{Function: function, Package: pkg.Name})
+				if err != nil {
+					return fmt.Errorf("encode function %s: %w", function.Key, err)
+				}
+				list.Items = append(list.Items, row)
+			}
+			return fn(list)
+		})
+	})
 }
 
 // fetchNamed reads the named documents, and fails if one is missing.
@@ -121,11 +151,16 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 		return list, nil
 	}
 	found := map[string][]json.RawMessage{}
+	// longer holds, by name, a key that ends in it: a class is named PACKAGE.CLASS.
+	longer := map[string]string{}
 	err := eachUnpaged(ctx, c, g, query, func(part client.List) error {
 		list.Meta = part.Meta
 		for _, raw := range part.Items {
-			if name := g.kind.key(raw); slices.Contains(g.names, name) {
+			name := g.kind.key(raw)
+			if slices.Contains(g.names, name) {
 				found[name] = append(found[name], raw)
+			} else if last := name[strings.LastIndex(name, ".")+1:]; slices.Contains(g.names, last) {
+				longer[last] = name
 			}
 		}
 		return nil
@@ -134,7 +169,11 @@ func fetchNamed(ctx context.Context, c *client.Client, g targetGroup, query url.
 		return client.List{}, err
 	}
 	for _, name := range g.names {
-		if len(found[name]) == 0 {
+		switch {
+		case len(found[name]) > 0:
+		case longer[name] != "":
+			return client.List{}, fmt.Errorf("%w, did you mean %s?", g.missing(name), longer[name])
+		default:
 			return client.List{}, g.missing(name)
 		}
 		list.Items = append(list.Items, found[name]...)

@@ -32,7 +32,7 @@ var filterFlags = []struct{ name, usage string }{
 	{"text", "events whose name, reason, message or cluster contains this text"},
 	{"by", "events caused by the user with this name"},
 	{"before", "events before this sequence number"},
-	{"since", "events since a time, a sequence number, or a duration ago, such as 1h"},
+	{"since", "events since a time, a sequence number, or a duration ago, such as 1h or 2d"},
 }
 
 // recordFilters are the filters of records and runtimes.
@@ -85,6 +85,9 @@ func queryOf(cmd *cobra.Command, k *Kind) (url.Values, error) {
 				return nil, cli.Usagef("--disabled must be true or false, is %q", value)
 			}
 		}
+		if f.name == "since" {
+			value = daysInHours(value)
+		}
 		if about, name, qualified := strings.Cut(value, "/"); qualified && f.name == "name" { // as the list prints it
 			if err := set(f.name, "kind", about); err != nil {
 				return nil, err
@@ -96,6 +99,17 @@ func queryOf(cmd *cobra.Command, k *Kind) (url.Values, error) {
 		}
 	}
 	return query, nil
+}
+
+// daysInHours rewrites a duration that begins with days, as ages are printed, for the API, which
+// knows only hours. Other text stays as it is.
+func daysInHours(text string) string {
+	count, rest, found := strings.Cut(text, "d")
+	days, err := strconv.ParseUint(count, 10, 16)
+	if !found || err != nil {
+		return text
+	}
+	return cli.UintText(24*days) + "h" + rest
 }
 
 // The match functions filter changed documents in the same way as the server filters lists.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/internal/client"
 )
@@ -21,12 +23,16 @@ type getOptions struct {
 	watch       bool
 	limit       int
 	consistency string
+	selector    string
+	noHeaders   bool
+	// path, if not nil, takes the documents in place of a listing.
+	path *pathPrinter
 }
 
 func (p commands) getCommand() *cobra.Command {
 	var o getOptions
 	cmd := p.ClientFlags(&cobra.Command{
-		Use:   "get KIND [NAME...] | KIND/NAME...",
+		Use:   "get KIND [NAME...] | KIND,KIND... | KIND/NAME...",
 		Short: "List resources, or show some by name",
 		Long: `List resources of a kind, or show some by name. The kinds are packages,
 deployments, classes, functions, clusters, units, revisions, events, records,
@@ -39,6 +45,9 @@ others are still listed.
 --project shows only what is in that project. Clusters and members are in none, and are
 always shown. OPRC_PROJECT does not filter.
 
+-o name prints KIND/NAME, which other commands take. -o jsonpath=TEMPLATE works as in
+kubectl: it sees one named document as it is, and a list as {"items": [...]}.
+
 With --watch the command prints the list and then every change to it, even across
 restarts of the server. You can watch a name that does not exist yet. With -o json each
 change is one line, in the format of the API.`,
@@ -47,6 +56,8 @@ change is one line, in the format of the API.`,
   oprc-pm get deployments --package example --watch
   oprc-pm get units --deployment Record -o wide
   oprc-pm get clusters -o wide --watch
+  oprc-pm get clusters -l zone=eu -o name
+  oprc-pm get deployment Record -o jsonpath='{.condition}'
   oprc-pm get events --type Warning --since 1h
   oprc-pm get revisions --deployment Record
   oprc-pm get records --cluster oaas-1
@@ -57,11 +68,15 @@ change is one line, in the format of the API.`,
 			return p.get(cmd, args, o)
 		},
 	})
-	p.OutputFlag(cmd, &o.output)
+	cmd.Flags().StringVarP(&o.output, "output", "o", cli.OutputTable, "table, wide, json, yaml, name or jsonpath=TEMPLATE")
+	cli.FixedCompletion(cmd, "output", cli.OutputTable, cli.OutputWide, cli.OutputJSON, cli.OutputYAML, outputName, outputJSONPath+"=")
+	cmd.Flags().BoolVar(&o.noHeaders, "no-headers", false, "print tables without their first line")
+	cmd.Flags().StringVarP(&o.selector, "selector", "l", "", "clusters whose labels fit, such as zone=eu,tier!=edge or 'zone in (eu,us)'")
 	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "after the list, print every change")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "maximum number of items (0: all; for events, the newest 500)")
 	cmd.Flags().StringVar(&o.consistency, "consistency", "", "linearizable (default) or stale; lease means linearizable")
 	addFilterFlags(cmd)
+	cli.FlagCompletion(cmd, "cluster", CompleteNames(p.Env, client.Clusters))
 	cli.FixedCompletion(cmd, "consistency", "linearizable", "lease", "stale")
 	return cmd
 }
@@ -71,7 +86,7 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := cli.CheckOutput(o.output); err != nil {
+	if o.path, err = newPathPrinter(o.output); err != nil {
 		return err
 	}
 	if o.limit < 0 {
@@ -82,10 +97,15 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 		return err
 	}
 	defer c.Close()
-	if o.watch {
-		return p.getWatch(cmd, c, targets, o)
-	}
 	groups := groupTargets(targets)
+	for i := range groups {
+		if err := groups[i].setSelector(o.selector); err != nil {
+			return err
+		}
+	}
+	if o.watch {
+		return p.getWatch(cmd, c, groups, o)
+	}
 	for i, group := range groups {
 		query, err := queryOf(cmd, group.kind)
 		if err != nil {
@@ -97,7 +117,7 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 		if group.project, err = p.projectFilter(cmd, c, group.kind, query); err != nil {
 			return err
 		}
-		if i > 0 && o.output != cli.OutputJSON && o.output != cli.OutputYAML {
+		if i > 0 && !o.noHeaders && (o.output == cli.OutputTable || o.output == cli.OutputWide) {
 			p.Printf("\n")
 		}
 		more, err := p.getGroup(cmd.Context(), c, group, query, o, len(targets) == 1)
@@ -108,12 +128,16 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 			p.warnMore(group.kind, o.limit)
 		}
 	}
+	if o.path != nil {
+		return o.path.print(p.Env, len(targets) == 1 && targets[0].Name != "")
+	}
 	return nil
 }
 
 // getGroup prints the documents of a group as they arrive. alone means that it is the only group.
 func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup, query url.Values, o getOptions, alone bool) (more bool, err error) {
-	list := &Listing{Env: p.Env, Kind: g.kind, Output: o.output, single: alone && len(g.names) == 1}
+	list := &Listing{Env: p.Env, Kind: g.kind, Output: o.output, single: alone && len(g.names) == 1, titled: o.noHeaders}
+	g.withPackage = g.kind.Collection == client.Functions && o.output == cli.OutputWide
 	first, count := true, 0
 	more, err = eachFound(ctx, c, g, query, o.limit, func(part client.List) error {
 		if first {
@@ -121,14 +145,19 @@ func (p commands) getGroup(ctx context.Context, c *client.Client, g targetGroup,
 			p.warnOld(part.Meta)
 		}
 		first, count = false, count+len(part.Items)
+		if o.path != nil {
+			return o.path.add(part.Items)
+		}
 		return list.Add(part.Items)
 	})
 	if err != nil {
 		return more, err
 	}
-	list.End()
+	if o.path == nil {
+		list.End()
+	}
 	if list.single && count > 1 {
-		err = p.warnOfNamesakes(ctx, c, g, count, o.output == cli.OutputJSON || o.output == cli.OutputYAML)
+		err = p.warnOfNamesakes(ctx, c, g, count, o.output == cli.OutputJSON || o.output == cli.OutputYAML || o.path != nil)
 	}
 	return more, err
 }
@@ -201,6 +230,10 @@ type targetGroup struct {
 	names []string
 	// project, if not nil, narrows the group to one project.
 	project *projectFilter
+	// selector, if not nil, narrows it by labels.
+	selector labels.Selector
+	// withPackage adds the member "package" to each function, which the API does not.
+	withPackage bool
 }
 
 // groupTargets joins targets of the same kind, in order.

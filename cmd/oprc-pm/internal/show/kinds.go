@@ -159,15 +159,23 @@ type Target struct {
 	Name string
 }
 
-// ParseTargets reads KIND, KIND NAME…, or KIND/NAME….
+// ParseTargets reads KIND, KIND,KIND…, KIND NAME…, or KIND/NAME….
 func ParseTargets(args []string) ([]Target, error) {
+	if len(args) == 1 && !strings.Contains(args[0], "/") {
+		var targets []Target
+		for name := range strings.SplitSeq(args[0], ",") {
+			k, err := KindByName(name)
+			if err != nil {
+				return nil, err
+			}
+			targets = append(targets, Target{Kind: k})
+		}
+		return targets, nil
+	}
 	if !strings.Contains(args[0], "/") {
 		k, err := KindByName(args[0])
 		if err != nil {
 			return nil, err
-		}
-		if len(args) == 1 {
-			return []Target{{Kind: k}}, nil
 		}
 		var targets []Target
 		for _, arg := range args[1:] {

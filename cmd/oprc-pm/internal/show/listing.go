@@ -71,7 +71,7 @@ func (l *Listing) Add(raws []json.RawMessage) error {
 			return err
 		}
 	}
-	if l.Output == cli.OutputJSON || l.Output == cli.OutputYAML || len(raws) == 0 {
+	if l.Output == cli.OutputJSON || l.Output == cli.OutputYAML || l.Output == outputName || len(raws) == 0 {
 		return out.Flush()
 	}
 	t, err := commands{l.Env}.tableFor(l.Kind, raws, l.Output)
@@ -90,6 +90,8 @@ func (l *Listing) document(out *bufio.Writer, raw json.RawMessage) error {
 	var text []byte
 	var err error
 	switch {
+	case l.Output == outputName:
+		text = []byte(l.Kind.Singular + "/" + cli.Cell(l.Kind.key(raw)) + "\n")
 	case l.Output == cli.OutputJSON && l.single:
 		text, err = cli.IndentedJSON(raw, "")
 	case l.Output == cli.OutputJSON:
@@ -120,7 +122,7 @@ func (l *Listing) End() {
 		l.Env.Printf("[]\n")
 	case l.Output == cli.OutputJSON:
 		l.Env.Printf("\n]\n")
-	case l.Output == cli.OutputYAML:
+	case l.Output == cli.OutputYAML, l.Output == outputName:
 	case l.count == 0:
 		l.Env.Errorf("no %s found\n", l.Kind.Name)
 	default:

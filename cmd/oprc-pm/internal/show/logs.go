@@ -33,8 +33,8 @@ needs access to Kubernetes (see clusters access).`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if q.Tail < 1 || q.Tail > model.MaxLogLines {
-				return cli.Usagef("--tail must be from 1 to %d", model.MaxLogLines)
+			if q.Tail < 0 || q.Tail > model.MaxLogLines {
+				return cli.Usagef("--tail must be from 0 to %d", model.MaxLogLines)
 			}
 			return p.logs(cmd.Context(), strings.TrimPrefix(args[0], "deployment/"), q, follow)
 		},
@@ -42,7 +42,8 @@ needs access to Kubernetes (see clusters access).`,
 	cmd.Flags().BoolVar(&q.DataGrid, "data-grid", false, "show the data grid, which also runs WebAssembly functions")
 	cmd.Flags().BoolVar(&q.Previous, "previous", false, "show the containers that ran before the last crash")
 	cmd.Flags().StringVar(&q.Cluster, "cluster", "", "show this cluster only")
-	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "number of recent lines to show for each pod")
+	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "number of recent lines to show for each pod; 0 with -f shows only new ones")
+	cli.FlagCompletion(cmd, "cluster", CompleteNames(p.Env, client.Clusters))
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, also of new pods, until interrupted")
 	return cmd
 }
@@ -54,6 +55,9 @@ func (p commands) logs(ctx context.Context, key string, q model.LogQuery, follow
 	}
 	defer c.Close()
 	var told []string
+	// The API reads at least one line, to know where the log ends.
+	skip := q.Tail == 0
+	q.Tail = max(q.Tail, 1)
 	for {
 		logs, err := client.Get[model.Logs](ctx, c, client.Resource(client.Deployments, key, "logs"), client.LogParameters(q))
 		switch code := model.CodeOf(err); {
@@ -72,6 +76,9 @@ func (p commands) logs(ctx context.Context, key string, q model.LogQuery, follow
 			}
 		}
 		told = logs.Notes
+		if skip {
+			logs.Lines, skip = nil, false
+		}
 		for _, line := range logs.Lines {
 			p.Printf("%s\n", strings.Map(withoutControl, line.Cluster+"/"+line.Pod+" "+line.Text))
 		}

@@ -18,8 +18,7 @@ import (
 )
 
 // getWatch prints the current list and then every change, until it is interrupted.
-func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []Target, o getOptions) error {
-	groups := groupTargets(targets)
+func (p commands) getWatch(cmd *cobra.Command, c *client.Client, groups []targetGroup, o getOptions) error {
 	if len(groups) != 1 {
 		return cli.Usagef("--watch follows one kind at a time")
 	}
@@ -28,8 +27,8 @@ func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []Targe
 		return cli.Usagef("%s cannot be watched; those that can are %s", g.kind.Name,
 			strings.Join(KindNames(func(k *Kind) bool { return k.event != "" }), ", "))
 	}
-	if o.output == cli.OutputYAML {
-		return cli.Usagef("--watch prints tables or JSON, not yaml")
+	if o.output == cli.OutputYAML || o.output == outputName || o.path != nil {
+		return cli.Usagef("--watch prints tables or JSON, not %s", o.output)
 	}
 	if o.limit > 0 {
 		return cli.Usagef("--limit and --watch exclude each other")
@@ -41,7 +40,7 @@ func (p commands) getWatch(cmd *cobra.Command, c *client.Client, targets []Targe
 	if g.project, err = p.projectFilter(cmd, c, g.kind, query); err != nil {
 		return err
 	}
-	w := &watcher{p: p, c: c, group: g, query: query, output: o.output, last: map[string]json.RawMessage{}}
+	w := &watcher{p: p, c: c, group: g, query: query, output: o.output, titled: o.noHeaders, last: map[string]json.RawMessage{}}
 	return w.run(cmd.Context())
 }
 
@@ -77,7 +76,8 @@ func (w *watcher) run(ctx context.Context) error {
 // least atLeast.
 func (w *watcher) list(ctx context.Context, atLeast uint64) (uint64, error) {
 	all := w.group
-	all.names = nil // a name that does not exist yet may appear later
+	// A name that does not exist yet may appear later, and a cluster that loses a label is not deleted.
+	all.names, all.selector = nil, nil
 	query := maps.Clone(w.query)
 	if atLeast > 0 {
 		query.Set("min_index", cli.UintText(atLeast))
@@ -131,7 +131,7 @@ func (w *watcher) changeKey(raw json.RawMessage) string {
 
 // wanted applies names and filters.
 func (w *watcher) wanted(raw json.RawMessage) bool {
-	if len(w.group.names) > 0 && !slices.Contains(w.group.names, w.group.kind.key(raw)) {
+	if len(w.group.names) > 0 && !slices.Contains(w.group.names, w.group.kind.key(raw)) || w.group.unselected(raw) {
 		return false
 	}
 	return w.group.kind.matches == nil || w.group.kind.matches(raw, w.query)
