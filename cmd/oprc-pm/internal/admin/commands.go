@@ -1,5 +1,5 @@
 // Package admin holds the commands that look after the control plane itself: cluster, with its
-// members, backups and repairs, and check, audit, debug and webhook. It may use cli and show.
+// members, backups and repairs, and check, export, audit, debug and webhook. It may use cli and show.
 package admin
 
 import (
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.clusterCommand(), p.checkCommand(), p.auditCommand(), p.debugCommand(), p.webhookCommand()}
+	return []*cobra.Command{p.clusterCommand(), p.checkCommand(), p.exportCommand(), p.auditCommand(), p.debugCommand(), p.webhookCommand()}
 }

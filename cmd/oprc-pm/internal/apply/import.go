@@ -101,7 +101,7 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 // prune deletes everything that is not in set, dependents before their dependencies.
 func (p commands) prune(ctx context.Context, c *client.Client, set *export.Documents) error {
 	var present export.Documents
-	err := WithBackup(ctx, p.Env, "", func(source io.Reader) error {
+	err := p.WithBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
 			if !p.prunes(set, a) {
 				return nil

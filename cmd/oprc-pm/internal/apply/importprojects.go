@@ -128,7 +128,7 @@ func (p commands) movePlaced(ctx context.Context, places map[string]string) erro
 		return nil
 	}
 	moving := map[string][]string{}
-	err := WithBackup(ctx, p.Env, "", func(source io.Reader) error {
+	err := p.WithBackup(ctx, "", func(source io.Reader) error {
 		_, err := export.EachAsked(source, func(a export.Asked) error {
 			to := places[a.Name]
 			if a.Kind == storage.KindPackage && to != "" && to != cmp.Or(a.Project, model.DefaultProject) {

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"errors"
+	"net/http"
+
 	"github.com/oprc/oprc-pm/internal/client"
 )
 
@@ -75,3 +78,24 @@ func (f shownFile) Seek(offset int64, whence int) (at int64, err error) {
 
 // SnapshotStall is how long a server may be silent while it sends a backup.
 const SnapshotStall = 2 * time.Minute
+
+// WithBackup opens the backup file from or, if from is "", a new backup from the server.
+func (p *Env) WithBackup(ctx context.Context, from string, fn func(io.Reader) error) error {
+	if from != "" {
+		file, err := os.Open(filepath.Clean(from))
+		if err != nil {
+			return Usagef("%v", err)
+		}
+		return errors.Join(fn(file), file.Close())
+	}
+	c, err := p.Client()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, SnapshotStall)
+	if err != nil {
+		return err
+	}
+	return errors.Join(fn(response.Body), response.Body.Close())
+}

@@ -1,4 +1,4 @@
-// Package objects holds the commands that reach a running class: invoke and objects. It may use cli
+// Package objects holds the commands that reach a running class: invoke, logs and objects. It may use cli
 // and show.
 package objects
 
@@ -15,5 +15,5 @@ type commands struct{ *cli.Env }
 func Commands(env *cli.Env) []*cobra.Command {
 	p := commands{env}
 
-	return []*cobra.Command{p.invokeCommand(), p.objectsCommand()}
+	return []*cobra.Command{p.invokeCommand(), p.logsCommand(), p.objectsCommand()}
 }

@@ -22,7 +22,7 @@ func (p commands) rehearsalState(ctx context.Context, o rehearseOptions) (state 
 	if o.fromExport != "" {
 		return p.exportedState(ctx, o.fromExport)
 	}
-	err = apply.WithBackup(ctx, p.Env, o.fromBackup, func(source io.Reader) error {
+	err = p.WithBackup(ctx, o.fromBackup, func(source io.Reader) error {
 		state, err = rehearse.ReadBackup(source)
 		return err
 	})

@@ -32,7 +32,7 @@ type getOptions struct {
 func (p commands) getCommand() *cobra.Command {
 	var o getOptions
 	cmd := p.ClientFlags(&cobra.Command{
-		Use:   "get KIND [NAME...] | KIND,KIND... | KIND/NAME...",
+		Use:   "get KIND [NAME...] | KIND/NAME...",
 		Short: "List resources, or show some by name",
 		Long: `List resources of a kind, or show some by name. The kinds are packages,
 deployments, classes, functions, clusters, units, revisions, events, records,
@@ -51,7 +51,7 @@ kubectl: it sees one named document as it is, and a list as {"items": [...]}.
 With --watch the command prints the list and then every change to it, even across
 restarts of the server. You can watch a name that does not exist yet. With -o json each
 change is one line, in the format of the API.`,
-		Example: `  oprc-pm get packages
+		Example: `  oprc-pm get packages,deployments
   oprc-pm get deployment Record -o yaml
   oprc-pm get deployments --package example --watch
   oprc-pm get units --deployment Record -o wide

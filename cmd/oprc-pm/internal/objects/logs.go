@@ -1,4 +1,4 @@
-package show
+package objects
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/wait"
 	"github.com/oprc/oprc-pm/model"
@@ -31,7 +32,7 @@ needs access to Kubernetes (see clusters access).`,
   oprc-pm logs Record --previous
   oprc-pm logs Record --data-grid --cluster edge -f`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),
-		ValidArgsFunction: CompleteNames(p.Env, client.Deployments),
+		ValidArgsFunction: show.CompleteNames(p.Env, client.Deployments),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if q.Tail < 0 || q.Tail > model.MaxLogLines {
 				return cli.Usagef("--tail must be from 0 to %d", model.MaxLogLines)
@@ -43,7 +44,7 @@ needs access to Kubernetes (see clusters access).`,
 	cmd.Flags().BoolVar(&q.Previous, "previous", false, "show the containers that ran before the last crash")
 	cmd.Flags().StringVar(&q.Cluster, "cluster", "", "show this cluster only")
 	cmd.Flags().IntVar(&q.Tail, "tail", model.DefaultLogLines, "number of recent lines to show for each pod; 0 with -f shows only new ones")
-	cli.FlagCompletion(cmd, "cluster", CompleteNames(p.Env, client.Clusters))
+	cli.FlagCompletion(cmd, "cluster", show.CompleteNames(p.Env, client.Clusters))
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, also of new pods, until interrupted")
 	return cmd
 }

@@ -1,18 +1,14 @@
-package apply
+package admin
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
-	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/internal/export"
 	"github.com/oprc/oprc-pm/internal/namedfile"
 	"github.com/oprc/oprc-pm/model"
@@ -76,30 +72,9 @@ func (p commands) writeExport(file string, h backup.Header, documents *export.Do
 
 // documents reads the desired state from a backup or a server. The caller closes the result.
 func (p commands) documents(ctx context.Context, from string, projects bool) (documents *export.Documents, h backup.Header, err error) {
-	err = WithBackup(ctx, p.Env, from, func(source io.Reader) error {
+	err = p.WithBackup(ctx, from, func(source io.Reader) error {
 		documents, h, err = export.ReadBackup(source, projects)
 		return err
 	})
 	return documents, h, err
-}
-
-// WithBackup opens the backup file from or, if from is "", a new backup from the server.
-func WithBackup(ctx context.Context, env *cli.Env, from string, fn func(io.Reader) error) error {
-	if from != "" {
-		file, err := os.Open(filepath.Clean(from))
-		if err != nil {
-			return cli.Usagef("%v", err)
-		}
-		return errors.Join(fn(file), file.Close())
-	}
-	c, err := env.Client()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	response, err := c.Stream(ctx, client.Request{Method: http.MethodGet, Path: client.Resource("cluster", "snapshot")}, cli.SnapshotStall)
-	if err != nil {
-		return err
-	}
-	return errors.Join(fn(response.Body), response.Body.Close())
 }
