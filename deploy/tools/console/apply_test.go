@@ -40,6 +40,7 @@ func TestApplying(t *testing.T) {
 	b.paste(twoChanges)
 	b.see("2 changes to make", "Record", "oaas-2 removed", "−   - oaas-2", "second", "oaas-1 new", "oprc-pm apply -f FILE", "Apply 2 changes")
 	b.asked("what would this change do?", 1)
+	b.wait("a red line with its sign", `document.querySelector(".diff .bad").innerText.startsWith("−")`)
 	b.loadAxe()
 	for scheme, rules := range map[string][]string{"light": nil, "dark": {"color-contrast"}} {
 		b.scheme(scheme)
@@ -100,6 +101,7 @@ func TestMistakesInTheText(t *testing.T) {
 	b.click(editor)
 	b.paste("name: shop\n" + strings.Repeat("# a comment\n", 60) + "disabled: \"" + markup + "\"\n")
 	b.see("This YAML is not valid", "must be true or false", markup, "Line 62")
+	b.wait("a mark at the wrong line", `document.querySelector(".lines mark").textContent.trim() === "! 62"`)
 	b.picture("mistake", "few", "dark")
 	b.click("Line 62")
 	chosen := eval[string](b, `(e => e.value.slice(e.selectionStart, e.selectionEnd))(document.activeElement)`)
@@ -109,6 +111,31 @@ func TestMistakesInTheText(t *testing.T) {
 	if eval[bool](b, `"pwned" in window || document.querySelector("main img") !== null`) {
 		t.Error("a text became a part of the page")
 	}
+}
+
+// TestEditing: Edit opens a deployment's YAML on the Apply page, and the draft that it replaces
+// is not lost. The examples are valid.
+func TestEditing(t *testing.T) {
+	t.Parallel()
+	b := newTab(t)
+	b.open(newTeam(t).url + "/#/apply")
+	b.click("Use this example")
+	b.see("2 changes to make")
+	b.goTo("#/clusters")
+	b.click("Connect a cluster")
+	b.see("1 change to make", "cluster will be created")
+	b.click(editor)
+	b.paste("name: mine\n")
+
+	b.goTo("#/deployments/cart")
+	b.see("Replicas", "/api/class/shop.Cart/0/objects/ID/invokes/open")
+	b.click("YAML")
+	b.wait("coloured keys", `[...document.querySelectorAll("pre .field")].some(e => e.innerText === "package_name:")`)
+	b.click("Edit")
+	b.wait("the deployment in the editor", `document.querySelector("textarea").value.includes("key: cart\n")`)
+	b.see("Nothing changes")
+	b.click("Restore the draft")
+	b.wait("the draft in the editor", `document.querySelector("textarea").value === "name: mine\n"`)
 }
 
 // TestReadersDoNotApply: a read-only user sees which right is missing.

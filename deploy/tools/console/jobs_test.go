@@ -92,10 +92,10 @@ func TestTakingBack(t *testing.T) {
 	b.goTo("#/")
 	b.see("All is well")
 	b.click("cart")
-	b.click("Pause")
+	b.click("Pause rollout")
 	b.see("Paused", "Resume")
 	b.asked("stop this rollout", 2)
-	b.click("Resume")
+	b.click("Resume rollout")
 	b.wait("it goes on", `[...document.querySelectorAll(".note")].every(n => n.innerText.startsWith("Pinned"))`)
 
 	// Fault: nothing showed that the deployment no longer follows its package.
@@ -133,6 +133,7 @@ func TestDraining(t *testing.T) {
 	b.click("Clusters")
 	b.click(home)
 	b.see("cart", "Record", "Deployments here")
+	b.see("URL", "Protocol", "Nodes ready", "Last seen", "Latest events")
 	b.click("Drain…")
 	b.see("1 deployment moves: 1 to "+other+".", "1 deployment can't leave:", "Record", "oprc-pm drain "+home)
 	b.loadAxe()
@@ -152,6 +153,10 @@ func TestDraining(t *testing.T) {
 	b.click("Stop draining")
 	b.click("Cordon")
 	b.see("accepts no new units", "Uncordon")
+	b.click("Units")
+	b.wait("the unit that stayed", `document.querySelector("table[aria-label=Units]").innerText.includes("Record")`)
+	b.click("YAML")
+	b.see("name: "+home, "base_url: ", "cordoned: true")
 }
 
 // TestJobsByKeyboard does the same without a mouse, on a phone's screen.

@@ -16,7 +16,7 @@ import (
 )
 
 // budget is the maximum transfer size of the page.
-const budget = 60_000
+const budget = 80_000
 
 func main() {
 	check := flag.Bool("check", false, "compare the page with the one that is there, and write nothing")

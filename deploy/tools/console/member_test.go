@@ -46,7 +46,7 @@ func TestMemberOfATeam(t *testing.T) {
 		case "control-plane":
 			text = "You have roles in default."
 		}
-		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
+		b.wait(r.name, mainHas(text))
 		if strings.Contains(b.text(), "payroll") {
 			t.Errorf("%s tells a member of another team", r.name)
 		}

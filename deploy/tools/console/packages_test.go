@@ -60,7 +60,6 @@ func TestDeleting(t *testing.T) {
 	b.open(p.url)
 	b.see("2 running")
 	b.click("cart")
-	b.click("More")
 	b.click("Delete…")
 	b.see("1 unit in oaas-2 ends, with the objects held there.", "oprc-pm delete deployment cart")
 	b.loadAxe()
@@ -71,7 +70,6 @@ func TestDeleting(t *testing.T) {
 	b.see("cart was deleted")
 
 	b.goTo("#/packages/example")
-	b.click("More")
 	b.click("Delete…")
 	b.see("1 deployment goes with it: Record", "oprc-pm delete package example --cascade")
 	b.picture("delete", "few", "light")
@@ -83,7 +81,6 @@ func TestDeleting(t *testing.T) {
 
 	b.goTo("#/clusters/oaas-1")
 	b.see("Nothing is placed here.")
-	b.click("More")
 	b.click("Delete…")
 	b.see("No running units are affected.")
 	b.click("Cancel")

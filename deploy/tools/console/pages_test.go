@@ -38,6 +38,11 @@ var routes = []struct{ name, route, text string }{
 	{"apply", "#/apply", "before anything is stored"},
 }
 
+// mainHas is an expression that tells whether the page has a text, also across coloured parts.
+func mainHas(text string) string {
+	return `(m => [m.textContent, m.innerHTML].some(all => all.includes(` + quoted(text) + `)))(document.querySelector("main"))`
+}
+
 // TestPages holds every page to WCAG A and AA, in both colour schemes.
 func TestPages(t *testing.T) {
 	t.Parallel()
@@ -50,7 +55,7 @@ func TestPages(t *testing.T) {
 		b.scheme(scheme)
 		for _, r := range routes {
 			b.goTo(r.route)
-			b.wait(r.name, `document.querySelector("main").textContent.includes(`+quoted(r.text)+`) || document.querySelector("main").innerHTML.includes(`+quoted(r.text)+`)`)
+			b.wait(r.name, mainHas(r.text))
 			for _, violation := range b.violations(rules...) {
 				t.Errorf("%s, %s: %s", r.name, scheme, violation)
 			}

@@ -43,7 +43,7 @@ const refused = `performance.getEntriesByType("resource").filter(r => r.response
 
 // changing are the buttons that change something, as far as they can be clicked.
 const changing = `[...document.querySelectorAll(".actions button, .buttons button, .revision button, td.act button")]
-	.filter(b => !b.disabled && b.innerText !== "More" && b.innerText !== "Diff").map(b => b.innerText)`
+	.filter(b => !b.disabled && b.innerText !== "Diff").map(b => b.innerText)`
 
 // TestReader: a read-only user sees every page, and which right each change requires. When the
 // token is no longer valid, the console asks for a new one and returns to the same page.
@@ -69,7 +69,7 @@ func TestReader(t *testing.T) {
 		case "invoke":
 			text = "You need the developer role to call methods"
 		}
-		b.wait(r.name, `document.querySelector("main").innerHTML.includes(`+quoted(text)+`)`)
+		b.wait(r.name, mainHas(text))
 		if open := eval[[]string](b, changing); len(open) > 0 {
 			t.Errorf("%s offers changes to a reader: %q", r.name, open)
 		}
@@ -87,15 +87,7 @@ func TestReader(t *testing.T) {
 	b.see("You need the operator role to list backups.", "You need the admin role to download a backup.")
 
 	b.goTo("#/packages/shop")
-	b.click("More")
-	b.wait("the missing role", `document.querySelector(".menu div button:disabled").title.includes("developer")`)
-	for _, width := range []int64{1280, 360} {
-		b.size(width, 800)
-		if !eval[bool](b, `(r => r.left >= 0 && r.right <= innerWidth)(document.querySelector(".menu > div").getBoundingClientRect())`) {
-			t.Errorf("the menu is not all on a screen of %d pixels", width)
-		}
-	}
-	b.size(1280, 800)
+	b.wait("the missing role", `document.querySelector(".actions .danger:disabled").title.includes("developer")`)
 	p.revokeTokens()
 	b.signIn(p.token(model.RoleViewer))
 	b.see("registry.example.com/shop/open:1.0.0", "Live")

@@ -73,7 +73,7 @@ func TestOneBrokenUnit(t *testing.T) {
 	b.click(eval[string](b, `document.querySelector(".map [href$='/`+cluster+`']").ariaLabel`))
 	b.click("cart")
 	reason()
-	b.click("Its logs")
+	b.click("Logs in " + cluster)
 	b.wait("the logs of that cluster", `document.querySelector("select").value === `+quoted(cluster))
 	b.asked("from the map to the reason and the logs", 3)
 

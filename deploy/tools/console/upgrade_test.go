@@ -71,9 +71,9 @@ func TestRollingUpgrade(t *testing.T) {
 	b.see("Record", "Running", "Live")
 	b.click("Record")
 	b.see("oaas-1", "oaas-2", "Conditions")
-	b.click("Pause")
+	b.click("Pause rollout")
 	b.see("Paused", "Resume")
-	b.click("Resume")
+	b.click("Resume rollout")
 	b.wait("it goes on", `!document.querySelector(".note")`)
 
 	// A dry run must not change anything, whichever node gets it.

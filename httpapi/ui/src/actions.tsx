@@ -14,8 +14,10 @@ export function useLack(kind: Kind): string {
 }
 
 /** A button that changes something. Users without permission see it disabled, with the missing role. */
-export function Act({ kind, onClick, busy, about, children }: {
+export function Act({ kind, look, onClick, busy, about, children }: {
   kind: Kind;
+  /** Without one it is a second button. */
+  look?: "main" | "danger" | "main danger" | undefined;
   onClick: (click: MouseEvent) => void;
   busy?: boolean;
   /** Distinguishes buttons of the same name for screen readers. */
@@ -25,7 +27,7 @@ export function Act({ kind, onClick, busy, about, children }: {
   const lack = useLack(kind);
   const known = useStore(session) !== null;
   return (
-    <button type="button" disabled={!known || lack !== "" || busy} title={lack && `You need the ${lack} role.`} onClick={onClick}>
+    <button type="button" class={look} disabled={!known || lack !== "" || busy} title={lack && `You need the ${lack} role.`} onClick={onClick}>
       {children}
       {about && <span class="unseen"> {about}</span>}
     </button>
@@ -120,7 +122,7 @@ export function Dialog({ title, command, close, act, ready, held, children }: {
   /** The same on the command line. */
   command: string;
   close: () => void;
-  act: { name: string; kind: Kind; run: () => Promise<void> };
+  act: { name: string; kind: Kind; run: () => Promise<void>; destroys?: boolean };
   ready: boolean;
   /** Something has to be done before. */
   held?: boolean;
@@ -139,7 +141,7 @@ export function Dialog({ title, command, close, act, ready, held, children }: {
       </p>
       <div class="buttons">
         {ready && (
-          <Act kind={act.kind} busy={busy || held === true} onClick={async () => (await run(act.run)) && box.current?.close()}>
+          <Act kind={act.kind} look={act.destroys ? "main danger" : "main"} busy={busy || held === true} onClick={async () => (await run(act.run)) && box.current?.close()}>
             {act.name}
           </Act>
         )}

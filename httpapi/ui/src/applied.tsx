@@ -1,9 +1,13 @@
 import { Waits } from "./cells";
+import { Diff } from "./code";
 import { deployments, clusters } from "./live";
 import { Mark, Said, count, counted, lookOf, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href } from "./route";
 import { useStore } from "./store";
 import type { Applied, AppliedPlan, AppliedThing, Problem } from "./types";
+
+/** The line of a problem, or 0. Some line numbers appear only in the message. */
+export const lineOf = (p: Problem): number => p.line ?? Number(/\bline (\d+)/.exec(p.message)?.[1] ?? 0);
 
 /** The problems of a YAML text, each with a link to its line. */
 export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line: number) => void }) {
@@ -11,8 +15,7 @@ export function Problems({ problems, goTo }: { problems: Problem[]; goTo: (line:
   return (
     <ul class="problems">
       {problems.slice(0, mostShown).map((p, i) => {
-        // Some line numbers appear only in the message.
-        const line = p.line ?? Number(/\bline (\d+)/.exec(p.message)?.[1] ?? 0);
+        const line = lineOf(p);
         return (
           <li key={i}>
             {line > 0 && (
@@ -171,14 +174,7 @@ const mostLines = 400;
 function Difference({ text, name }: { text: string; name: string }) {
   // Without the names of both sides, and without a gap before the first line.
   const lines = text.split("\n").slice(2, -1).filter((line) => !/^@@ -[01],\d+ \+[01],/.test(line));
-  return (
-    <pre class="diff" tabIndex={0} aria-label={"Changes to " + name}>
-      {lines.slice(0, mostLines).map((line, i) => (
-        <div key={i} class={/^[+-]/.test(line) ? undefined : "soft"}>
-          {line.startsWith("@@") ? "⋯" : line.replace(/^-/, "−").replace(/^(.)/, "$1 ")}
-        </div>
-      ))}
-      {lines.length > mostLines && <div class="soft">{counted(lines.length - mostLines, "more line")}</div>}
-    </pre>
-  );
+  const shown = lines.slice(0, mostLines).map((line) => (line.startsWith("@@") ? "⋯" : line.replace(/^-/, "−").replace(/^(.)/, "$1 ")));
+  if (lines.length > mostLines) shown.push(counted(lines.length - mostLines, "more line"));
+  return <Diff label={"Changes to " + name} lines={shown} />;
 }

@@ -1,14 +1,13 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, useDoing, useLack } from "./actions";
 import { type ApiError, send, words } from "./api";
-import { Changes, Mistakes, Outcome, Problems } from "./applied";
-import { Empty, Failure, counted } from "./parts";
+import { Changes, Mistakes, Outcome, Problems, lineOf } from "./applied";
+import { Yaml } from "./code";
+import { draft, edit, replaced, safe, wholeExample } from "./draft";
+import { Failure, counted } from "./parts";
 import { Rehearse } from "./rehearse";
-import { Store, useStore } from "./store";
+import { useStore } from "./store";
 import type { Applied } from "./types";
-
-/** The draft, which survives visits to other pages. */
-const draft = new Store("");
 
 /** The result of a dry run. */
 interface Preview {
@@ -53,6 +52,7 @@ function usePreview(text: string, allowed: boolean): { preview: Preview | null; 
 
 export function ApplyPage() {
   const text = useStore(draft);
+  const earlier = useStore(replaced);
   const lack = useLack("packages");
   const editor = useRef<HTMLTextAreaElement>(null);
   const { preview, current, again } = usePreview(text, lack === "");
@@ -60,10 +60,17 @@ export function ApplyPage() {
   const [done, setDone] = useState<{ text: string; applied: Applied } | null>(null);
   const applied = done?.text === text ? done.applied : (preview?.applied ?? null);
   const changes = applied?.things.filter((t) => t.outcome !== "unchanged").length ?? 0;
+  const wrong = current ? (preview?.error?.problems ?? preview?.applied?.problems.filter((p) => p.mistake) ?? []) : [];
+  const restore = (): void => {
+    replaced.set("");
+    edit(earlier);
+    safe.set(""); // the restored text is the user's own
+  };
   const apply = (): Promise<boolean> =>
     run(async () => {
       try {
         const response = await post("", text, { headers: { "If-Match": preview!.tag } });
+        safe.set(text);
         setDone({ text, applied: (await response.json()) as Applied });
       } catch (failure) {
         again(); // after any result, show the current state
@@ -73,14 +80,29 @@ export function ApplyPage() {
   return (
     <>
       <h1>Apply</h1>
+      {earlier && (
+        <p class="reason busy">
+          <span>This text replaced a draft that you had not applied.</span>{" "}
+          <button type="button" onClick={restore}>
+            Restore the draft
+          </button>
+        </p>
+      )}
       <div class="apply">
-        <Editor field={editor} text={text} disabled={lack !== ""} />
+        <Editor field={editor} text={text} wrong={wrong.map(lineOf)} disabled={lack !== ""} />
         <section aria-label="What would change" aria-busy={!current && text.trim() !== ""}>
           <Lack kind="packages" />
           {error && <Failure error={error} />}
           {!text.trim() && !lack && (
             <>
-              <Empty>The changes appear here, before anything is stored.</Empty>
+              <h2>Paste YAML, or start with an example</h2>
+              <p class="soft">The changes appear here, before anything is stored.</p>
+              <Yaml text={wholeExample} label="Example" />
+              <div class="buttons">
+                <Act kind="packages" look="main" onClick={() => edit(wholeExample)}>
+                  Use this example
+                </Act>
+              </div>
               <Rehearse text="" ready />
             </>
           )}
@@ -91,15 +113,15 @@ export function ApplyPage() {
               <Mistakes problems={applied.problems.filter((p) => p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               {!applied.stored && changes > 0 && (
                 <div class="buttons">
-                  <Act kind="packages" busy={busy || !current} onClick={() => void apply()}>
+                  <Act kind="packages" look="main" busy={busy || !current} onClick={() => void apply()}>
                     Apply {counted(changes, "change")}
                   </Act>
                   <code>oprc-pm apply -f FILE</code>
                 </div>
               )}
-              {!applied.stored && <Rehearse text={text} ready={current} />}
               <Problems problems={applied.problems.filter((p) => !p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               <Changes applied={applied} goTo={(line) => goToLine(editor.current, line)} />
+              {!applied.stored && <Rehearse text={text} ready={current} />}
             </>
           )}
         </section>
@@ -112,17 +134,25 @@ export function ApplyPage() {
 function Refusal({ error, retry, goTo }: { error: ApiError; retry: () => void; goTo: (line: number) => void }) {
   if (error.problems.length === 0) return <Failure error={error} retry={retry} />;
   return (
-    <div role="alert">
+    <div class="failure" role="alert">
       <h2>{error.status === 400 ? "This YAML is not valid" : "This can't be applied"}</h2>
       <Problems problems={error.problems} goTo={goTo} />
     </div>
   );
 }
 
-/** A field for YAML, with the numbers of its lines. Files can be dropped on it. */
-function Editor({ field, text, disabled }: { field: { current: HTMLTextAreaElement | null }; text: string; disabled: boolean }) {
+const mostMarked = 100;
+
+/** A red band behind a line. The field has 12 px of padding, and its lines are 20 px high. */
+const band = (line: number): string => `linear-gradient(var(--bad-tint) 0 0) 0 ${20 * line - 8}px / 100% 20px no-repeat local`;
+
+/** A field for YAML, with the numbers of its lines. It marks the wrong ones. Files can be dropped on it. */
+function Editor({ field, text, wrong, disabled }: { field: { current: HTMLTextAreaElement | null }; text: string; wrong: number[]; disabled: boolean }) {
   const numbers = useRef<HTMLPreElement>(null);
   const lines = text.split("\n").length;
+  const marked = [...new Set(wrong)].filter((line) => line > 0 && line <= lines).sort((a, b) => a - b).slice(0, mostMarked);
+  // The numbers between two marks are one text, because there may be many thousands.
+  const between = (after: number, before: number): string => Array.from({ length: before - after - 1 }, (_, i) => `  ${after + i + 1}\n`).join("");
   useLayoutEffect(() => {
     if (!text) field.current?.focus(); // users come here to paste
   }, []);
@@ -135,7 +165,8 @@ function Editor({ field, text, disabled }: { field: { current: HTMLTextAreaEleme
     <div class="editor">
       <div class="lines">
         <pre ref={numbers} aria-hidden="true">
-          {Array.from({ length: Math.max(lines, 1) }, (_, i) => i + 1).join("\n")}
+          {marked.map((line, i) => [between(marked[i - 1] ?? 0, line), <mark>{`! ${line}\n`}</mark>])}
+          {between(marked.at(-1) ?? 0, lines + 1)}
         </pre>
         <textarea
           ref={field}
@@ -144,6 +175,7 @@ function Editor({ field, text, disabled }: { field: { current: HTMLTextAreaEleme
           spellcheck={false}
           autocomplete="off"
           wrap="off"
+          style={{ background: marked.map(band).join() }}
           disabled={disabled}
           value={text}
           onInput={(e) => draft.set(e.currentTarget.value)}

@@ -3,7 +3,7 @@ import { Act, Lack, useDoing, useLack } from "./actions";
 import { read, send } from "./api";
 import { download } from "./download";
 import { platform, pollSoon, session } from "./live";
-import { Ago, Empty, Failure, Loading, Moment, Said, Until, bytes, counted } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Moment, Said, Until, bytes, counted } from "./parts";
 import { useRead } from "./read";
 import { useStore } from "./store";
 import { Table } from "./table";
@@ -28,28 +28,22 @@ function Known({ told }: { told: Told }) {
   const places = told.destinations ?? [];
   return (
     <>
-      <dl class="facts">
-        <div>
-          <dt>Newest</dt>
-          <dd>
-            {told.newest_at ? (
+      <Facts
+        of={[
+          [
+            "Newest",
+            told.newest_at ? (
               <>
                 <Ago at={told.newest_at} /> ago, {bytes(told.newest_bytes ?? 0)}
               </>
             ) : (
               "none"
-            )}
-          </dd>
-        </div>
-        <div>
-          <dt>Next</dt>
-          <dd>{!told.scheduled ? "no schedule" : told.next_at ? <Until at={told.next_at} /> : "due now"}</dd>
-        </div>
-        <div>
-          <dt>Place</dt>
-          <dd>{places.join(", ") || "none"}</dd>
-        </div>
-      </dl>
+            ),
+          ],
+          ["Next", !told.scheduled ? "no schedule" : told.next_at ? <Until at={told.next_at} /> : "due now"],
+          ["Place", places.join(", ") || "none", "long"],
+        ]}
+      />
       {told.last_error && (
         <p class="reason bad">
           <span>
@@ -99,12 +93,12 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
     <>
       <div class="buttons">
         {possible && (
-          <Act kind="backups" busy={making.busy || told.running !== undefined} onClick={() => void making.run(make)}>
+          <Act kind="backups" look="main" busy={making.busy || told.running !== undefined} onClick={() => void making.run(make)}>
             Back up now
           </Act>
         )}
-        <Act kind="state" busy={saving.busy} onClick={() => void saving.run(save)}>
-          Download
+        <Act kind="state" look={possible ? undefined : "main"} busy={saving.busy} onClick={() => void saving.run(save)}>
+          Download a backup
         </Act>
         {possible && <Lack kind="backups" what="make a backup" />}
         <Lack kind="state" what="download a backup" />

@@ -1,14 +1,17 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, Lack, preview, useDoing } from "./actions";
 import { send } from "./api";
+import { ClusterEvents, ClusterFacts, ClusterUnits, clusterPath, labelsOf, nodesText, readClusterYaml } from "./clusterdetails";
+import { YamlTab } from "./code";
 import { DeploymentTable } from "./deployments";
-import { clusters, connection, deployments } from "./live";
+import { New } from "./draft";
+import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
-import { Ago, Empty, Failure, Loading, Mark, Said, count, counted, lookOf } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Said, Tabs, count, counted, lookOf } from "./parts";
 import { useRead } from "./read";
 import { Removal } from "./remove";
-import { clusterHref, deploymentHref, href, replace, route } from "./route";
+import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
 import { Table } from "./table";
 import type { Cluster, DrainPlan } from "./types";
@@ -30,7 +33,10 @@ export function Clusters() {
     .sort(byHealth);
   return (
     <>
-      <h1>Clusters</h1>
+      <div class="title">
+        <h1>Clusters</h1>
+        <New kind="clusters" />
+      </div>
       <div class="tools">
         <input
           type="search"
@@ -53,7 +59,7 @@ export function Clusters() {
         <Empty>
           {all.length === 0 ? (
             <>
-              No clusters yet. Connect one: <code>oprc-pm create cluster NAME --url URL</code>
+              No clusters yet. Connect one with the button above, or run <code>oprc-pm create cluster NAME --url URL</code>
             </>
           ) : (
             "No cluster matches this filter."
@@ -62,25 +68,33 @@ export function Clusters() {
       ) : map ? (
         <FleetMap key={label} clusters={shown} label={label} />
       ) : (
-        <Table label="Clusters" keyOf={(c) => c.name} rows={shown} columns={clusterColumns} />
+        <Table label="Clusters" wraps keyOf={(c) => c.name} rows={shown} columns={clusterColumns} />
       )}
     </>
   );
 }
 
-const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map((l) => l.join("="));
-
 const clusterColumns = [
   { title: "State", kind: "state", cell: (c: Cluster) => <Mark look={lookOf(c.health.status)} /> },
   { title: "Name", kind: "name", cell: (c: Cluster) => <Named name={c.name} href={clusterHref(c.name)} why={clusterWhy(c) || unitsText(c)} /> },
   { title: "Units", kind: "number wide", cell: (c: Cluster) => count(c.units) + (c.capacity === undefined ? "" : ` of ${count(c.capacity)}`) },
-  { title: "Nodes", kind: "number wide", cell: (c: Cluster) => c.health.node_count != null && `${c.health.ready_nodes ?? "?"} of ${c.health.node_count}` },
-  { title: "Why", kind: "why", cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
-  { title: "Labels", kind: "class wide", cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
+  { title: "Nodes", kind: "number wide", has: nodesText, cell: nodesText },
+  { title: "Why", kind: "why", has: clusterWhy, cell: (c: Cluster) => <Why text={clusterWhy(c)} /> },
+  { title: "Labels", kind: "class wide", has: (c: Cluster) => labelsOf(c).length, cell: (c: Cluster) => <Names of={labelsOf(c)} /> },
   { title: "Since", kind: "time", cell: (c: Cluster) => <Ago at={c.health.since} /> },
 ];
 
-export function ClusterPage({ name }: { name: string }) {
+/** The worst deployments come first, and the events below them must stay within reach. */
+const mostHere = 20;
+
+const tabs = [
+  ["", "Now"],
+  ["units", "Units"],
+  ["yaml", "YAML"],
+] as const;
+
+export function ClusterPage({ name, tab }: { name: string; tab: string }) {
+  const user = useStore(session);
   const all = useStore(clusters);
   const { state } = useStore(connection);
   const { worst } = useStore(deployments);
@@ -96,19 +110,44 @@ export function ClusterPage({ name }: { name: string }) {
         <span class="soft">
           <Ago at={cluster.health.since} />
         </span>
-        <span>{unitsText(cluster)}</span>
-        <span class="soft">{labelsOf(cluster).join(", ")}</span>
         <ClusterActions cluster={cluster} />
       </div>
       {why && (
-        <p class={"reason " + (cluster.health.status === "Healthy" ? "calm" : lookOf(cluster.health.status).tone)}>
+        <p class={"reason " + (cluster.health.status === "Healthy" ? "busy" : lookOf(cluster.health.status).tone)}>
           <span>
             <Said text={cluster.draining ? `${why}: ${counted(cluster.units, "unit")} left` : why} />.
           </span>
         </p>
       )}
-      <h2>Deployments here</h2>
-      {here.length === 0 ? <Empty>Nothing is placed here.</Empty> : <DeploymentTable rows={here} />}
+      <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => clusterHref(name, id)} />
+      {tab === "" && (
+        <>
+          <ClusterFacts cluster={cluster} />
+          <h2>Deployments here</h2>
+          {here.length === 0 ? (
+            <Empty>
+              Nothing is placed here. To change that, name this cluster in a deployment's <code>target_envs</code>.
+            </Empty>
+          ) : (
+            <DeploymentTable rows={here.slice(0, mostHere)} />
+          )}
+          {here.length > mostHere && (
+            <p class="more">
+              <a href={filterHref("cluster:" + name)}>All {count(here.length)}</a>
+            </p>
+          )}
+          {/* Only a role in all projects sees the events of clusters. */}
+          {user && !user.projects && (
+            <>
+              <h2>Latest events</h2>
+              <ClusterEvents name={name} />
+            </>
+          )}
+        </>
+      )}
+      {tab === "units" && <ClusterUnits name={name} />}
+      {tab === "yaml" && <YamlTab name={name} get={() => readClusterYaml(name)} version={cluster.resource_version} />}
+      {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
     </>
   );
 }
@@ -117,12 +156,12 @@ export function ClusterPage({ name }: { name: string }) {
 function ClusterActions({ cluster }: { cluster: Cluster }) {
   const { busy, error, run } = useDoing();
   const [draining, setDraining] = useState(false);
-  const path = "/api/v1/clusters/" + encodeURIComponent(cluster.name);
+  const path = clusterPath(cluster.name);
   const held = cluster.cordoned || cluster.draining;
   return (
     <div class="actions">
       <Lack kind="clusters" />
-      <Act kind="clusters" busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
+      <Act kind="clusters" look="main" busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
         {cluster.draining ? "Stop draining" : held ? "Uncordon" : "Cordon"}
       </Act>
       {!cluster.draining && (

@@ -53,8 +53,8 @@ function Servers({ plane }: { plane: ControlPlane }) {
   const movable = (s: Server): boolean => leader !== undefined && s !== leader && s.voter && s.healthy;
   return (
     <>
-      <p class={plane.healthy ? "lead" : "lead bad"}>
-        {serversText(plane)} <Lack kind="nodes" />
+      <p class={plane.healthy ? "reason good" : "reason bad"}>
+        <span>{serversText(plane)}</span> <Lack kind="nodes" />
       </p>
       {(plane.warnings ?? []).map((text) => (
         <p class="note" key={text}>
@@ -79,13 +79,14 @@ function Servers({ plane }: { plane: ControlPlane }) {
             ),
           },
           { title: "Role", kind: "number wide", cell: roleText },
-          { title: "Version", kind: "number wide", cell: (s) => s.version },
+          { title: "Version", kind: "version wide", cell: (s) => s.version },
           { title: "Behind", kind: "number wide", cell: (s) => s.alive && <span title="changes">{s.lag > 0 ? count(s.lag) : "nothing"}</span> },
-          { title: "Last contact", kind: "moment wide", cell: (s) => contactText(s) },
-          { title: "Why", kind: "why", cell: (s) => s.reason && <Why text={s.reason} /> },
+          { title: "Last contact", kind: "moment wide", has: contactText, cell: contactText },
+          { title: "Why", kind: "why", has: (s) => s.reason, cell: (s) => s.reason && <Why text={s.reason} /> },
           {
             title: "",
             kind: "act wide",
+            has: movable,
             cell: (s) =>
               movable(s) && (
                 <Act kind="nodes" onClick={() => setWanted(s)} about={s.name || s.id}>

@@ -1,14 +1,17 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, change, useDoing } from "./actions";
-import { ApiError, deploymentPath, read, send, words } from "./api";
+import { ApiError, deploymentPath, read, words } from "./api";
 import { Ways, Why } from "./cells";
+import { YamlTab, readYaml } from "./code";
+import { DeploymentFacts } from "./deploymentfacts";
+import { Edit } from "./draft";
 import { EventTable } from "./events";
 import { Revisions, RollBack } from "./history";
 import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Loading, Mark, Said, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Said, Tabs, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -82,10 +85,10 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
             <Ago at={summary.since} />
           </span>
         )}
-        <a class="soft" href={packageHref(document.package_name)}>
+        <a href={packageHref(document.package_name)}>
           {document.package_name}.{document.class_key}
         </a>
-        <Actions name={name} document={document} />
+        <Actions name={name} document={document} leads={tab !== "invoke" && tab !== "objects"} />
       </div>
       <Announcer word={stateLooks[summary.state].word} name={name} />
       {error && <Failure error={error.status === 404 ? new ApiError(`${name} was deleted. This is its last state.`, 404) : error} retry={error.status === 404 ? undefined : changed} />}
@@ -95,13 +98,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
         <p class="note">Pinned to revision {summary.pinned_to}: it was rolled back, and ignores changes to the functions in its package until its own file is applied again.</p>
       )}
       {document.rollout?.paused && <p class="note">Paused: no more clusters are updated until you resume the rollout.</p>}
-      <nav class="tabs" aria-label={name}>
-        {tabs.map(([id, title]) => (
-          <a key={id} href={deploymentHref(name, id)} aria-current={id === tab ? "page" : undefined}>
-            {title}
-          </a>
-        ))}
-      </nav>
+      <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => deploymentHref(name, id)} />
       {tab === "" && <Now document={document} units={units} version={version} />}
       {tab === "placement" && <Placement name={name} document={document} version={version} />}
       {tab === "history" && <Revisions name={name} document={document} />}
@@ -109,14 +106,17 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
       {tab === "logs" && <Logs name={name} clusters={homes} />}
       {tab === "objects" && <Objects document={document} clusters={homes} />}
       {tab === "invoke" && <Invoke document={document} clusters={homes} />}
-      {tab === "yaml" && <Yaml name={name} version={document.generation} />}
+      {tab === "yaml" && <YamlTab name={name} get={() => readYaml(deploymentPath(name))} version={document.generation} />}
       {tabs.every(([id]) => id !== tab) && <Empty>{name} has no such page.</Empty>}
     </>
   );
 }
 
-/** Pause, resume and roll back. The first two need no confirmation, since each undoes the other. */
-function Actions({ name, document }: { name: string; document: Deployment }) {
+/**
+ * The buttons of a deployment. Pause and resume need no confirmation, since each undoes the other.
+ * leads is false if the open tab has a main button of its own.
+ */
+function Actions({ name, document, leads }: { name: string; document: Deployment; leads: boolean }) {
   const { busy, error, run } = useDoing();
   const [returning, setReturning] = useState(false);
   const paused = document.rollout?.paused ?? false;
@@ -125,15 +125,16 @@ function Actions({ name, document }: { name: string; document: Deployment }) {
   return (
     <div class="actions">
       <Lack kind="deployments" />
+      <Edit kind="deployments" path={deploymentPath(name)} main={leads && !paused} />
       {failed && !paused && (
         <Act kind="deployments" busy={busy} onClick={act("resume")}>
           Try again
         </Act>
       )}
-      <Act kind="deployments" busy={busy} onClick={act(paused ? "resume" : "pause")}>
-        {paused ? "Resume" : "Pause"}
+      <Act kind="deployments" look={leads && paused ? "main" : undefined} busy={busy} onClick={act(paused ? "resume" : "pause")}>
+        {paused ? "Resume rollout" : "Pause rollout"}
       </Act>
-      {document.rollout_status?.revision !== 1 && (
+      {(document.rollout_status?.revision ?? 0) > 1 && (
         <Act kind="deployments" onClick={() => setReturning(true)}>
           Roll back…
         </Act>
@@ -207,10 +208,13 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
   return (
     <>
       <Resources path={deploymentPath(document.key)} versions={[version, known]} />
+      <DeploymentFacts document={document} units={units} />
       <h2>Units</h2>
       <ObjectPlaces document={document} />
       {units.length === 0 ? (
-        <Empty>Not running in any cluster.</Empty>
+        <Empty>
+          Not running in any cluster. <a href={deploymentHref(document.key, "placement")}>See why</a>
+        </Empty>
       ) : (
         <Table
           label="Units"
@@ -235,8 +239,8 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
               ),
             },
             { title: "Revision", kind: "number wide", cell: (u: Unit) => (u.revision && target && u.revision !== target ? `${u.revision} → ${target}` : u.revision) },
-            { title: "Message", kind: "why", cell: (u: Unit) => <Why text={u.last_error || u.message || ""} /> },
-            { title: "Next try", kind: "time wide", cell: (u: Unit) => <Until at={u.next_retry_at} /> },
+            { title: "Message", kind: "why", has: (u: Unit) => u.last_error || u.message, cell: (u: Unit) => <Why text={u.last_error || u.message || ""} /> },
+            { title: "Next try", kind: "number wide", has: (u: Unit) => u.next_retry_at, cell: (u: Unit) => <Until at={u.next_retry_at} /> },
             { title: "Since", kind: "time", cell: (u: Unit) => <Ago at={u.last_transition_time} /> },
           ]}
         />
@@ -300,7 +304,9 @@ function Placement({ name, document, version }: { name: string; document: Deploy
         </p>
       ))}
       {places.length === 0 ? (
-        <Empty>There are no clusters to choose from.</Empty>
+        <Empty>
+          There are no clusters to choose from. <a href={href(["clusters"])}>Connect one</a>
+        </Empty>
       ) : (
         <table aria-label="Placement" class="tall">
           <thead>
@@ -313,7 +319,7 @@ function Placement({ name, document, version }: { name: string; document: Deploy
           <tbody>
             {shown.map((p) => (
               <tr key={p.cluster}>
-                <td class="state">{p.chosen ? <Mark look={{ word: "Here", sign: "check", tone: "calm" }} /> : <span class="soft">Not here</span>}</td>
+                <td class="state">{p.chosen ? <Mark look={{ word: "Here", sign: "check", tone: "good" }} /> : <span class="soft">Not here</span>}</td>
                 <td class="name">
                   <a href={clusterHref(p.cluster)}>{p.cluster}</a>
                 </td>
@@ -372,15 +378,5 @@ function DeploymentEvents({ name, version }: { name: string; version: number }) 
       )}
       {shown.length === 0 ? <Empty>This deployment has no events.</Empty> : <EventTable events={shown} about={false} />}
     </>
-  );
-}
-
-function Yaml({ name, version }: { name: string; version: number }) {
-  const { value, error, retry } = useRead(async () => (await send(deploymentPath(name) + "?view=yaml")).text(), [name, version]);
-  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  return (
-    <pre tabIndex={0} aria-label={"YAML of " + name}>
-      {value}
-    </pre>
   );
 }

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, read, words } from "./api";
 import { Named, Why } from "./cells";
+import { New } from "./draft";
 import { inOrder, matcher, questionOf, stateIn, states, withState } from "./filter";
 import { connection, deployments, mostDeployments } from "./live";
 import { Ago, Empty, Failure, Loading, Mark, count, stateLooks } from "./parts";
@@ -28,7 +29,10 @@ export function Deployments() {
   const hold = (now: boolean) => () => void (held.current = now);
   return (
     <>
-      <h1>Deployments</h1>
+      <div class="title">
+        <h1>Deployments</h1>
+        <New kind="deployments" />
+      </div>
       <div class="tools">
         <input
           type="search"
@@ -63,7 +67,7 @@ export function Deployments() {
         <Empty>
           {byKey.size === 0 ? (
             <>
-              No deployments yet. Apply a file: <code>oprc-pm apply -f FILE</code>
+              No deployments yet. Start with the button above, or run <code>oprc-pm apply -f FILE</code>
             </>
           ) : (
             "No deployment matches this filter."
@@ -106,7 +110,7 @@ function arrange(rows: Summary[], before: string[]): Summary[] {
 }
 
 export function DeploymentTable({ rows }: { rows: Summary[] }) {
-  return <Table label="Deployments" keyOf={(d) => d.key} rows={rows} columns={columns} />;
+  return <Table label="Deployments" wraps keyOf={(d) => d.key} rows={rows} columns={columns} />;
 }
 
 const columns = [
@@ -115,7 +119,7 @@ const columns = [
   { title: "Class", kind: "class wide", cell: (d: Summary) => <span title={`${d.package_name}.${d.class_key}`}>{`${d.package_name}.${d.class_key}`}</span> },
   { title: "Clusters", kind: "cluster wide", cell: (d: Summary) => <span title={d.clusters.join(", ")}>{placesText(d.clusters)}</span> },
   { title: "Revision", kind: "number wide", cell: (d: Summary) => d.revision },
-  { title: "Why", kind: "why", cell: (d: Summary) => (d.why ? <Why text={d.why} /> : pinnedText(d)) },
+  { title: "Why", kind: "why", has: (d: Summary) => d.why || d.pinned_to, cell: (d: Summary) => (d.why ? <Why text={d.why} /> : pinnedText(d)) },
   { title: "Since", kind: "time", cell: (d: Summary) => <Ago at={d.since} /> },
 ];
 

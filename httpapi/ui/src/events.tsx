@@ -16,15 +16,19 @@ function subjectHref(e: PlatformEvent): string {
   }
 }
 
+/** The cluster in which something happened, unless the event is about that cluster. */
+const clusterOf = (e: PlatformEvent) => e.cluster !== "*" && e.cluster !== e.name && e.cluster;
+
 export function EventTable({ events, about = true }: { events: PlatformEvent[]; about?: boolean }) {
   return (
     <Table
       label="Events"
+      wraps
       keyOf={(e) => String(e.sequence)}
       rows={events}
       columns={[
         { title: "At", kind: "moment", cell: (e) => <Moment at={e.at} /> },
-        { title: "Type", kind: "state wide", cell: (e) => e.type !== "Normal" && <Mark look={lookOf(e.type)} /> },
+        { title: "Type", kind: "state wide", cell: (e) => <Mark look={lookOf(e.type)} /> },
         ...(about
           ? [
               {
@@ -52,8 +56,8 @@ export function EventTable({ events, about = true }: { events: PlatformEvent[]; 
             </span>
           ),
         },
-        { title: "Cluster", kind: "cluster wide", cell: (e) => e.cluster !== "*" && e.cluster },
-        ...(events.some((e) => e.by) ? [{ title: "Who", kind: "cluster wide", cell: (e: PlatformEvent) => <Sender of={e} /> }] : []),
+        { title: "Cluster", kind: "cluster wide", has: clusterOf, cell: clusterOf },
+        { title: "Who", kind: "cluster wide", has: (e) => e.by, cell: (e) => <Sender of={e} /> },
       ]}
     />
   );

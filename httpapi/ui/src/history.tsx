@@ -1,35 +1,22 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, change, preview } from "./actions";
-import { deploymentPath, read, send } from "./api";
+import { deploymentPath, read } from "./api";
 import { Waits } from "./cells";
+import { Diff, readYaml } from "./code";
 import { compare, shorten } from "./diff";
 import { Ago, Empty, Failure, Loading, Moment, Sender, counted } from "./parts";
 import { useRead } from "./read";
+import { deploymentHref } from "./route";
 import type { Deployment, Plan, Revision } from "./types";
 
-const yamlOf = async (name: string, revision: number): Promise<string> =>
-  (await send(deploymentPath(name, "revisions", String(revision)) + "?view=yaml")).text();
+const yamlOf = (name: string, revision: number): Promise<string> => readYaml(deploymentPath(name, "revisions", String(revision)));
 
 /** What differs between two revisions of a deployment. */
 function Difference({ name, from, to }: { name: string; from: number; to: number }) {
   const { value, error, retry } = useRead(async () => shorten(compare(...(await Promise.all([yamlOf(name, from), yamlOf(name, to)])))), [name, from, to]);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
   if (!value.some(Boolean)) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
-  return (
-    <pre class="diff" tabIndex={0} aria-label={`From revision ${from} to ${to}`}>
-      {value.map((line, i) =>
-        line === null ? (
-          <div class="soft" key={i}>
-            ⋯
-          </div>
-        ) : (
-          <div key={i} class={line.sign === " " ? "soft" : undefined}>
-            {line.sign} {line.text}
-          </div>
-        ),
-      )}
-    </pre>
-  );
+  return <Diff label={`From revision ${from} to ${to}`} lines={value.map((line) => (line ? `${line.sign} ${line.text}` : "⋯"))} />;
 }
 
 /** Every revision that is kept, the newest first, with what it changed and the way back to it. */
@@ -43,7 +30,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
   return (
     <>
       {error && <Failure error={error} retry={retry} />}
-      <ol class="revisions" aria-label="Revisions">
+      <ol class="revisions card" aria-label="Revisions">
         {value.map((r, i) => {
           const before = value[i + 1];
           return (
@@ -115,6 +102,13 @@ export function RollBack({ name, document, revision, close }: { name: string; do
       act={{ name: `Roll back to revision ${to}`, kind: "deployments", run: () => change(deploymentPath(name), "rollback", document, { revision: to }) }}
     >
       {error && (error.status === 409 ? <p class="note">{error.message}</p> : <Failure error={error} retry={retry} />)}
+      {error?.status === 409 && !revision && (
+        <p>
+          <a href={deploymentHref(name, "history")} onClick={close}>
+            Choose a revision in the history
+          </a>
+        </p>
+      )}
       {!value && !error && <Loading />}
       {value && (
         <>

@@ -5,13 +5,15 @@ import { Empty, Failure, Loading, Mark, bytes } from "./parts";
 import { useRead } from "./read";
 import type { Deployment } from "./types";
 
-interface Method {
+export interface Method {
   name: string;
   stateless: boolean;
   /** For partition 0. ID stands for the object. */
   gateway_path: string;
   gateway_url?: string;
 }
+
+export const readMethods = async (key: string): Promise<Method[]> => (await read<{ methods: Method[] }>(deploymentPath(key) + "?view=methods")).body.methods;
 
 /** The query of a call. The command line has a flag for each member. */
 type Target = Partial<Record<"object" | "cluster" | "partition", string>>;
@@ -68,7 +70,7 @@ function gatewayAddress(method: Method, { object = "ID", partition = "0" }: Targ
 /** Calls a method of a deployment that runs in clusters. With only, it calls that one object. called follows every call, because a failed one may have changed the object too. */
 export function Invoke({ document, clusters, only, called }: { document: Deployment; clusters: string[]; only?: Target; called?: () => void }) {
   const { key } = document;
-  const { value, error: unread, retry } = useRead(async () => (await read<{ methods: Method[] }>(deploymentPath(key) + "?view=methods")).body.methods, [key, document.resource_version]);
+  const { value, error: unread, retry } = useRead(() => readMethods(key), [key, document.resource_version]);
   const [form, setForm] = useState({ method: "", object: "", cluster: "", partition: "", data: "" });
   const [result, setResult] = useState<Result | null>(null);
   const { busy, error, run } = useDoing();
@@ -101,7 +103,7 @@ export function Invoke({ document, clusters, only, called }: { document: Deploym
     called?.();
   };
   return (
-    <form class="invoke" ref={box} onSubmit={(e) => e.preventDefault()}>
+    <form class="invoke card" ref={box} onSubmit={(e) => e.preventDefault()}>
       <div class="tools">
         <label>
           Method
@@ -139,7 +141,7 @@ export function Invoke({ document, clusters, only, called }: { document: Deploym
         <textarea {...field("data")} rows={4} spellcheck={false} />
       </label>
       <div class="buttons">
-        <Act kind="deployments" busy={busy} onClick={(click) => void invoke(click)}>
+        <Act kind="deployments" look="main" busy={busy} onClick={(click) => void invoke(click)}>
           Call
         </Act>
         <Lack kind="deployments" what="call methods" />
@@ -161,7 +163,7 @@ function Answer({ method, status, millis, payload }: Result) {
   return (
     <>
       <p>
-        <Mark look={status === "OKAY" ? { word: status, sign: "check", tone: "calm" } : { word: status, sign: "cross", tone: "bad" }} />{" "}
+        <Mark look={status === "OKAY" ? { word: status, sign: "check", tone: "good" } : { word: status, sign: "cross", tone: "bad" }} />{" "}
         <span class="soft">
           <code>{method}</code> answered in {millis} ms: {bytes(payload.length)}
           {note}

@@ -84,10 +84,10 @@ function Lines({ name, clusters }: { name: string; clusters: string[] }) {
   return (
     <>
       <div class="tools">
-        <label>
+        <label class="beside">
           <input type="checkbox" checked={grid} onChange={() => setGrid(!grid)} /> Data grid
         </label>
-        <label>
+        <label class="beside">
           <input type="checkbox" checked={previous} onChange={() => setPrevious(!previous)} /> Before the last crash
         </label>
         <select aria-label="Cluster" value={cluster} onChange={(e) => setCluster(e.currentTarget.value)}>
@@ -104,7 +104,7 @@ function Lines({ name, clusters }: { name: string; clusters: string[] }) {
           {note}
         </p>
       ))}
-      {logs?.lines.length === 0 && <Empty>No lines yet.</Empty>}
+      {logs?.lines.length === 0 && <Empty>No lines yet. New ones appear here as the pods write them.</Empty>}
       {logs && logs.lines.length > 0 && (
         <pre class="logs" ref={box} tabIndex={0} role="region" aria-label="Log lines" onScroll={({ currentTarget: b }) => (atEnd.current = b.scrollHeight - b.scrollTop - b.clientHeight < 8)}>
           {logs.lines.map((l, i) => (

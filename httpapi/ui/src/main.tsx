@@ -12,7 +12,7 @@ import { behind, connection, follow, platform, retryNow } from "./live";
 import { Overview } from "./overview";
 import { PackagePage } from "./package";
 import { Packages } from "./packages";
-import { Empty, Said, Until, clock, span } from "./parts";
+import { Empty, Mark, Said, Until, clock, span } from "./parts";
 import { href, route } from "./route";
 import { Account, Doors, SignInWarning } from "./signon";
 import { useStore } from "./store";
@@ -32,6 +32,7 @@ function Console() {
   const wanted = useStore(loginWanted);
   const [page = "", name = "", tab = ""] = path;
   const [finding, setFinding] = useState(false);
+  const [menu, setMenu] = useState(false);
   useEffect(() => {
     const open = (event: KeyboardEvent): void => {
       if (event.key.toLowerCase() !== "k" || !(event.ctrlKey || event.metaKey) || document.querySelector("dialog")) return;
@@ -52,9 +53,17 @@ function Console() {
       <a class="skip" href="#main" onClick={toMain}>
         Skip to the content
       </a>
-      <header>
-        <span class="brand">oprc-pm</span>
-        <nav aria-label="Pages">
+      <header class={menu ? "open" : undefined}>
+        <span class="brand">
+          <svg viewBox="0 0 20 20" aria-hidden="true">
+            <path d="M10 0l4.5 2.6v5L10 10.2 5.5 7.6v-5ZM4.5 9.4 9 12v5l-4.5 2.6L0 17v-5ZM15.5 9.4 20 12v5l-4.5 2.6L11 17v-5Z" />
+          </svg>
+          oprc-pm
+        </span>
+        <button type="button" class="plain menu" aria-expanded={menu} onClick={() => setMenu(!menu)}>
+          Menu
+        </button>
+        <nav aria-label="Pages" onClick={() => setMenu(false)}>
           {pages.map(([id, title]) => (
             <a key={id} href={href(id ? [id] : [])} aria-current={id === page ? "page" : undefined}>
               {title}
@@ -86,7 +95,7 @@ function Page({ page, name, tab }: { page: string; name: string; tab: string }) 
     case "packages":
       return name ? <PackagePage key={name} name={name} tab={tab} /> : <Packages />;
     case "clusters":
-      return name ? <ClusterPage key={name} name={name} /> : <Clusters />;
+      return name ? <ClusterPage key={name} name={name} tab={tab} /> : <Clusters />;
     case "events":
       return <Events />;
     case "control-plane":
@@ -112,7 +121,7 @@ function Connected() {
   const wanted = useStore(loginWanted);
   return (
     <span class="connected">
-      {state === "live" && !wanted && <span class="soft">Live</span>}
+      {state === "live" && !wanted && <Mark look={{ word: "Live", sign: "check", tone: "good" }} />}
       <Account />
     </span>
   );
@@ -175,7 +184,7 @@ function Login({ reason }: { reason: string }) {
     setBusy(false);
   };
   return (
-    <form class="login" onSubmit={submit}>
+    <form class="login card" onSubmit={submit}>
       <h1>Sign in</h1>
       <p class="soft">{reason}</p>
       <Doors />
@@ -187,7 +196,7 @@ function Login({ reason }: { reason: string }) {
         </p>
       )}
       {!isSecureContext && <p class="warn">This page is not encrypted: others on the network can read the token.</p>}
-      <button type="submit" disabled={busy}>
+      <button type="submit" class="main" disabled={busy}>
         Sign in
       </button>
       <p class="soft" id="token-help">

@@ -77,7 +77,7 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
     setPointed(nameAt(event));
   };
   return (
-    <>
+    <div class="fleet card">
       <div class={named ? "map named" : "map"} role="group" aria-label="Map of the clusters" ref={box} onKeyDown={(e) => move(e, box.current!)} onFocusIn={focus} onPointerOver={(e) => setPointed(nameAt(e) || pointed)}>
         {groups.map(([value, members]) => (
           <section key={value}>
@@ -99,10 +99,10 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
         })}
         {clusters.some(fillOf) && <li class="soft">The filling shows how full a cluster is.</li>}
       </ul>
-      <p class="readout" aria-hidden="true">
-        {shown && describe(shown)}
+      <p class="readout soft" aria-hidden="true">
+        {shown ? describe(shown) : !named && "Point at a tile to see its cluster."}
       </p>
-    </>
+    </div>
   );
 }
 
@@ -142,24 +142,27 @@ class Tile extends Component<TileProps> {
   render({ cluster, named, isStop }: TileProps) {
     const text = describe(cluster);
     const link = { href: clusterHref(cluster.name), "aria-label": text, title: text, tabIndex: isStop ? 0 : -1 };
-    const shape = shaped(shapeOf(cluster), fillOf(cluster));
+    const shape = shaped(shapeOf(cluster), fillOf(cluster), named);
     if (!named) return <a {...link} {...shape} />;
     return (
       <a {...link}>
         <i {...shape} />
         <span>
-          {cluster.name} <small>{unitsText(cluster)}</small>
+          {cluster.name}{" "}
+          <small>
+            {unitsText(cluster)}, {cluster.health.status}
+          </small>
         </span>
       </a>
     );
   }
 }
 
-/** The properties that make an element look like a tile. */
-const shaped = (shape: string, fill: number) => ({
+/** The properties that make an element look like a tile. A small healthy one has no sign, so that trouble stands out. */
+const shaped = (shape: string, fill: number, large = false) => ({
   class: "tile " + shape,
   style: `--fill:${fill}%`,
-  children: shape !== "Healthy" && <Sign sign={shape === "Cordoned" ? "pause" : lookOf(shape).sign} />,
+  children: (large || shape !== "Healthy") && <Sign sign={shape === "Cordoned" ? "pause" : lookOf(shape).sign} />,
 });
 
 /** Moves the focus to the tile that lies in the direction of an arrow key. */

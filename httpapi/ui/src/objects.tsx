@@ -77,7 +77,9 @@ function Browser({ document, clusters }: { document: Deployment; clusters: strin
     <div class="objects" ref={box}>
       <form class="tools" role="search" onSubmit={find}>
         <input type="search" aria-label="Prefix of the id" placeholder="Prefix of the id" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
-        <button type="submit">Find</button>
+        <button type="submit" class="main">
+          Find
+        </button>
         {(cluster || clusters.length > 1) && (
           <select aria-label="Cluster" value={cluster} onChange={(e) => (location.hash = at({ cluster: e.currentTarget.value, cursor: "" }))}>
             <option value="">{asksForCluster ? "Choose a cluster" : "Any cluster"}</option>

@@ -1,9 +1,10 @@
 import { ApiError } from "./api";
 import { Named, Why } from "./cells";
 import { serversText } from "./controlplane";
+import { New } from "./draft";
 import { clusters, connection, controlPlane, deployments, events, platform, session } from "./live";
 import { FleetMap, GroupBy } from "./map";
-import { Ago, Empty, Loading, Mark, count, counted, lookOf, stateLooks } from "./parts";
+import { Ago, Empty, Loading, Mark, Sign, count, counted, lookOf, stateLooks } from "./parts";
 import type { Look } from "./parts";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
 import { useStore } from "./store";
@@ -92,10 +93,19 @@ function Attention() {
   const hidden = kinds.map((some) => some.length - mostNeeds);
   return (
     <>
-      <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
-      {list.length === 0 && all.length === 0 && (
+      <div class="title">
+        {needs.length + list.length > 0 && <Sign {...(shown[0]?.look ?? well)} />}
+        <h1>{needs.length === 0 ? (list.length === 0 ? "Nothing is deployed yet" : "All is well") : needs.length === 1 ? "1 item needs attention" : `${count(needs.length)} items need attention`}</h1>
+        <New kind={all.length === 0 ? "clusters" : "deployments"} />
+      </div>
+      {list.length === 0 && (
         <Empty>
-          Connect a cluster and apply a file: <code>oprc-pm create cluster NAME --url URL</code>, <code>oprc-pm apply -f FILE</code>
+          {all.length === 0 && (
+            <>
+              First connect a cluster, here or with <code>oprc-pm create cluster NAME --url URL</code>.{" "}
+            </>
+          )}
+          To deploy a class, <a href={href(["apply"])}>apply its YAML</a>, or run <code>oprc-pm apply -f FILE</code>
         </Empty>
       )}
       {needs.length > 0 && (
@@ -120,7 +130,7 @@ function Attention() {
           {hidden[2]! > 0 && <a href={href(["deployments"])}>{counted(hidden[2]!, "more deployment")}</a>}
         </p>
       )}
-      <Facts tally={tally} more={more} clusters={all} plane={plane} told={told} />
+      <Figures tally={tally} more={more} clusters={all} plane={plane} told={told} />
     </>
   );
 }
@@ -157,6 +167,10 @@ function Pictures() {
   );
 }
 
+const well = lookOf("Healthy");
+const unwell = lookOf("Warning");
+const neutral = lookOf("Normal");
+
 const severity = (n: Need): number => (n.look.tone === "bad" ? 0 : 1);
 
 function tallyOf(list: Summary[]): Record<State, number> {
@@ -166,7 +180,7 @@ function tallyOf(list: Summary[]): Record<State, number> {
 }
 
 /** The figures that say how much there is, and how much of it is well. */
-function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, number>; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
+function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, number>; more: boolean; clusters: Cluster[]; plane: ControlPlane | ApiError | null; told: Platform | null }) {
   const projects = useStore(session)?.projects;
   const healthy = clusters.filter((c) => c.health.status === "Healthy").length;
   const words: [State, string][] = [
@@ -177,9 +191,9 @@ function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, nu
     ["down", "down"],
   ];
   return (
-    <dl class="facts">
-      <div>
-        <dt>Deployments</dt>
+    <dl class="figures">
+      <div class="card">
+        <Topic name="Deployments" look={tally.down > 0 ? stateLooks.down : tally.degraded + tally.unconfirmed > 0 ? unwell : tally.running > 0 ? well : neutral} />
         <dd>
           {words
             .filter(([state]) => state === "running" || tally[state] > 0)
@@ -194,8 +208,8 @@ function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, nu
             ))}
         </dd>
       </div>
-      <div>
-        <dt>Clusters</dt>
+      <div class="card">
+        <Topic name="Clusters" look={healthy < clusters.length ? unwell : healthy > 0 ? well : neutral} />
         <dd>
           <a href={href(["clusters"])}>
             {healthy === clusters.length ? `${count(healthy)} healthy` : `${count(healthy)} of ${count(clusters.length)} healthy`}
@@ -204,14 +218,14 @@ function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, nu
       </div>
       {!projects && (
         <>
-          <div>
-            <dt>Control plane</dt>
+          <div class="card">
+            <Topic name="Control plane" look={!plane || plane instanceof ApiError ? neutral : plane.healthy ? well : unwell} />
             <dd>
               <a href={href(["control-plane"])}>{planeText(plane)}</a>
             </dd>
           </div>
-          <div>
-            <dt>Newest backup</dt>
+          <div class="card">
+            <Topic name="Newest backup" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
             </dd>
@@ -219,6 +233,15 @@ function Facts({ tally, more, clusters, plane, told }: { tally: Record<State, nu
         </>
       )}
     </dl>
+  );
+}
+
+function Topic({ name, look }: { name: string; look: Look }) {
+  return (
+    <dt class="soft">
+      <Sign {...look} />
+      {name}
+    </dt>
   );
 }
 

@@ -1,9 +1,12 @@
-import { read, send } from "./api";
+import { Lack } from "./actions";
+import { read } from "./api";
+import { YamlTab, readYaml } from "./code";
 import { DeploymentTable, useAnswer } from "./deployments";
+import { Edit } from "./draft";
 import { worstFirst } from "./filter";
 import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
-import { Ago, Empty, Failure, Loading, count } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Tabs, count } from "./parts";
 import { useCalm, useRead } from "./read";
 import { Removal } from "./remove";
 import { filterHref, href, packageHref } from "./route";
@@ -13,6 +16,11 @@ import { Resources } from "./tree";
 import type { Package, Summary } from "./types";
 
 const mostDeployments = 20;
+
+const tabs = [
+  ["", "Contents"],
+  ["yaml", "YAML"],
+] as const;
 
 export function PackagePage({ name, tab }: { name: string; tab: string }) {
   const path = "/api/v1/packages/" + encodeURIComponent(name);
@@ -29,19 +37,14 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
           changed <Ago at={value.updated_at} /> ago
         </span>
         <div class="actions">
+          <Lack kind="packages" />
+          <Edit kind="packages" path={path} main />
           <Removal kind="packages" name={name} path={path} query="cascade=true" shown={value} command={`oprc-pm delete package ${name} --cascade`} next={href(["packages"])} />
         </div>
       </div>
       {error && <Failure error={error} retry={retry} />}
-      <nav class="tabs" aria-label={name}>
-        <a href={packageHref(name)} aria-current={tab === "" ? "page" : undefined}>
-          Contents
-        </a>
-        <a href={packageHref(name, "yaml")} aria-current={tab === "yaml" ? "page" : undefined}>
-          YAML
-        </a>
-      </nav>
-      {tab === "yaml" ? <Yaml name={name} path={path} version={value.resource_version} /> : <Contents document={value} changes={changes} />}
+      <Tabs label={name} tabs={tabs} chosen={tab} hrefOf={(id) => packageHref(name, id)} />
+      {tab === "yaml" ? <YamlTab name={name} get={() => readYaml(path)} version={value.resource_version} /> : <Contents document={value} changes={changes} />}
     </>
   );
 }
@@ -58,15 +61,15 @@ function Contents({ document, changes }: { document: Package; changes: number })
   return (
     <>
       <Resources path={"/api/v1/packages/" + encodeURIComponent(name)} versions={versions} />
-      <dl class="facts">
-        <div>
-          <dt>Depends on</dt>
-          <dd>
-            <Packages names={document.dependencies ?? []} />
-          </dd>
-        </div>
-        <Dependants name={name} changes={changes} />
-      </dl>
+      <Facts
+        of={[
+          ["Description", document.metadata?.description, "longest"],
+          ["Tags", document.metadata?.tags?.join(", "), "long"],
+          ["Author", document.metadata?.author],
+          ["Depends on", <Packages names={document.dependencies ?? []} />],
+          ["Needed by", <Dependants name={name} changes={changes} />, "long"],
+        ]}
+      />
       <h2>Classes</h2>
       {classes.length === 0 ? (
         <Empty>This package has no classes to deploy.</Empty>
@@ -80,6 +83,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
             { title: "Class", kind: "name", cell: (c) => c.key },
             { title: "Deployments", kind: "moment", cell: (c) => <TallyLink tally={tallyOf(mine, c.key)} filter={`package:${name} class:${c.key}`} /> },
             { title: "Functions", kind: "why", cell: (c) => (c.function_bindings ?? []).map((b) => b.name).join(", ") },
+            { title: "Description", kind: "why", has: (c) => c.description, cell: (c) => c.description },
           ]}
         />
       )}
@@ -102,7 +106,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
                   </>
                 ),
               },
-              { title: "Type", kind: "class wide", cell: (f) => (f.function_type ?? "").toLowerCase() },
+              { title: "Type", kind: "class wide", has: (f) => f.function_type, cell: (f) => (f.function_type ?? "").toLowerCase() },
               { title: "Image", kind: "why", cell: imageOf },
             ]}
           />
@@ -111,7 +115,7 @@ function Contents({ document, changes }: { document: Package; changes: number })
       <Secrets document={document} />
       <h2>Deployments</h2>
       {asked.error && <Failure error={asked.error} />}
-      {mine.length === 0 ? <Empty>This package has no deployments.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
+      {mine.length === 0 ? <Empty>This package has no deployments. <a href={href(["apply"])}>Apply one</a> to run a class.</Empty> : <DeploymentTable rows={mine.slice(0, mostDeployments)} />}
       {mine.length > mostDeployments && (
         <p class="more">
           <a href={filterHref("package:" + name)}>All {count(mine.length)}</a>
@@ -172,22 +176,9 @@ function Packages({ names }: { names: string[] }) {
 function Dependants({ name, changes }: { name: string; changes: number }) {
   const { value, error } = useRead(() => readPackages({ depends_on: name }), [name, changes]);
   return (
-    <div>
-      <dt>Needed by</dt>
-      <dd>
-        {value ? <Packages names={value.list.filter((p) => p.dependencies.includes(name)).map((p) => p.name)} /> : error ? error.message : "…"}
-        {value?.next && ` and more than ${portion} others`}
-      </dd>
-    </div>
-  );
-}
-
-function Yaml({ name, path, version }: { name: string; path: string; version: number }) {
-  const { value, error, retry } = useRead(async () => (await send(path + "?view=yaml")).text(), [path, version]);
-  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  return (
-    <pre tabIndex={0} aria-label={"YAML of " + name}>
-      {value}
-    </pre>
+    <>
+      {value ? <Packages names={value.list.filter((p) => p.dependencies.includes(name)).map((p) => p.name)} /> : error ? error.message : "…"}
+      {value?.next && ` and more than ${portion} others`}
+    </>
   );
 }

@@ -1,6 +1,7 @@
 import { useMemo } from "preact/hooks";
 import { read } from "./api";
 import { Names } from "./cells";
+import { New } from "./draft";
 import { deployments, packageChanges } from "./live";
 import { Ago, Empty, Failure, Loading, count } from "./parts";
 import { useCalm, useRead } from "./read";
@@ -25,7 +26,10 @@ export function Packages() {
   const tallies = useTallies();
   return (
     <>
-      <h1>Packages</h1>
+      <div class="title">
+        <h1>Packages</h1>
+        <New kind="packages" />
+      </div>
       <div class="tools">
         <input type="search" aria-label="Filter packages" placeholder="Filter by name" value={filter} onInput={(e) => replace(href(["packages"], { q: e.currentTarget.value }))} />
       </div>
@@ -38,7 +42,7 @@ export function Packages() {
             "No package matches this filter."
           ) : (
             <>
-              No packages yet. Apply a file: <code>oprc-pm apply -f FILE</code>
+              No packages yet. Start with the button above, or run <code>oprc-pm apply -f FILE</code>
             </>
           )}
         </Empty>
@@ -93,7 +97,7 @@ function useTallies(): Map<string, Tally> | null {
 export function TallyLink({ tally, filter }: { tally: Tally; filter: string }) {
   if (tally.all === 0) return <span class="soft">none</span>;
   return (
-    <a class="tally" href={filterHref(filter)}>
+    <a href={filterHref(filter)}>
       {tally.down > 0 && <span class="bad">{count(tally.down)} down of </span>}
       {count(tally.all)}
     </a>
@@ -118,10 +122,10 @@ function columnsWith(tallies: Map<string, Tally> | null) {
         </>
       ),
     },
-    { title: "Version", kind: "number wide", cell: (p: PackageSummary) => (p.disabled ? "disabled" : p.version) },
+    { title: "Version", kind: "number wide", has: (p: PackageSummary) => p.disabled || p.version, cell: (p: PackageSummary) => (p.disabled ? "disabled" : p.version) },
     { title: "Classes", kind: "why", cell: (p: PackageSummary) => <Names of={p.classes} /> },
     { title: "Deployments", kind: "moment", cell: (p: PackageSummary) => <TallyLink tally={tallyOf(p)} filter={"package:" + p.name} /> },
-    { title: "Depends on", kind: "class wide", cell: (p: PackageSummary) => <Names of={p.dependencies} /> },
+    { title: "Depends on", kind: "class wide", has: (p: PackageSummary) => p.dependencies.length, cell: (p: PackageSummary) => <Names of={p.dependencies} /> },
     { title: "Changed", kind: "time wide", cell: (p: PackageSummary) => <Ago at={p.updated_at} /> },
   ];
 }

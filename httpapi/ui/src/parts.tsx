@@ -4,10 +4,10 @@ import { ApiError, words } from "./api";
 import { useNow } from "./store";
 import type { ChangedBy, State } from "./types";
 
-/** A state has a sign, a word and a colour. Healthy states stay grey. */
-export type Tone = "calm" | "warn" | "bad";
+/** A state has a sign, a word and a colour. design.css has a class for each tone. */
+export type Tone = "good" | "busy" | "calm" | "warn" | "bad";
 
-type SignName = "check" | "moving" | "warning" | "cross" | "question" | "pause";
+type SignName = "check" | "moving" | "warning" | "cross" | "question" | "pause" | "info";
 
 const drawings: Record<SignName, string> = {
   check: "M3.5 8.5 6.5 11.5 12.5 4.5",
@@ -15,6 +15,7 @@ const drawings: Record<SignName, string> = {
   warning: "M8 2.6 14 13H2ZM8 6.6v3M8 11.2v.1",
   cross: "M4 4l8 8M12 4l-8 8",
   question: "M5.6 5.9A2.4 2.4 0 1 1 8.9 8.1C8.2 8.5 8 8.9 8 9.8M8 12.4v.1",
+  info: "M8 7.5V12M8 4.4v.1",
   pause: "M6 4.5v7M10 4.5v7",
 };
 
@@ -25,8 +26,8 @@ export interface Look {
 }
 
 export const stateLooks: Record<State, Look> = {
-  running: { word: "Running", sign: "check", tone: "calm" },
-  moving: { word: "Moving", sign: "moving", tone: "calm" },
+  running: { word: "Running", sign: "check", tone: "good" },
+  moving: { word: "Moving", sign: "moving", tone: "busy" },
   degraded: { word: "Degraded", sign: "warning", tone: "warn" },
   down: { word: "Down", sign: "cross", tone: "bad" },
   unconfirmed: { word: "Unconfirmed", sign: "question", tone: "warn" },
@@ -38,8 +39,9 @@ export function lookOf(word: string): Look {
     case "Healthy":
     case "RUNNING":
     case "True":
+      return { word: word === "RUNNING" ? "Running" : word, sign: "check", tone: "good" };
     case "Normal":
-      return { word: word === "RUNNING" ? "Running" : word, sign: "check", tone: "calm" };
+      return { word, sign: "info", tone: "calm" };
     case "Degraded":
     case "Warning":
       return { word, sign: "warning", tone: "warn" };
@@ -52,15 +54,15 @@ export function lookOf(word: string): Look {
     case "PENDING":
     case "DEPLOYING":
     case "DELETING":
-      return { word: word.charAt(0) + word.slice(1).toLowerCase(), sign: "moving", tone: "calm" };
+      return { word: word.charAt(0) + word.slice(1).toLowerCase(), sign: "moving", tone: "busy" };
     default:
       return { word: word || "Unknown", sign: "question", tone: "warn" };
   }
 }
 
-export function Sign({ sign }: { sign: SignName }) {
+export function Sign({ sign, tone = "" }: { sign: SignName; tone?: Tone | "" }) {
   return (
-    <svg class="sign" viewBox="0 0 16 16" aria-hidden="true">
+    <svg class={"sign " + tone} viewBox="0 0 16 16" aria-hidden="true">
       <path d={drawings[sign]} />
     </svg>
   );
@@ -182,7 +184,7 @@ export function Loading() {
     return () => clearTimeout(timer);
   }, []);
   return (
-    <p class="empty" role="status">
+    <p class="loading" role="status">
       {slow ? "Loading…" : ""}
     </p>
   );
@@ -190,6 +192,39 @@ export function Loading() {
 
 export function Empty({ children }: { children: ComponentChildren }) {
   return <p class="empty">{children}</p>;
+}
+
+/** A name, its value, and how much room it needs. */
+export type Fact = [name: string, value: ComponentChildren, room?: "long" | "longest"];
+
+/** A card of named values. It leaves out those that are empty. */
+export function Facts({ of }: { of: Fact[] }) {
+  return (
+    <dl class="facts card">
+      {of.map(
+        ([name, value, room]) =>
+          value && (
+            <div key={name} class={room}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+/** The tabs of a page, each as its id and title. */
+export function Tabs({ label, tabs, chosen, hrefOf }: { label: string; tabs: readonly (readonly [string, string])[]; chosen: string; hrefOf: (id: string) => string }) {
+  return (
+    <nav class="tabs" aria-label={label}>
+      {tabs.map(([id, title]) => (
+        <a key={id} href={hrefOf(id)} aria-current={id === chosen ? "page" : undefined}>
+          {title}
+        </a>
+      ))}
+    </nav>
+  );
 }
 
 /** 1,000. toLocaleString would do the same, a hundred times slower. */

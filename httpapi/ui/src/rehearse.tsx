@@ -48,8 +48,20 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
     setSince(0);
   };
   return (
-    <div class="rehearsal">
+    <div class="rehearsal card">
+      <h2>{blank ? "Rehearse the loss of a cluster" : "Try it on a simulated copy first"}</h2>
       <div class="buttons">
+        <label class="beside">
+          {blank ? "Lose" : "Also lose"}
+          <select value={lose} onChange={(e) => setLose(e.currentTarget.value)}>
+            <option value="">{blank ? "Choose a cluster" : "No cluster"}</option>
+            {known.map((c) => (
+              <option key={c.name} value={c.name}>
+                {c.name}
+              </option>
+            ))}
+          </select>
+        </label>
         {since ? (
           <button type="button" onClick={stop}>
             Stop
@@ -59,17 +71,6 @@ export function Rehearse({ text, ready }: { text: string; ready: boolean }) {
             Rehearse
           </Act>
         )}
-        <label>
-          {blank ? "the loss of" : "and lose"}{" "}
-          <select value={lose} onChange={(e) => setLose(e.currentTarget.value)}>
-            <option value="">{blank ? "…" : "no cluster"}</option>
-            {known.map((c) => (
-              <option key={c.name} value={c.name}>
-                {c.name}
-              </option>
-            ))}
-          </select>
-        </label>
         {(!blank || lose) && (
           <code>
             oprc-pm rehearse{!blank && " -f FILE"}

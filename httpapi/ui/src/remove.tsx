@@ -1,46 +1,9 @@
-import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { Act, Dialog, type Kind, Lack, asShown, preview } from "./actions";
+import { useState } from "preact/hooks";
+import { Act, Dialog, type Kind, asShown, preview } from "./actions";
 import { send } from "./api";
 import { Failure, Loading, counted } from "./parts";
 import { useRead } from "./read";
 import type { DeletionPlan } from "./types";
-
-/** A menu keeps destructive actions apart from everyday ones. */
-function More({ children }: { children: ComponentChildren }) {
-  const [open, setOpen] = useState(false);
-  const box = useRef<HTMLDivElement>(null);
-  const button = useRef<HTMLButtonElement>(null);
-  const choose = (): void => {
-    setOpen(false);
-    button.current?.focus(); // where the keyboard is again after a dialog
-  };
-  useEffect(() => {
-    if (!open) return;
-    const close = (event: Event): void => {
-      if (!(event.target instanceof Node && box.current?.contains(event.target))) setOpen(false);
-    };
-    const leave = (event: KeyboardEvent): void => {
-      if (event.key === "Escape") setOpen(false);
-    };
-    document.addEventListener("pointerdown", close);
-    document.addEventListener("focusin", close);
-    document.addEventListener("keydown", leave);
-    return () => {
-      document.removeEventListener("pointerdown", close);
-      document.removeEventListener("focusin", close);
-      document.removeEventListener("keydown", leave);
-    };
-  }, [open]);
-  return (
-    <div class="menu" ref={box}>
-      <button type="button" ref={button} aria-expanded={open} onClick={() => setOpen(!open)}>
-        More
-      </button>
-      {open && <div onClick={choose}>{children}</div>}
-    </div>
-  );
-}
 
 interface Removed {
   kind: Kind & ("packages" | "deployments" | "clusters");
@@ -59,12 +22,9 @@ export function Removal(removed: Removed) {
   const [asking, setAsking] = useState(false);
   return (
     <>
-      <More>
-        <Act kind={removed.kind} onClick={() => setAsking(true)}>
-          Delete…
-        </Act>
-        <Lack kind={removed.kind} />
-      </More>
+      <Act kind={removed.kind} look="danger" onClick={() => setAsking(true)}>
+        Delete…
+      </Act>
       {asking && <Question {...removed} close={() => setAsking(false)} />}
     </>
   );
@@ -83,7 +43,7 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
     if (next) location.hash = next;
   };
   return (
-    <Dialog title={"Delete " + name} command={command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove }}>
+    <Dialog title={"Delete " + name} command={command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
       {error && <Failure error={error} retry={retry} />}
       {!value && !error && <Loading />}
       {value && (

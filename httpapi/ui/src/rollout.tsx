@@ -20,7 +20,7 @@ export function Rollout({ of, rollout }: { of: string; rollout: ResourceRollout 
   const { revision, phase, message, steps } = rollout;
   const groups = stages.map(([stage, word]) => ({ stage, word, clusters: steps.filter((s) => s.stage === stage).map((s) => s.cluster) })).filter((g) => g.clusters.length > 0);
   return (
-    <section class="rollout" aria-label={`Rollout of ${of || "revision " + revision}`}>
+    <section class="rollout card" aria-label={`Rollout of ${of || "revision " + revision}`}>
       <p>
         {of && <a href={deploymentHref(of)}>{of}</a>}{" "}
         <strong class={phase === "Failed" ? "bad" : undefined}>

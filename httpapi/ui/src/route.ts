@@ -42,5 +42,5 @@ export function replace(address: string): void {
 
 export const deploymentHref = (key: string, tab = ""): string => href(["deployments", key, tab].filter(Boolean));
 export const packageHref = (name: string, tab = ""): string => href(["packages", name, tab].filter(Boolean));
-export const clusterHref = (name: string): string => href(["clusters", name]);
+export const clusterHref = (name: string, tab = ""): string => href(["clusters", name, tab].filter(Boolean));
 export const filterHref = (filter: string): string => href(["deployments"], { q: filter });

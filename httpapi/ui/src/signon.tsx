@@ -51,7 +51,7 @@ export function Account() {
   return (
     <>
       {known?.principal && (
-        <span class="soft account" title={known.principal}>
+        <span class="account" title={known.principal}>
           {known.principal}
         </span>
       )}

@@ -1,11 +1,13 @@
 import { Component, type ComponentChildren } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 export interface Column<T> {
   title: string;
   /** Its width and what becomes of it on narrow screens: a class of the style sheet. */
   kind: string;
   cell: (row: T) => ComponentChildren;
+  /** Tells whether a row has anything to show here. If none has, the column is left out. */
+  has?: (row: T) => unknown;
 }
 
 /** Longer tables have only those rows in the document that are seen, and some around them. */
@@ -16,9 +18,12 @@ const around = 10;
  * A table of any length. All rows have the height --row of the style sheet, so what is above
  * and below is known without being drawn. A short one that wraps shows all of each text.
  */
-export function Table<T>({ label, columns, rows, keyOf, wraps }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string; wraps?: boolean }) {
+export function Table<T>({ label, columns: all, rows, keyOf, wraps }: { label: string; columns: Column<T>[]; rows: T[]; keyOf: (row: T) => string; wraps?: boolean }) {
   const body = useRef<HTMLTableSectionElement>(null);
   const [first, last, height] = useWindow(body, rows.length);
+  const used = all.map((c) => !c.has || rows.some(c.has));
+  // Rows are drawn again when they get another array of columns.
+  const columns = useMemo(() => all.filter((_, i) => used[i]), [all, used.join()]);
   return (
     <table aria-label={label} aria-rowcount={rows.length + 1} class={wraps && rows.length <= mostRows ? "tall" : undefined}>
       <thead>

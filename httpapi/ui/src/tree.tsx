@@ -69,7 +69,7 @@ function Tree({ root }: { root: ResourceNode }) {
     action();
   };
   return (
-    <ul role="tree" class="tree" aria-label={"What runs for " + root.name} ref={list} onKeyDown={press}>
+    <ul role="tree" class="tree card" aria-label={"What runs for " + root.name} ref={list} onKeyDown={press}>
       <Branch item={top} selected={selected} toggle={toggle} />
     </ul>
   );
@@ -144,8 +144,12 @@ function Links({ item }: { item: Item }) {
     const inGrid = ["data grid", "volume", "objects"].includes(kind) || detail?.startsWith("runs in the data grid");
     if (pkg) links.push(["Open " + deployment, deploymentHref(deployment)]);
     if (cluster) links.push(["Open " + cluster, clusterHref(cluster)]);
-    links.push(["Its events", href(["deployments", deployment, "events"], { cluster })]);
-    links.push(["Its logs", href(["deployments", deployment, "logs"], { cluster, grid: inGrid ? "true" : "" })]);
+    // Without a cluster, the tabs of a deployment's own page lead to the same.
+    if (pkg || cluster) {
+      const scope = cluster ? "in " + cluster : "of " + deployment;
+      links.push(["Events " + scope, href(["deployments", deployment, "events"], { cluster })]);
+      links.push(["Logs " + scope, href(["deployments", deployment, "logs"], { cluster, grid: inGrid ? "true" : "" })]);
+    }
   }
   return (
     <p class="links">

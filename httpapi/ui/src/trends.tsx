@@ -23,13 +23,20 @@ const figures: Figure[] = [
 const minuteOf = (m: TrendMinute): string => clock(m.at).slice(0, 5);
 const brief = (n: number): string => count(n >= 100 ? Math.round(n) : Number(n.toPrecision(2)));
 
+/** Cuts off the empty minutes at both ends, so that the first minutes of a new node fill the width. */
+function withFigures(minutes: TrendMinute[]): TrendMinute[] {
+  const known = minutes.map((m) => !!m.edits || figures.some((f) => f.of(m) !== undefined));
+  // Only the current minute is cut from the end; a longer gap there is news.
+  return minutes.slice(Math.max(0, known.indexOf(true)), known.at(-1) ? undefined : -1);
+}
+
 /** The figures of the last hour, as small lines. The pointer picks a minute in all of them. */
 export function LastHour() {
   const { value, error } = useFollowed<Trends>("/api/v1/trends", [useNow(10)]);
   const news = useStore(events);
   const [pointed, setPointed] = useState(-1);
   if (error?.status === 404) return null; // a node of an earlier release
-  const minutes = value?.minutes ?? [];
+  const minutes = withFigures(value?.minutes ?? []);
   const edited = pointed < 0 ? minutes.filter((m) => m.edits).at(-1) : minutes[pointed];
   return (
     <section>
@@ -67,35 +74,43 @@ function Line({ figure, minutes, pointed, point }: { figure: Figure; minutes: Tr
   // The current minute may have no sample yet.
   const shown = pointed < 0 ? (values.at(-1) ?? values.at(-2)) : values[pointed];
   const text = (n: number | undefined): string => (n === undefined ? "–" : brief(n) + figure.unit);
-  const at = (i: number): string => `${i + 0.5} ${(height - 2 - ((height - 4) * values[i]!) / (highest || 1)).toFixed(1)}`;
+  const y = (i: number): string => (height - 2 - ((height - 4) * values[i]!) / (highest || 1)).toFixed(1);
+  const width = Math.max(1, minutes.length);
   const paths = { whole: "", partial: "", ground: "" };
   values.forEach((v, i) => {
     if (v === undefined) return;
-    const from = values[i - 1] === undefined ? i : i - 1; // a point of its own is a line of no length
+    const from = values[i - 1] === undefined ? i : i - 1;
     const kind = figure.summed && (minutes[i]!.partial || minutes[from]!.partial) ? "partial" : "whole";
-    paths[kind] += (paths[kind].endsWith("L" + at(from)) ? "" : "M" + at(from)) + "L" + at(i);
-    paths.ground += `M${from + 0.5} ${height}L${at(from)}L${at(i)}V${height}Z`;
+    // Without a neighbour, the line runs level to the edge of its minute.
+    const left = from === i ? i : from + 0.5;
+    const line = `${left} ${y(from)}L${i + 0.5} ${y(i)}${values[i + 1] === undefined ? "h.5" : ""}`;
+    paths[kind] += "M" + line;
+    paths.ground += `M${line}V${height}H${left}Z`;
   });
   const summary = known.length === 0 ? "no figures" : `lowest ${text(Math.min(...known))}, highest ${text(highest)}, no figures for ${counted(values.length - known.length, "minute")}`;
   const move = (event: PointerEvent): void => {
     const box = (event.currentTarget as Element).getBoundingClientRect();
-    point(Math.min(minutes.length - 1, Math.floor(((event.clientX - box.left) / box.width) * 60)));
+    point(Math.min(minutes.length - 1, Math.floor(((event.clientX - box.left) / box.width) * width)));
   };
   return (
-    <div>
+    <div class="card">
       <div class="soft">{figure.title}</div>
       <div>
         <strong>{text(shown)}</strong> {known.length > 0 && <small class="soft">highest {text(highest)}</small>}
       </div>
       <div class="plot" role="img" aria-label={`${figure.title} in the last hour: ${summary}`} onPointerMove={move} onPointerLeave={() => point(-1)}>
-        <svg viewBox={`0 0 60 ${height}`} preserveAspectRatio="none">
+        <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none">
           {Object.entries(paths).map(([kind, d]) => (
             <path key={kind} class={kind} d={d} />
           ))}
           {pointed >= 0 && <path class="cursor" d={`M${pointed + 0.5} 0V${height}`} />}
         </svg>
-        {minutes.map((m, i) => !!m.edits && <i key={m.at} style={{ left: `${((i + 0.5) / 60) * 100}%` }} />)}
+        {minutes.map((m, i) => !!m.edits && <i key={m.at} style={{ left: `${((i + 0.5) / width) * 100}%` }} />)}
       </div>
+      <small class="axis soft" aria-hidden="true">
+        <span>{minutes[0] && minuteOf(minutes[0])}</span>
+        <span>now</span>
+      </small>
     </div>
   );
 }

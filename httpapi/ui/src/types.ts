@@ -38,12 +38,20 @@ export interface Deployment {
   deletion_requested_at?: string;
   conditions?: Condition[];
   volume_claim?: string;
+  replicas?: { min?: number; max?: number; target?: number };
+  functions?: { function_key: string; provision_config?: Scale | null }[] | null;
   status?: { object_places?: number };
   odgm?: { partition_count?: number | null };
   rollout?: { paused?: boolean };
   rollout_status?: { phase: string; revision: number; updated: number; total: number; message?: string };
   placed_on?: { cluster: string; for?: string }[];
   avoided_clusters?: { cluster: string; reason: string; message?: string; since: string }[];
+}
+
+/** How many replicas a function asks for. */
+export interface Scale {
+  min_scale?: number | null;
+  max_scale?: number | null;
 }
 
 export interface Unit {
@@ -145,9 +153,19 @@ export interface Cluster {
     node_count?: number | null;
     ready_nodes?: number | null;
     crm_version?: string | null;
-    /** The shares in use, from 0 to 1. */
-    load?: { cpu?: number; memory?: number };
+    cluster_name?: string;
+    last_seen?: string;
+    circuit?: string;
+    availability?: number | null;
+    /** cpu and memory are the shares in use, from 0 to 1. */
+    load?: { cpu?: number; memory?: number; units?: number; capacity?: number };
   };
+  base_url?: string;
+  protocol?: string;
+  environments?: string[];
+  weight?: number;
+  managed_by?: string;
+  resource_version?: number;
   labels?: Record<string, string>;
   cordoned?: boolean;
   draining?: boolean;
@@ -277,7 +295,8 @@ export interface Package {
   disabled?: boolean;
   resource_version: number;
   generation: number;
-  classes?: { key: string; function_bindings?: { name: string; function_key: string }[] }[];
+  metadata?: { author?: string | null; description?: string | null; tags?: string[] | null };
+  classes?: { key: string; description?: string | null; function_bindings?: { name: string; function_key: string }[] }[];
   /** Absent for the default project. */
   project?: string;
   functions?: { key: string; function_type?: string; provision_config?: { container_image?: string; wasm_module_url?: string } | null; secrets?: string[]; pull_secrets?: string[] }[];

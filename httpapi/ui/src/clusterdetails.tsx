@@ -1,0 +1,103 @@
+import { read } from "./api";
+import { Named, Why } from "./cells";
+import { asYaml } from "./code";
+import { EventTable } from "./events";
+import { events } from "./live";
+import { unitsText } from "./map";
+import { Ago, Empty, Facts, Failure, Loading, Mark, Moment, count, lookOf } from "./parts";
+import { useRead } from "./read";
+import { deploymentHref, href } from "./route";
+import { useNow, useStore } from "./store";
+import { Table } from "./table";
+import type { Cluster, PlatformEvent, Unit } from "./types";
+
+// What oprc-pm describe cluster prints, for a cluster's page.
+
+export const clusterPath = (name: string): string => "/api/v1/clusters/" + encodeURIComponent(name);
+
+export const labelsOf = (c: Cluster): string[] => Object.entries(c.labels ?? {}).map((l) => l.join("="));
+
+export const nodesText = ({ health: h }: Cluster): string => (h.node_count == null ? "" : `${h.ready_nodes ?? "?"} of ${h.node_count}`);
+
+function loadText({ units, capacity, cpu, memory }: NonNullable<Cluster["health"]["load"]> = {}): string {
+  const share = (name: string, n?: number) => n !== undefined && `${name} ${Math.round(100 * n)} %`;
+  const held = units !== undefined && `units ${count(units)}${capacity === undefined ? "" : " of " + count(capacity)}`;
+  return [held, share("CPU", cpu), share("memory", memory)].filter(Boolean).join(", ");
+}
+
+/** The settings of a cluster, and what its CRM last reported. */
+export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
+  const h = c.health;
+  return (
+    <Facts
+      of={[
+        ["URL", c.base_url && <code class="whole">{c.base_url}</code>, "long"],
+        ["Protocol", c.protocol],
+        ["CRM version", h.crm_version],
+        ["Nodes ready", nodesText(c)],
+        ["Units", unitsText(c)],
+        ["Load", loadText(h.load)],
+        ["Availability", h.availability != null && `${Number((100 * h.availability).toPrecision(6))} %`],
+        ["Last seen", Date.parse(h.last_seen ?? "") > 0 ? <Moment at={h.last_seen!} /> : "never"],
+        ["Reason", h.reason],
+        ["Circuit", h.circuit],
+        ["Labels", labelsOf(c).join(", ")],
+        ["Environments", c.environments?.join(", ")],
+        ["Weight", c.weight?.toString()],
+        ["Managed by", c.managed_by],
+        ["Calls itself", h.cluster_name !== c.name && h.cluster_name],
+      ]}
+    />
+  );
+}
+
+const mostEvents = 10;
+
+/** The newest events of a cluster. */
+export function ClusterEvents({ name }: { name: string }) {
+  const newest = useStore(events).find((e) => e.kind === "cluster" && e.name === name)?.sequence;
+  const { value, error, retry } = useRead(async () => (await read<PlatformEvent[]>(`${clusterPath(name)}/events?limit=${mostEvents}`)).body.reverse(), [name, newest]);
+  if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  if (value.length === 0) return <Empty>This cluster has no events.</Empty>;
+  return (
+    <>
+      <EventTable events={value} about={false} />
+      <p class="more">
+        <a href={href(["events"], { q: "cluster:" + name })}>All events of {name}</a>
+      </p>
+    </>
+  );
+}
+
+const messageOf = (u: Unit): string => u.last_error || u.message || "";
+
+const unitColumns = [
+  { title: "State", kind: "state", cell: (u: Unit) => <Mark look={lookOf(u.phase)} /> },
+  { title: "Deployment", kind: "name", cell: (u: Unit) => <Named name={u.deployment_key} href={deploymentHref(u.deployment_key)} why={messageOf(u)} /> },
+  { title: "Unit", kind: "class wide", cell: (u: Unit) => <span title={u.id}>{u.id}</span> },
+  { title: "Revision", kind: "number wide", cell: (u: Unit) => u.revision },
+  { title: "Message", kind: "why", has: messageOf, cell: (u: Unit) => <Why text={messageOf(u)} /> },
+  { title: "Since", kind: "time", cell: (u: Unit) => <Ago at={u.last_transition_time} /> },
+];
+
+/** The units in a cluster. The stream has none of them here, so the clock reads them again. */
+export function ClusterUnits({ name }: { name: string }) {
+  const { value, error, retry } = useRead(() => read<Unit[]>(clusterPath(name) + "/units"), [name, useNow(10)]);
+  return (
+    <>
+      {error && <Failure error={error} retry={retry} />}
+      {!value ? !error && <Loading /> : value.body.length === 0 ? <Empty>No unit runs here.</Empty> : <Table label="Units" wraps keyOf={(u) => u.deployment_key + "/" + u.id} rows={value.body} columns={unitColumns} />}
+      {value?.next && (
+        <p class="more soft">
+          These are the first units. For all of them, run <code>oprc-pm describe cluster {name}</code>
+        </p>
+      )}
+    </>
+  );
+}
+
+/** The settings of a cluster as YAML, without what the control plane observes. */
+export async function readClusterYaml(name: string): Promise<string> {
+  const { health: _, units: __, ...settings } = (await read<Record<string, unknown>>(clusterPath(name))).body;
+  return asYaml(settings);
+}

@@ -1,0 +1,58 @@
+import { send } from "./api";
+import { Failure, Loading } from "./parts";
+import { useRead } from "./read";
+
+/** A line of YAML: its indent with any dashes, a key with its colon, and the rest. */
+const yamlLine = /^(\s*(?:- )*)([\w./"-]+:(?= |$))?(.*)$/s;
+const literal = /^ ?(-?[\d.]+|true|false|null|\[\]|\{\})$/;
+
+/** A longer text stays plain, because its colours would block the page. */
+const mostColoured = 200_000;
+
+/** YAML with colours for keys, numbers and comments. The text itself stays as it is. */
+export function Yaml({ text, label }: { text: string; label: string }) {
+  const coloured = (line: string) => {
+    const [, indent, key, rest = ""] = yamlLine.exec(line)!;
+    const kind = literal.test(rest) ? "literal" : !key && rest.startsWith("#") ? "soft" : "";
+    return [indent, key && <span class="field">{key}</span>, kind ? <span class={kind}>{rest}</span> : rest, "\n"];
+  };
+  return (
+    <pre tabIndex={0} role="region" aria-label={label}>
+      {text.length > mostColoured ? text : text.replace(/\n$/, "").split("\n").map(coloured)}
+    </pre>
+  );
+}
+
+/** Reads a package or a deployment in the form that apply takes. */
+export const readYaml = async (path: string): Promise<string> => (await send(path + "?view=yaml")).text();
+
+/** The YAML tab of a page. It reads again when version changes. */
+export function YamlTab({ name, get, version }: { name: string; get: () => Promise<string>; version: unknown }) {
+  const { value, error, retry } = useRead(get, [name, version]);
+  if (value === null) return error ? <Failure error={error} retry={retry} /> : <Loading />;
+  return <Yaml text={value} label={"YAML of " + name} />;
+}
+
+/** Writes a JSON object as YAML, for documents that the API has only as JSON. A list stays on one line. */
+export function asYaml(document: object, indent = ""): string {
+  const scalar = (v: unknown): string => (typeof v === "string" && /^(?!(true|false|null)$)[a-z][\w.:/-]*\w$/.test(v) ? v : JSON.stringify(v));
+  const nested = (v: unknown): v is object => typeof v === "object" && v !== null && !Array.isArray(v) && Object.keys(v).length > 0;
+  return Object.entries(document)
+    .map(([key, v]) => `${indent}${scalar(key)}:${nested(v) ? "\n" + asYaml(v, indent + "  ") : ` ${scalar(v)}\n`}`)
+    .join("");
+}
+
+const tones: Record<string, string> = { "+": "good", "−": "bad" };
+
+/** The lines of a comparison. Each starts with its sign, so the colours only repeat it. */
+export function Diff({ lines, label }: { lines: string[]; label: string }) {
+  return (
+    <pre class="diff" tabIndex={0} role="region" aria-label={label}>
+      {lines.map((line, i) => (
+        <div key={i} class={tones[line.charAt(0)] ?? "soft"}>
+          {line}
+        </div>
+      ))}
+    </pre>
+  );
+}
