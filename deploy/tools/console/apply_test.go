@@ -102,12 +102,12 @@ func TestMistakesInTheText(t *testing.T) {
 	b.paste("name: shop\n" + strings.Repeat("# a comment\n", 60) + "disabled: \"" + markup + "\"\n")
 	b.see("This YAML is not valid", "must be true or false", markup, "Line 62")
 	b.wait("a mark at the wrong line", `document.querySelector(".lines mark").textContent.trim() === "! 62"`)
-	b.picture("mistake", "few", "dark")
 	b.click("Line 62")
 	chosen := eval[string](b, `(e => e.value.slice(e.selectionStart, e.selectionEnd))(document.activeElement)`)
 	if !strings.HasPrefix(chosen, "disabled: ") {
 		t.Errorf("the line leads to %q", chosen)
 	}
+	b.picture("mistake", "few", "dark")
 	if eval[bool](b, `"pwned" in window || document.querySelector("main img") !== null`) {
 		t.Error("a text became a part of the page")
 	}
@@ -128,7 +128,7 @@ func TestEditing(t *testing.T) {
 	b.paste("name: mine\n")
 
 	b.goTo("#/deployments/cart")
-	b.see("Replicas", "/api/class/shop.Cart/0/objects/ID/invokes/open")
+	b.see("Replicas wanted", "the platform's default", "/api/class/shop.Cart/0/objects/ID/invokes/open")
 	b.click("YAML")
 	b.wait("coloured keys", `[...document.querySelectorAll("pre .field")].some(e => e.innerText === "package_name:")`)
 	b.click("Edit")

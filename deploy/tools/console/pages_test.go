@@ -64,6 +64,29 @@ func TestPages(t *testing.T) {
 	}
 }
 
+// TestWaysOn: on a phone the menu leads to the pages, and a rollback that needs a choice leads to the history.
+func TestWaysOn(t *testing.T) {
+	t.Parallel()
+	b := newTab(t).size(390, 800)
+	b.open(newTeam(t).url)
+	b.see("4 items need attention")
+	b.click("Menu")
+	b.see("Live")
+	b.loadAxe()
+	for _, violation := range b.violations() {
+		t.Error(violation)
+	}
+	b.bothSchemes("menu")
+	b.click("Deployments")
+	b.wait("the list, and no menu", `location.hash === "#/deployments" && !document.querySelector("header nav").checkVisibility()`)
+
+	b.goTo("#/deployments/checkout")
+	b.see("Replicas wanted")
+	b.click("Roll back…")
+	b.click("Choose a revision in the history")
+	b.wait("the history", `location.hash.endsWith("/history") && !document.querySelector("dialog")`)
+}
+
 // TestLargePages draws the pages of a large platform, when pictures are asked for.
 func TestLargePages(t *testing.T) {
 	t.Parallel()

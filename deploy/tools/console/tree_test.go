@@ -108,7 +108,8 @@ func TestKeyboard(t *testing.T) {
 		{kb.End, "8 more clusters"},
 		{kb.Enter + kb.End, "cluster "},
 		{kb.Home, "deployment cart"},
-		{"\t", "Its events"},
+		{kb.ArrowDown, "cluster core-01"},
+		{"\t", "Open core-01"},
 	} {
 		b.press(step.keys)
 		b.wait("the focus on "+step.want, `document.activeElement.innerText.trim().startsWith(`+quoted(step.want)+`)`)

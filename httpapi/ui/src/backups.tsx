@@ -144,7 +144,7 @@ function Kept({ own, places, version }: { own: string; places: number; version: 
   return (
     <>
       {error && <Failure error={error} retry={retry} />}
-      {ours.length === 0 ? <Empty>No backup has been made yet.</Empty> : <Table label="Backups" keyOf={(b) => b.destination + "/" + b.name} rows={ours} columns={places > 1 ? columns : columns.filter((c) => c.title !== "Place")} />}
+      {ours.length === 0 ? <Empty>No backup has been made yet.</Empty> : <Table label="Backups" wraps keyOf={(b) => b.destination + "/" + b.name} rows={ours} columns={places > 1 ? columns : columns.filter((c) => c.title !== "Place")} />}
       {others > 0 && <p class="soft more">{counted(others, "backup")} of other control planes are at the same place.</p>}
     </>
   );

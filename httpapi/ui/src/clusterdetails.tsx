@@ -96,8 +96,11 @@ export function ClusterUnits({ name }: { name: string }) {
   );
 }
 
-/** The settings of a cluster as YAML, without what the control plane observes. */
+/** The fields of a cluster that the control plane writes. */
+const observed = ["health", "units", "resource_version", "generation", "created_at", "updated_at"];
+
+/** The settings of a cluster as YAML. */
 export async function readClusterYaml(name: string): Promise<string> {
-  const { health: _, units: __, ...settings } = (await read<Record<string, unknown>>(clusterPath(name))).body;
-  return asYaml(settings);
+  const { body } = await read<object>(clusterPath(name));
+  return asYaml(Object.fromEntries(Object.entries(body).filter(([field]) => !observed.includes(field))));
 }

@@ -1,8 +1,9 @@
+import { read } from "./api";
 import { readMethods } from "./invoke";
 import { Facts, count } from "./parts";
 import { useRead } from "./read";
 import { deploymentHref } from "./route";
-import type { Deployment, Unit } from "./types";
+import type { Deployment, Package, Scale, Unit } from "./types";
 
 /** 2, 1 to 5, at least 1, at most 5; "" if neither is set. */
 function rangeText(least?: number | null, most?: number | null): string {
@@ -10,19 +11,28 @@ function rangeText(least?: number | null, most?: number | null): string {
   return most == null ? `at least ${least}` : least === most ? String(least) : `${least} to ${most}`;
 }
 
-/** The replicas that a deployment asks for. The API does not say how many pods run. */
-function replicasText({ replicas, functions }: Deployment): string {
-  const own = (functions ?? []).flatMap((f) => {
-    const range = rangeText(f.provision_config?.min_scale, f.provision_config?.max_scale);
-    return range ? `${f.function_key}: ${range}` : [];
-  });
-  return [rangeText(replicas?.target ?? replicas?.min, replicas?.max), ...own].filter(Boolean).join("; ") || "not set in the deployment";
+/** The functions of a deployment with their settings: its own, or else those that its class binds. */
+async function readScales(d: Deployment): Promise<[string, Scale | null | undefined][]> {
+  if (d.functions?.length) return d.functions.map((f) => [f.function_key, f.provision_config]);
+  const { classes, functions } = (await read<Package>("/api/v1/packages/" + encodeURIComponent(d.package_name))).body;
+  const bound = classes?.find((c) => c.key === d.class_key)?.function_bindings?.map((b) => b.function_key);
+  return (functions ?? []).filter((f) => bound?.includes(f.key)).map((f) => [f.key, f.provision_config]);
+}
+
+/** The replicas that the YAML asks for; a function's own numbers win. The API does not say how many pods run. */
+async function readReplicas(d: Deployment): Promise<string> {
+  const ranges = (await readScales(d)).map(([key, own]) => [key, rangeText(own?.min_scale ?? d.replicas?.target ?? d.replicas?.min, own?.max_scale ?? d.replicas?.max) || "the platform's default"]);
+  const text = new Set(ranges.map(([, range]) => range)).size > 1 ? ranges.map((r) => r.join(": ")).join("; ") : ranges[0]?.[1];
+  if (!text) return "";
+  return [text, d.nfr_requirements?.min_throughput_rps && "more if its throughput needs them", d.env_overrides && "env_overrides may change that"].filter(Boolean).join("; ");
 }
 
 /** How large a deployment is, and where to call it. */
 export function DeploymentFacts({ document, units }: { document: Deployment; units: Unit[] }) {
-  // After a failure the URL is left out; the Invoke tab shows the reason.
-  const methods = useRead(() => readMethods(document.key), [document.key, document.generation, document.rollout_status?.revision]).value;
+  // After a failure a fact is left out. The Invoke tab and the package's page show the reason.
+  const versions = [document.key, document.generation, document.rollout_status?.revision];
+  const methods = useRead(() => readMethods(document.key), versions).value;
+  const replicas = useRead(() => readReplicas(document), versions).value;
   const first = methods?.[0];
   const running = units.filter((u) => u.phase === "RUNNING").length;
   return (
@@ -30,7 +40,7 @@ export function DeploymentFacts({ document, units }: { document: Deployment; uni
       of={[
         ["Revision", document.rollout_status?.revision || ""],
         ["Units", `${count(running)} of ${count(units.length)} run`],
-        ["Replicas per cluster", replicasText(document), "long"],
+        ["Replicas wanted, per function and cluster", replicas, "long"],
         [
           first?.gateway_url ? "URL to call" : "Path to call at the gateway",
           first && (

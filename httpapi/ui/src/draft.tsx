@@ -24,7 +24,7 @@ export function edit(text: string): void {
 }
 
 /** Texts to start from. */
-export const examples = {
+const examples = {
   packages: `name: hello
 classes:
   - key: Greeter

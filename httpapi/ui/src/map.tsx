@@ -88,7 +88,8 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
           </section>
         ))}
       </div>
-      <ul class="legend" aria-hidden="true">
+      {/* Tiles with names explain themselves, except for a filling or a cordon. */}
+      <ul class="legend" aria-hidden="true" hidden={named && !clusters.some((c) => fillOf(c) || shapeOf(c) === "Cordoned")}>
         {Object.entries(shapes).map(([shape, word]) => {
           const number = clusters.filter((c) => shapeOf(c) === shape).length;
           return number === 0 ? null : (
@@ -99,9 +100,11 @@ export function FleetMap({ clusters, label }: { clusters: Cluster[]; label: stri
         })}
         {clusters.some(fillOf) && <li class="soft">The filling shows how full a cluster is.</li>}
       </ul>
-      <p class="readout soft" aria-hidden="true">
-        {shown ? describe(shown) : !named && "Point at a tile to see its cluster."}
-      </p>
+      {!named && (
+        <p class="readout soft" aria-hidden="true">
+          {shown ? describe(shown) : "Point at a tile to see its cluster."}
+        </p>
+      )}
     </div>
   );
 }

@@ -60,16 +60,16 @@ function Contents({ document, changes }: { document: Package; changes: number })
   const versions = [changes, mine.length, mine.reduce((newest, d) => Math.max(newest, d.resource_version), 0), useStore(clusters), useNow(10)];
   return (
     <>
-      <Resources path={"/api/v1/packages/" + encodeURIComponent(name)} versions={versions} />
       <Facts
         of={[
-          ["Description", document.metadata?.description, "longest"],
-          ["Tags", document.metadata?.tags?.join(", "), "long"],
+          ["Description", document.metadata?.description, "long"],
+          ["Tags", document.metadata?.tags?.join(", ")],
           ["Author", document.metadata?.author],
           ["Depends on", <Packages names={document.dependencies ?? []} />],
-          ["Needed by", <Dependants name={name} changes={changes} />, "long"],
+          ["Needed by", <Dependants name={name} changes={changes} />],
         ]}
       />
+      <Resources path={"/api/v1/packages/" + encodeURIComponent(name)} versions={versions} />
       <h2>Classes</h2>
       {classes.length === 0 ? (
         <Empty>This package has no classes to deploy.</Empty>

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useFollowed } from "./follow";
 import { events } from "./live";
-import { clock, count, counted } from "./parts";
+import { Empty, clock, count, counted } from "./parts";
 import { useNow, useStore } from "./store";
 import type { PlatformEvent, TrendMinute, Trends } from "./types";
 
@@ -27,7 +27,7 @@ const brief = (n: number): string => count(n >= 100 ? Math.round(n) : Number(n.t
 function withFigures(minutes: TrendMinute[]): TrendMinute[] {
   const known = minutes.map((m) => !!m.edits || figures.some((f) => f.of(m) !== undefined));
   // Only the current minute is cut from the end; a longer gap there is news.
-  return minutes.slice(Math.max(0, known.indexOf(true)), known.at(-1) ? undefined : -1);
+  return known.includes(true) ? minutes.slice(known.indexOf(true), known.at(-1) ? undefined : -1) : [];
 }
 
 /** The figures of the last hour, as small lines. The pointer picks a minute in all of them. */
@@ -41,11 +41,15 @@ export function LastHour() {
   return (
     <section>
       <h2>The last hour</h2>
-      <div class="trends">
-        {figures.map((figure) => (
-          <Line key={figure.title} figure={figure} minutes={minutes} pointed={pointed} point={setPointed} />
-        ))}
-      </div>
+      {value && minutes.length === 0 ? (
+        <Empty>There are no figures yet. The first ones come within a minute.</Empty>
+      ) : (
+        <div class="trends">
+          {figures.map((figure) => (
+            <Line key={figure.title} figure={figure} minutes={minutes} pointed={pointed} point={setPointed} />
+          ))}
+        </div>
+      )}
       <p class="readout soft">
         {edited && (edited.edits ? `▲ ${minuteOf(edited)}: ${editsText(edited, news)}. ` : `${minuteOf(edited)}. `)}
         {minutes.some((m) => m.partial) && "Dotted: some nodes have no figures of that time. "}

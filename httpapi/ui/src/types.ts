@@ -38,6 +38,8 @@ export interface Deployment {
   deletion_requested_at?: string;
   conditions?: Condition[];
   volume_claim?: string;
+  nfr_requirements?: { min_throughput_rps?: number | null };
+  env_overrides?: object;
   replicas?: { min?: number; max?: number; target?: number };
   functions?: { function_key: string; provision_config?: Scale | null }[] | null;
   status?: { object_places?: number };
@@ -299,7 +301,7 @@ export interface Package {
   classes?: { key: string; description?: string | null; function_bindings?: { name: string; function_key: string }[] }[];
   /** Absent for the default project. */
   project?: string;
-  functions?: { key: string; function_type?: string; provision_config?: { container_image?: string; wasm_module_url?: string } | null; secrets?: string[]; pull_secrets?: string[] }[];
+  functions?: { key: string; function_type?: string; provision_config?: (Scale & { container_image?: string; wasm_module_url?: string }) | null; secrets?: string[]; pull_secrets?: string[] }[];
   dependencies?: string[];
   updated_at?: string;
 }
