@@ -129,7 +129,7 @@ func (p commands) apply(ctx context.Context, o applyOptions) error {
 		WarnOfTargets(p.Env, set, serverTargets(ctx, c))
 		return p.dryRunManifests(ctx, c, set)
 	}
-	applied, err := ApplyManifests(ctx, p.Env, c, set)
+	applied, err := Send(ctx, p.Env, c, set)
 	p.EndWarnings()
 	if err != nil {
 		return err
@@ -158,9 +158,9 @@ type Sent struct {
 	Deployments []progress.Applied
 }
 
-// ApplyManifests sends a set and prints the result for each document. It stops at the first
+// Send sends a set and prints the result for each document. It stops at the first
 // failure, because later documents may depend on the failed one.
-func ApplyManifests(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done Sent, err error) {
+func Send(ctx context.Context, env *cli.Env, c *client.Client, set Manifests) (done Sent, err error) {
 	p := commands{env}
 
 	if err := p.uploadModules(ctx, c, set.Modules); err != nil {

@@ -87,7 +87,7 @@ func (p commands) importAll(ctx context.Context, file string, prune, take bool) 
 	}
 	if err := eachBatch(set.Documents, func(part Manifests) error {
 		part.Force, part.TakeOver, part.placed = true, take || prune, placed
-		_, err := ApplyManifests(ctx, p.Env, c, part)
+		_, err := Send(ctx, p.Env, c, part)
 		return err
 	}); err != nil {
 		return err

@@ -252,7 +252,7 @@ func (p commands) devTry(url string, sims *Simulators) {
 // devApply applies a set and shows its progress. It reports deployments that don't come up, and
 // leaves the node running for inspection.
 func (p commands) devApply(ctx context.Context, c *client.Client, set apply.Manifests) error {
-	done, err := apply.ApplyManifests(ctx, p.Env, c, set)
+	done, err := apply.Send(ctx, p.Env, c, set)
 	p.EndWarnings()
 	if err != nil {
 		return err
