@@ -56,6 +56,7 @@ func TestGetAsInKubectl(t *testing.T) {
 		"get deployments -l a=b":         "only clusters have labels",
 		"get cluster paris -l zone=eu":   "not both",
 		"get clusters -l =":              "--selector: ",
+		"get packages,clusters -o json":  "takes one kind",
 		"get packages,":                  `there is no kind ""`,
 		"delete packages,deployments":    "say which of the packages",
 		"apply -f - --dry-run":           "--dry-run=server shows",
@@ -87,6 +88,7 @@ func TestDeleteDryRun(t *testing.T) {
 	contains(t, oprc(t, server, "", "delete", "cluster", "oaas-1", "--force", "--dry-run").want(t, cli.ExitOK).out, "this forgets 1 unit")
 	contains(t, oprc(t, server, examples.Echo, "delete", "-f", "-", "--dry-run").want(t, cli.ExitOK).out, units, "package/example can be deleted only if")
 	oprc(t, server, "", "delete", "package", "example", "--dry-run").want(t, cli.ExitConflict)
+	oprc(t, server, "", "delete", "package", "none", "example", "--ignore-not-found", "--dry-run").want(t, cli.ExitConflict)
 	oprc(t, server, "", "delete", "package", "none", "--dry-run").want(t, cli.ExitNotFound)
 	oprc(t, server, "", "delete", "deployment", "Record", "--cluster", "oaas-1", "--dry-run").want(t, cli.ExitUsage)
 

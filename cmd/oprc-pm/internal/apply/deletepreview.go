@@ -12,7 +12,8 @@ import (
 )
 
 // preview prints what delete would do. The server judges each target against the present state, in
-// which the targets before it still exist.
+// which the targets before it still exist. So a conflict is no failure if those come from files or
+// are of another kind: deleting them may resolve it.
 func (d *deletion) preview(ctx context.Context, targets []show.Target) error {
 	for i, t := range targets {
 		name := t.Kind.Singular + "/" + t.Name
@@ -26,7 +27,7 @@ func (d *deletion) preview(ctx context.Context, targets []show.Target) error {
 		switch {
 		case client.NotFound(err) && d.o.ignoreNotFound:
 			d.p.Printf("%s not found\n", name)
-		case model.CodeOf(err) == model.CodeConflict && i > 0:
+		case model.CodeOf(err) == model.CodeConflict && i > 0 && (len(d.o.files) > 0 || targets[i-1].Kind != t.Kind):
 			d.p.Printf("%s can be deleted only if the deletions above resolve this (dry run): %s\n", name, cli.Cell(err.Error()))
 		case err != nil:
 			return fmt.Errorf("delete %s: %w", name, err)

@@ -89,6 +89,9 @@ func (p commands) get(cmd *cobra.Command, args []string, o getOptions) error {
 	if o.path, err = newPathPrinter(o.output); err != nil {
 		return err
 	}
+	if o.output == cli.OutputJSON && len(targets) > len(args) {
+		return cli.Usagef("--output json prints one list, so it takes one kind; use yaml, name or jsonpath for several")
+	}
 	if o.limit < 0 {
 		return cli.Usagef("--limit must not be negative")
 	}
