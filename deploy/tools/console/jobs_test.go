@@ -84,7 +84,7 @@ func TestTakingBack(t *testing.T) {
 	b.goTo("#/")
 	b.click("cart")
 	b.click("History")
-	b.see("ran everywhere", "never ran everywhere", "present")
+	b.see("ran everywhere", "never ran everywhere", "Current")
 	b.click("Diff")
 	b.see("container_image: broken:1")
 	b.clicks = 0

@@ -29,7 +29,7 @@ new MutationObserver(() => changes++).observe(document.body, {subtree: true, chi
 const atRest = async () => {
 	const before = changes;
 	for (let i = 0; i < 3; i++) await new Promise(requestAnimationFrame);
-	return !waiting && changes === before && !document.body.innerText.includes("Loading…");
+	return !waiting && changes === before && !document.querySelector(".loading");
 };
 
 // An opener shows more and changes nothing: the name of one that opens a dialog ends in an ellipsis.

@@ -61,7 +61,7 @@ func TestDeleting(t *testing.T) {
 	b.see("2 running")
 	b.click("cart")
 	b.click("Delete…")
-	b.see("1 unit in oaas-2 ends, with the objects held there.", "oprc-pm delete deployment cart")
+	b.see("This stops 1 unit in oaas-2. The objects there are lost.", "oprc-pm delete deployment cart")
 	b.loadAxe()
 	for _, violation := range b.violations() {
 		t.Error(violation)

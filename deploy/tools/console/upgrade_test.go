@@ -108,7 +108,7 @@ func TestRollingUpgrade(t *testing.T) {
 	b.goTo("#/clusters/oaas-1")
 	b.see("Drain…", "Cordon")
 	b.goTo("#/control-plane")
-	b.see("node-3", "3 of 3 healthy, 1 may fail")
+	b.see("node-3", "3 of 3 healthy, tolerates 1 failure")
 }
 
 // TestManyTabs: a browser has six connections to a server, and eight tabs are all live.

@@ -161,7 +161,7 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
   return (
     <div class="actions">
       <Lack kind="clusters" />
-      <Act kind="clusters" look="main" busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
+      <Act kind="clusters" look={held ? "main" : undefined} busy={busy} onClick={() => void run(() => act(path, held ? "uncordon" : "cordon"))}>
         {cluster.draining ? "Stop draining" : held ? "Uncordon" : "Cordon"}
       </Act>
       {!cluster.draining && (
@@ -217,7 +217,7 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
 
 /** 38 deployments move: 20 to core-1, 18 to edge-2. */
 function summaryOf(moves: DrainPlan["moves"]): string {
-  if (moves.length === 0) return "Nothing moves.";
+  if (moves.length === 0) return "Nothing moves now. The cluster takes no new units, and its deployments leave as soon as they can.";
   const targets = new Map<string, number>();
   for (const target of moves.flatMap((m) => m.to)) targets.set(target, (targets.get(target) ?? 0) + 1);
   const named = [...targets].sort((a, b) => b[1] - a[1]);

@@ -17,7 +17,7 @@ export function Yaml({ text, label }: { text: string; label: string }) {
     return [indent, key && <span class="field">{key}</span>, kind ? <span class={kind}>{rest}</span> : rest, "\n"];
   };
   return (
-    <pre tabIndex={0} role="region" aria-label={label}>
+    <pre class="yaml" tabIndex={0} role="region" aria-label={label}>
       {text.length > mostColoured ? text : text.replace(/\n$/, "").split("\n").map(coloured)}
     </pre>
   );

@@ -39,10 +39,10 @@ export function ControlPlanePage() {
   );
 }
 
-/** 3 of 3 healthy, 1 may fail. */
+/** 3 of 3 healthy, tolerates 1 failure. */
 export function serversText(plane: ControlPlane): string {
   const healthy = plane.servers.filter((s) => s.healthy).length;
-  const tolerance = plane.failure_tolerance <= 0 ? "no redundancy" : `${count(plane.failure_tolerance)} may fail`;
+  const tolerance = plane.failure_tolerance <= 0 ? "no redundancy" : `tolerates ${counted(plane.failure_tolerance, "failure")}`;
   return `${count(healthy)} of ${count(plane.servers.length)} healthy, ${tolerance}`;
 }
 

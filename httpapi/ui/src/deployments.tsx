@@ -38,7 +38,7 @@ export function Deployments() {
           type="search"
           class="filter"
           aria-label="Filter deployments"
-          placeholder="Name, package:shop, class:Cart, cluster:edge-1"
+          placeholder="Name, package:shop, cluster:edge-1"
           value={filter}
           onInput={(e) => replace(filterHref(e.currentTarget.value))}
         />

@@ -64,7 +64,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
                     </button>
                   )}
                   {r.revision === present ? (
-                    <span class="soft">present</span>
+                    <strong>Current</strong>
                   ) : (
                     <Act kind="deployments" onClick={() => setWanted(r.revision)}>
                       Roll back…

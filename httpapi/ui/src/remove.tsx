@@ -56,7 +56,7 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
           )}
           <p class={value.units > 0 ? "warn" : undefined}>
             {value.units > 0
-              ? `${counted(value.units, "unit")} in ${value.clusters.join(", ")} ${value.units === 1 ? "ends" : "end"}${!value.claims ? ", with the objects held there" : value.units > value.claims.length ? ", with the objects in memory" : ""}.`
+              ? `This stops ${counted(value.units, "unit")} in ${value.clusters.join(", ")}.${!value.claims ? " The objects there are lost." : value.units > value.claims.length ? " The objects in memory are lost." : ""}`
               : "No running units are affected."}
           </p>
           {value.claims && (
