@@ -123,7 +123,7 @@ func TestEditing(t *testing.T) {
 	b.see("2 changes to make")
 	b.goTo("#/clusters")
 	b.click("Connect a cluster")
-	b.see("1 change to make", "cluster will be created")
+	b.see("Line 2", "base_url is required") // only the user knows it
 	b.click(editor)
 	b.paste("name: mine\n")
 

@@ -41,7 +41,7 @@ package_name: hello
 class_key: Greeter
 `,
   clusters: `name: edge-1
-base_url: http://crm.example.com:8088
+base_url: # write the URL of the cluster's CRM here, with its scheme and port
 `,
 };
 
