@@ -26,7 +26,7 @@ func (d *description) describeCluster(ctx context.Context, c clusterRow) error {
 		"Nodes ready", nodesText(h), "Availability", availability, "Load", loadText(h.Load),
 		"URL", c.BaseURL, "Protocol", string(c.Protocol), "Labels", labelsText(c.Labels),
 		"Environments", strings.Join(c.Environments, ", "), "Weight", weightText(c), "Capacity", capacity,
-		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "Name in its CRM", h.ClusterName)
+		"Managed by", string(c.ManagedBy), "CRM version", cli.Optional(h.CRMVersion), "Name in CRM", h.ClusterName)
 
 	units, _, err := d.c.ListClusterUnits(ctx, c.Name, url.Values{})
 	if err != nil && !client.NotFound(err) {
