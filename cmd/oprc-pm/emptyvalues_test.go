@@ -84,7 +84,7 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 			refusal := cli.CheckEmptyValues(cmd, []string{"--" + f.Name + "="})
 			switch entry := harmlessEntry(cmd, f.Name); {
 			case refusal != nil && entry != "":
-				t.Errorf("%s is in neverEmpty, and in harmlessWhenEmpty as %q", name, entry)
+				t.Errorf("%s is in cli.NeverEmpty, and in harmlessWhenEmpty as %q", name, entry)
 			case entry != "":
 				used[entry] = true
 			case refusal != nil || f.Value.Set("") != nil:
@@ -94,13 +94,13 @@ func TestEveryFlagWithAnEmptyValue(t *testing.T) {
 				}
 			default:
 				t.Errorf("%s accepts an empty value. If that can widen a deletion or a right, turn a protection off or select "+
-					"another target, add the flag to neverEmpty; else add it to harmlessWhenEmpty", name)
+					"another target, add the flag to cli.NeverEmpty; else add it to harmlessWhenEmpty", name)
 			}
 		})
 	})
 	for name := range cli.NeverEmpty {
 		if !used[name] {
-			t.Errorf("neverEmpty: no command has --%s", name)
+			t.Errorf("cli.NeverEmpty: no command has --%s", name)
 		}
 	}
 	for _, entries := range harmlessWhenEmpty {

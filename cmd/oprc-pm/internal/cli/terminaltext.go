@@ -20,7 +20,7 @@ func IsControl(r rune) bool {
 }
 
 // Escaped writes control characters, except line breaks and tabs, as \uXXXX. Inside a JSON string
-// that means the same text. It is the last defense, for text that cell or message did not clean.
+// that means the same text. It is the last defense, for text that Cell or Message did not clean.
 func Escaped(text string) string {
 	unsafe := func(r rune) bool { return r != '\n' && r != '\t' && IsControl(r) }
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, unsafe) {
@@ -37,7 +37,7 @@ func Escaped(text string) string {
 	return safe.String()
 }
 
-// Escaping is a writer that passes its text through escaped. Each write must hold whole characters.
+// Escaping is a writer that passes its text through Escaped. Each write must hold whole characters.
 type Escaping struct{ W io.Writer }
 
 // Write implements io.Writer.
