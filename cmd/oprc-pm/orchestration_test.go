@@ -100,7 +100,7 @@ func TestDrainEndsWhenNothingCanMove(t *testing.T) {
 	addSim(t, server, "edge-1", "--label", "zone=eu-1")
 	oprc(t, server, shopWith("placement: {clusters: 1, selector: {zone: eu-1}}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
 	r := oprc(t, server, "", "drain", "edge-1", "--wait=1h").want(t, cli.ExitUnavailable)
-	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "without the labels required", "oprc-pm uncordon edge-1")
+	contains(t, r.err, "error: 1 deployment can't leave edge-1\n  D: no other cluster fits: ", "the required labels", "oprc-pm uncordon edge-1")
 	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "being drained, but can't leave: no other cluster fits")
 	waitFor(t, "the deployment says why it stays", func() error {
 		if r := oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK); !strings.Contains(r.out, "should leave edge-1, but no other cluster fits") {
@@ -413,7 +413,7 @@ func TestWaitWarnsOfWhatIsMissing(t *testing.T) {
 		return fmt.Errorf("%s", r.out)
 	})
 	r := oprc(t, server, shopWith("placement: {clusters: 4}"), "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
-	contains(t, r.err, "warning: deployment/D runs, but not as asked for (NoFit): 3 of 4 clusters")
+	contains(t, r.err, "warning: deployment/D runs, but not as asked for (NoFit): found 3 of 4 clusters")
 }
 
 func TestOrchestrationUsage(t *testing.T) {

@@ -148,7 +148,7 @@ func (in input) rolloutEvents(now *model.RolloutStatus, name string) []model.Eve
 	}
 	another := before == nil || before.Generation != now.Generation || before.Revision != now.Revision
 	if now.Revision > 1 && (before == nil || before.Revision != now.Revision) {
-		add(model.EventNormal, "RolloutStarted", "the rollout of %s to %s begins", name, model.Counted(int(now.Total), "cluster"))
+		add(model.EventNormal, "RolloutStarted", "rolling out %s to %s", name, model.Counted(int(now.Total), "cluster"))
 	}
 	if now.Phase == was && !another {
 		return events

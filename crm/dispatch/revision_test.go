@@ -82,7 +82,7 @@ func (w *world) expectNamed(givenUp bool, name string) {
 		reason, want = "RolledBack", name+" was given up: refused by b: "
 	}
 	events := w.eventList("cart")
-	for _, told := range []struct{ reason, prefix string }{{reason, want}, {"RolloutStarted", "the rollout of " + name + " to 2 clusters begins"}} {
+	for _, told := range []struct{ reason, prefix string }{{reason, want}, {"RolloutStarted", "rolling out " + name + " to 2 clusters"}} {
 		at := slices.IndexFunc(events, func(e model.Event) bool { return e.Reason == told.reason })
 		if at < 0 || !strings.HasPrefix(events[at].Message, told.prefix) {
 			w.t.Errorf("events: got %+v, want one of %s that begins %q", events, told.reason, told.prefix)

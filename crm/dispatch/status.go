@@ -115,7 +115,11 @@ func (o observer) planned() model.Condition {
 	case len(p.Stranded)+len(o.desired.stuck) > 0:
 		return verdict(kind, model.ConditionTrue, ReasonStranded, "should leave %s, but no other cluster fits", model.NameList(o.desired.staying()))
 	}
-	return verdict(kind, model.ConditionTrue, "Planned", "one unit in each of %s", model.NameList(o.desired.selected()))
+	clusters, each := o.desired.selected(), "each of "
+	if len(clusters) == 1 {
+		each = ""
+	}
+	return verdict(kind, model.ConditionTrue, "Planned", "one unit in %s%s", each, model.NameList(clusters))
 }
 
 // staying returns the clusters that the deployment should leave but cannot.

@@ -200,7 +200,7 @@ func TestPlaceOfARemovedTargetIsKeptOpen(t *testing.T) {
 		plan := mustMake(t, unregister(again(in, away), "d"))
 		selects(t, plan, "a", "c")
 		keeps(t, home, plan, "a", "c")
-		contains(t, plan.Shortfall, "targets that cannot be used: 1 drained (b)")
+		contains(t, plan.Shortfall, "targets that cannot be used: 1 is drained (b)")
 		in.Clusters = change(in.Clusters, "b", func(c *Cluster) { c.Cordoned, c.Draining = false, false })
 		keeps(t, home, mustMake(t, unregister(again(in, plan), "d")), "a", "b", "c")
 	})
@@ -237,7 +237,7 @@ func TestPlacesOfARemovedEnvironmentAreKept(t *testing.T) {
 			keeps(t, home, one, "a", "p2")
 			reports(t, one)
 			if !backups {
-				contains(t, one.Shortfall, "environment prod gives 1 of 2 clusters; the others: 1 not registered (p1), 1 cordoned (p3)")
+				contains(t, one.Shortfall, "found 1 of 2 clusters in environment prod; 1 is not registered (p1), 1 is cordoned (p3)")
 			}
 			if len(one.Placed) != 3 {
 				t.Errorf("got places %+v, want all three", one.Placed)
@@ -298,7 +298,7 @@ func TestPlacesOfARemovedEnvironmentAreKept(t *testing.T) {
 		home := mustMake(t, in)
 		open := mustMake(t, unregister(again(in, home), "b"))
 		keeps(t, home, open, "a", "c")
-		contains(t, open.Shortfall, "2 of 3 clusters; the others: 1 not registered (b)")
+		contains(t, open.Shortfall, "found 2 of 3 clusters; 1 is not registered (b)")
 		keeps(t, home, mustMake(t, again(in, open)), "a", "b", "c")
 		in.Clusters = append(in.Clusters, cluster("d"))
 		moved := mustMake(t, unregister(again(in, open), "b"))

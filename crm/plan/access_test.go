@@ -28,7 +28,7 @@ func TestClustersWithoutAccessAreNotChosenForSecrets(t *testing.T) {
 	says(t, p, "b", "--as platform")
 
 	_, err := fails(t, unregister(in, "c"), ReasonNoFit)
-	contains(t, err.Message, "2 "+WithoutAccess+" (a, b); see oprc-pm clusters access a")
+	contains(t, err.Message, "2 are "+WithoutAccess+" (a, b); see oprc-pm clusters access a")
 	found := unregister(in, "c")
 	found.Clusters[0].Undetected = true
 	p = keepIn(found, mustMake(t, found), nil)

@@ -31,10 +31,6 @@ func (w *work) shortfall() string {
 		if have >= g.number || len(g.members) == 0 {
 			continue
 		}
-		part := fmt.Sprintf("%d of %d clusters", have, g.number)
-		if g.environment != "" {
-			part = fmt.Sprintf("environment %s gives %s", g.environment, part)
-		}
 		var others []int
 		for _, i := range g.members {
 			if !w.states[i].taken {
@@ -46,12 +42,18 @@ func (w *work) shortfall() string {
 				others = append(others, p.cluster)
 			}
 		}
+		found, why := fmt.Sprintf("found %d of %d clusters", have, g.number), "there are no others"
 		if len(others) > 0 {
-			part += "; the others: " + w.tally(others)
-		} else {
-			part += ", there are no more"
+			why = w.tally(others)
 		}
-		parts = append(parts, part)
+		switch {
+		case g.environment != "":
+			parts = append(parts, found+" in environment "+g.environment, why)
+		case w.presentPlaces() == 0 && len(others) > 0: // the message begins with "no cluster fits"
+			parts = append(parts, why)
+		default:
+			parts = append(parts, found, why)
+		}
 	}
 	return strings.Join(parts, "; ")
 }
@@ -77,7 +79,7 @@ func (w *work) whyStays() string {
 	return "no other cluster fits: " + w.tally(others)
 }
 
-// tally groups clusters by why they are not used: 2 Unhealthy (a, b), 1 full (c).
+// tally groups clusters by why they are not used: 2 are Unhealthy (a, b), 1 is full (c).
 func (w *work) tally(clusters []int) string {
 	var names [rejections][]string
 	for _, i := range clusters {
@@ -98,7 +100,7 @@ func (w *work) tally(clusters []int) string {
 			more = fmt.Sprintf(" and %d more", len(list)-enough)
 		}
 		parts = append(parts, fmt.Sprintf("%d %s (%s%s)",
-			len(list), rejection(reason).brief(), strings.Join(list[:min(len(list), enough)], ", "), more))
+			len(list), rejection(reason).brief(len(list) > 1), strings.Join(list[:min(len(list), enough)], ", "), more))
 	}
 	text := strings.Join(parts, ", ")
 	if lacking := names[rejectedNoAccess]; len(lacking) > 0 {
@@ -107,37 +109,41 @@ func (w *work) tally(clusters []int) string {
 	return text
 }
 
-// brief returns a short reason why clusters are not used.
-func (r rejection) brief() string {
+// brief returns a short reason why one or several clusters are not used, from the verb on.
+func (r rejection) brief(several bool) string {
+	is, has, lacks := "is ", "has ", "lacks "
+	if several {
+		is, has, lacks = "are ", "have ", "lack "
+	}
 	switch r {
 	case rejectedSelector, rejectedRequirement:
-		return "without the labels required"
+		return lacks + "the required labels"
 	case rejectedAffinity:
-		return "without the required neighbours"
+		return lacks + "the required neighbours"
 	case rejectedAntiAffinity:
-		return "with neighbours to keep away from"
+		return has + "neighbours to keep away from"
 	case rejectedAvoided:
-		return "avoided"
+		return is + "avoided"
 	case rejectedAbsent:
-		return "not registered"
+		return is + "not registered"
 	case rejectedDraining:
-		return "drained"
+		return is + "drained"
 	case rejectedCordoned:
-		return "cordoned"
+		return is + "cordoned"
 	case rejectedFull:
-		return "full"
+		return is + "full"
 	case rejectedWeight:
-		return "of weight 0"
+		return has + "weight 0"
 	case rejectedUnhealthy:
-		return "Unhealthy"
+		return is + "Unhealthy"
 	case rejectedUnknown:
-		return "of unknown health"
+		return has + "unknown health"
 	case rejectedNoAccess:
-		return WithoutAccess
+		return is + WithoutAccess
 	case rejectedSpread:
-		return "against the required spread"
+		return "would break the required spread"
 	case rejectedAvailability:
-		return "not available enough"
+		return is + "not available enough"
 	}
-	return "running it already"
+	return is + "running it already"
 }

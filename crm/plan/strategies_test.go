@@ -55,7 +55,7 @@ func TestExplicitTargets(t *testing.T) {
 			t.Parallel()
 			plan := mustMake(t, input(cart("a", "b"), change(named("a", "b"), "a", unfit)...))
 			selects(t, plan, "b")
-			contains(t, plan.Shortfall, "1 "+name+" (a)")
+			contains(t, plan.Shortfall, "1 is "+name+" (a)")
 			_, err := fails(t, input(cart("a"), cluster("a", unfit)), ReasonNoFit)
 			contains(t, err.Message, name)
 		})
@@ -122,7 +122,7 @@ func TestEnvironmentMapping(t *testing.T) {
 		d := cart("prod")
 		d.Placement = &model.Placement{Clusters: ptr(uint32(3))}
 		plan := mustMake(t, input(d, clusters...))
-		contains(t, plan.Shortfall, "environment prod gives 2 of 3 clusters; the others: 1 Unhealthy (four)")
+		contains(t, plan.Shortfall, "found 2 of 3 clusters in environment prod; 1 is Unhealthy (four)")
 	})
 	t.Run("the templates and node ids of an environment go with it", func(t *testing.T) {
 		t.Parallel()
@@ -281,7 +281,7 @@ func TestAffinity(t *testing.T) {
 	t.Run("required, but nowhere", func(t *testing.T) {
 		t.Parallel()
 		_, err := fails(t, with(model.Placement{Affinity: terms(model.AffinityTerm{Class: "Nothing", Required: true})}), ReasonNoFit)
-		contains(t, err.Message, "3 without the required neighbours (a, b, c)")
+		contains(t, err.Message, "no cluster fits: 3 lack the required neighbours (a, b, c)")
 	})
 	t.Run("a deployment does not follow others about", func(t *testing.T) {
 		t.Parallel()
@@ -365,7 +365,7 @@ func TestSpread(t *testing.T) {
 		if got := zonesOf(plan); got["a"] != 2 || got["b"] != 1 {
 			t.Errorf("got %v, want 2 of a and 1 of b", plan.SelectedClusters())
 		}
-		contains(t, plan.Shortfall, "against the required spread")
+		contains(t, plan.Shortfall, "2 would break the required spread")
 	})
 	t.Run("max_skew allows more", func(t *testing.T) {
 		t.Parallel()

@@ -84,7 +84,7 @@ func clusterObstacle(in *Input, p *Plan) (string, error) {
 		// Falling back to memory is final, so wait until the facts are known.
 		return "", Errorf(model.ReasonAwaitingProbes, "a persistent class waits for the first answer of cluster %s, to know whether it has volumes", c.Name)
 	case !c.Capabilities.Platform:
-		return fmt.Sprintf("the CRM of cluster %s is not the platform's", c.Name), nil
+		return fmt.Sprintf("cluster %s does not support volumes", c.Name), nil
 	case p.Volume().Request != nil:
 		return "", nil // it waits for access
 	default:
