@@ -60,6 +60,8 @@ type Kubernetes interface {
 	// RestartFunctions has the pods of functions replaced. FunctionsRestarted tells how far that is.
 	RestartFunctions(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
 	FunctionsRestarted(ctx context.Context, units []model.UnitStatus) (model.FunctionRestart, error)
+	// CountPods counts the pods of a unit's functions, by function key.
+	CountPods(ctx context.Context, unit model.UnitStatus) (map[string]model.PodCount, error)
 	// RunningGrid finds the data grid that serves a unit.
 	RunningGrid(ctx context.Context, unit model.UnitStatus) (model.RunningGrid, error)
 	// Invoke runs a method there, at most once. Only after unknown_outcome may it have run.

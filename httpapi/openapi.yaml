@@ -1104,6 +1104,10 @@ paths:
       description: The states are the recorded ones. The tree holds all clusters of the deployment.
       parameters:
         - $ref: '#/components/parameters/key'
+        - name: replicas
+          in: query
+          description: Ask Kubernetes for the replicas of each function in the 10 worst clusters, for up to 2 seconds.
+          schema: {type: boolean}
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
@@ -4054,6 +4058,13 @@ components:
         why: {type: string, description: the reason for the state}
         detail: {type: string, description: a description for people}
         since: {type: string, format: date-time}
+        replicas:
+          type: object
+          description: The pods of a function. It is present only if the request asked for it and Kubernetes answered.
+          required: [ready, desired]
+          properties:
+            ready: {type: integer}
+            desired: {type: integer}
         broken: {type: boolean, description: 'the resource, or one below it, needs attention'}
         rollout:
           type: object

@@ -79,7 +79,7 @@ var routes = []route{
 	{put, "/api/v1/deployments/{key}", "putDeployment", (*Server).handlePutDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
 	{del, "/api/v1/deployments/{key}", "deleteDeployment", (*Server).handleDeleteDeployment, access.Deployments, access.Write, access.One, forTenants | takesDryRun},
 	{get, "/api/v1/deployments/{key}/plan", "getDeploymentPlan", (*Server).handleDeploymentPlan, access.Deployments, access.Read, access.One, forTenants},
-	{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", (*Server).handleDeploymentTree, access.Deployments, access.Read, access.One, forTenants},
+	{get, "/api/v1/deployments/{key}/tree", "getDeploymentTree", (*Server).handleDeploymentTree, access.Deployments, access.Read, access.One, forTenants | relayed},
 	{get, "/api/v1/deployments/{key}/revisions", "listRevisions", (*Server).handleListRevisions, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}", "getRevision", (*Server).handleGetRevision, access.Deployments, access.Read, access.One, forTenants},
 	{get, "/api/v1/deployments/{key}/revisions/{revision}/diff", "diffRevisions", (*Server).handleDiffRevisions, access.Deployments, access.Read, access.One, forTenants},

@@ -5,6 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"slices"
+	"sync"
+	"time"
+
 	"github.com/oprc/oprc-pm/crm/plan"
 	"github.com/oprc/oprc-pm/httpapi/internal/tree"
 	"github.com/oprc/oprc-pm/model"
@@ -31,11 +35,47 @@ func (s *Server) handleDeploymentTree(rq request) error {
 	if err != nil {
 		return err
 	}
+	replicas, _, err := rq.queryBool("replicas")
+	if err != nil {
+		return err
+	}
 	deployments, err := rq.viewTree(func(storage.Reader) ([]string, error) { return []string{key}, nil })
 	if err != nil {
 		return err
 	}
-	return rq.answerLarge(tree.OfDeployment(deployments[0], s.deps.Clusters.Cluster))
+	root := tree.OfDeployment(deployments[0], s.deps.Clusters.Cluster)
+	if replicas && s.deps.Kubernetes != nil {
+		rq.countPods(root, deployments[0].Units)
+	}
+	return rq.answerLarge(root)
+}
+
+// These bound the questions to Kubernetes for one tree.
+const (
+	mostCountedClusters = 10
+	countingTime        = 2 * time.Second
+)
+
+// countPods adds the replicas to the functions in a deployment's worst clusters. A function stays
+// without them if its cluster does not answer in time: the tree is needed most when a cluster is ill.
+func (rq request) countPods(root model.ResourceNode, units []model.UnitStatus) {
+	ctx := rq.deadline(countingTime)
+	defer ctx.release()
+	var asking sync.WaitGroup
+	for _, cluster := range root.Children[:min(len(root.Children), mostCountedClusters)] {
+		for _, node := range cluster.Children {
+			unit := units[slices.IndexFunc(units, func(u model.UnitStatus) bool { return u.Cluster == cluster.Name && u.ID == node.Name })]
+			asking.Go(func() {
+				counts, _ := rq.s.deps.Kubernetes.CountPods(ctx, unit)
+				for i, part := range node.Children {
+					if count, known := counts[part.Name]; known && part.Kind == model.ResourceFunction {
+						node.Children[i].Replicas = &count
+					}
+				}
+			})
+		}
+	}
+	asking.Wait()
 }
 
 // handlePackageTree returns the tree of a package, with its worst deployments.

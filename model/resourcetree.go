@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // ResourceNode is a resource with everything that runs for it: package, class, deployment, cluster,
 // unit, and the parts of the unit.
@@ -14,6 +17,8 @@ type ResourceNode struct {
 	Why    string     `json:"why,omitempty"`
 	Detail string     `json:"detail,omitempty"`
 	Since  *time.Time `json:"since,omitempty"`
+	// Replicas is set on a function if the request asked for it and its Kubernetes answered.
+	Replicas *PodCount `json:"replicas,omitempty"`
 	// Broken means that the resource, or one below it, needs attention.
 	Broken bool `json:"broken,omitzero"`
 	// Rollout is set on a deployment whose rollout is under way.
@@ -22,6 +27,15 @@ type ResourceNode struct {
 	Children []ResourceNode `json:"children,omitempty"`
 	Omitted  int            `json:"omitted,omitzero"`
 }
+
+// PodCount is the number of a function's pods at one moment. It is never stored.
+type PodCount struct {
+	Ready   int64 `json:"ready"`
+	Desired int64 `json:"desired"`
+}
+
+// String returns the count as kubectl shows it: 2/3.
+func (c PodCount) String() string { return fmt.Sprintf("%d/%d", c.Ready, c.Desired) }
 
 // ResourceKind is the kind of a ResourceNode.
 type ResourceKind string

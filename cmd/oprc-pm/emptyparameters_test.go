@@ -29,7 +29,7 @@ var (
 	}
 	// switchParameters are true when they are present, with or without "=".
 	switchParameters = []string{
-		"apply_deployments", "as_text", "cascade", "data_grid", "disabled", "dry_run", "force", "here", "previous", "refresh", "strict", "take_over", "until_start",
+		"apply_deployments", "as_text", "cascade", "data_grid", "disabled", "dry_run", "force", "here", "previous", "refresh", "replicas", "strict", "take_over", "until_start",
 	}
 	// readingParameters are harmless in operations that change nothing. They are filters, positions
 	// and the steps of a login.

@@ -19,6 +19,7 @@ import (
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/serve"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/show"
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/takeover"
+	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/tree"
 )
 
 const rootLong = `oprc-pm is the Package Manager of an Object-as-a-Service platform. It stores packages
@@ -66,6 +67,7 @@ func rootCommand(env *cli.Env) *cobra.Command {
 	root.SetHelpCommandGroupID("other")
 	for _, cmd := range slices.Concat(
 		show.Commands(env),
+		tree.Commands(env),
 		apply.Commands(env),
 		operate.Commands(env),
 		objects.Commands(env),

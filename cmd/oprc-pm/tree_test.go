@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"regexp"
+
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
 	"github.com/oprc/oprc-pm/crm/sim"
 	"github.com/oprc/oprc-pm/internal/config"
@@ -73,14 +75,17 @@ func TestTreeOfAChangeInPlace(t *testing.T) {
 	server := "http://" + node.Addresses().HTTPAddr
 	oprc(t, server, "", "create", "cluster", "edge", "--url", edge.GRPCURL()).want(t, cli.ExitOK)
 	oprc(t, server, persistentShop, "apply", "-f", "-", "--wait=1m").want(t, cli.ExitOK)
-	waitForTree(t, server, "data grid: running", "volume d-", "objects (on the volume)")
+	waitForTree(t, server, "function f: running 1/1 (pods of img:1)", "data grid: running\n", "volume d-", "objects (on the volume)")
+	if out := oprc(t, server, "", "describe", "deployment/D").want(t, cli.ExitOK).out; !regexp.MustCompile(`Replicas:\n.*READY\n +edge +\S+ +f +1/1\n`).MatchString(out) {
+		t.Errorf("describe has no replicas:\n%s", out)
+	}
 	for waiting, why := range map[string]string{
 		"ImagePullBackOff": "cannot be pulled", "CrashLoopBackOff": "container crashed", "Unschedulable": "no node has room", "FailedCreate": "exceeded quota",
 	} {
 		image := "img:" + strings.ToLower(waiting)
 		edge.SetFaults(sim.Faults{Images: []sim.ImageFault{{Image: image, Waiting: waiting, Message: why}}})
 		oprc(t, server, strings.Replace(persistentShop, "img:1", image, 1), "apply", "-f", "-").want(t, cli.ExitOK)
-		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED (pods of "+image+")", why)
+		waitForTree(t, server, "failed    1  edge", "! function f: DEGRADED 1/1 (pods of "+image+")", why)
 	}
 }
 

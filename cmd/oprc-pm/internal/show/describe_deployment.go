@@ -51,6 +51,7 @@ func (d *description) describeDeployment(ctx context.Context, dep model.Deployme
 		return err
 	}
 	d.section("Units", t)
+	d.replicasSection(ctx, dep.Key)
 	d.deploymentSecrets(dep, revision)
 	if err := d.methodsSection(ctx, dep.Key); err != nil {
 		return err

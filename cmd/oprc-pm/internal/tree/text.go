@@ -1,4 +1,4 @@
-package show
+package tree
 
 import (
 	"fmt"
@@ -74,6 +74,9 @@ func (p *treePrinter) node(node model.ResourceNode, first, below string) {
 		more = below + "│  "
 	}
 	title, detail := p.title(node)
+	if node.Replicas != nil {
+		title += " " + node.Replicas.String()
+	}
 	if !open && hasChildren {
 		detail, p.folded = detail+" …", true
 	}
