@@ -69,7 +69,7 @@ func TestRolloutStatusTellsWhatWasTakenBack(t *testing.T) {
 	contains(t, r.out, "deployment/D Complete: revision 3 (return to revision 1) runs in 1 of 1 clusters\n")
 	contains(t, oprc(t, server, "", "describe", "deployment", "D").want(t, cli.ExitOK).out, "Complete: revision 3 (return to revision 1) runs")
 	history := oprc(t, server, "", "rollout", "history", "D").want(t, cli.ExitOK).out
-	if !regexp.MustCompile(`REVISION +GENERATION +AGE +GOOD SINCE +CHANGED +CAUSE\n.*\n.*\nD .* deployment +return to revision 1\n`).MatchString(history) {
+	if !regexp.MustCompile(`REVISION +GENERATION +AGE +GOOD SINCE +CHANGED +CAUSE\n.* -\n.* package +functions.provision_config.container_image\nD .* deployment +return to revision 1\n`).MatchString(history) {
 		t.Errorf("history does not tell what changed:\n%s", history)
 	}
 	// A person who applies an old document again takes nothing back.

@@ -105,7 +105,10 @@ func (p commands) rolloutHistoryCommand() *cobra.Command {
 		Use:   "history DEPLOYMENT",
 		Short: "List the revisions of a deployment",
 		Long: `List the stored revisions: the newest ones, and always the last one that ran everywhere.
-undo rolls back to one of them.`,
+undo rolls back to one of them.
+
+CAUSE names the fields that differ from the revision before. apply stores a package
+and then its deployment, so one apply that changes both can make two revisions.`,
 		Example: `  oprc-pm rollout history Record
   oprc-pm rollout history Record -o yaml`,
 		Args:              cli.UsageArgs(cobra.ExactArgs(1)),

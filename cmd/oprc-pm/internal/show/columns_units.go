@@ -70,12 +70,7 @@ var revisionColumns = []Column[model.Revision]{
 	{"REVISION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Revision) }},
 	{"GENERATION", false, func(r model.Revision, _ time.Time) string { return cli.UintText(r.Generation) }},
 	{"AGE", false, func(r model.Revision, now time.Time) string { return cli.Age(now, &r.CreatedAt) }},
-	{"GOOD SINCE", false, func(r model.Revision, now time.Time) string {
-		if text := cli.Age(now, r.GoodSince); text != "" {
-			return text + " ago"
-		}
-		return ""
-	}},
+	{"GOOD SINCE", false, func(r model.Revision, now time.Time) string { return cli.Age(now, r.GoodSince) }},
 	{"CHANGED", false, func(r model.Revision, _ time.Time) string { return r.Changed }},
 	{"CAUSE", false, func(r model.Revision, _ time.Time) string { return r.Cause }},
 	{"TEMPLATE", true, func(r model.Revision, _ time.Time) string { return r.Template }},

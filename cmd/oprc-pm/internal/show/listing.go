@@ -10,6 +10,7 @@ import (
 	"net/url"
 
 	"github.com/oprc/oprc-pm/cmd/oprc-pm/internal/cli"
+	"github.com/oprc/oprc-pm/internal/client"
 	"github.com/oprc/oprc-pm/model"
 )
 
@@ -51,6 +52,11 @@ func PrintList(ctx context.Context, env *cli.Env, kindName string, query url.Val
 	found, err := fetch(ctx, c, targetGroup{kind: k}, query, 0)
 	if err != nil {
 		return err
+	}
+	if kindName == client.Revisions && output != cli.OutputJSON && output != cli.OutputYAML {
+		if err := nameChangedFields(found.Items); err != nil {
+			return err
+		}
 	}
 	list := &Listing{Env: p.Env, Kind: k, Output: output}
 	if err := list.Add(found.Items); err != nil {
