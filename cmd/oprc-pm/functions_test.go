@@ -13,7 +13,7 @@ func TestUnknownFunctionsAreToldEverywhere(t *testing.T) {
 	t.Parallel()
 	server := startNode(t)
 	const deployment = "{key: D, class_key: C, package_name: shop, functions: [{function_key: G, provision_config: {container_image: \"img:1\"}}]}\n"
-	const want = "WARNING: deployment/D: functions[0].function_key: function \"G\" is not defined in package shop; known: F\n"
+	const want = "warning: deployment/D: functions[0].function_key: function \"G\" is not defined in package shop; known: F\n"
 	told := func(text string, lines ...string) {
 		t.Helper()
 		for _, line := range lines {

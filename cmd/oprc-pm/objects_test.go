@@ -255,7 +255,7 @@ func TestOnlyAWholeExportSucceeds(t *testing.T) {
 func TestExportWarnsOfWhatCannotBeImported(t *testing.T) {
 	t.Parallel()
 	server := answering(t, asExport("d", `"c"`, `{"id":"huge","entries":{},"text":{"log":"`+strings.Repeat("x", objects.MaxEntryBytes)+`"}}`+"\n"))
-	contains(t, oprc(t, server, "", "objects", "export", "d").want(t, cli.ExitOK).err, "WARNING: deployment/d: ", `"log" of object huge (4.0 MiB)`)
+	contains(t, oprc(t, server, "", "objects", "export", "d").want(t, cli.ExitOK).err, "warning: deployment/d: ", `"log" of object huge (4.0 MiB)`)
 }
 
 // Fault: a batch fails at the node, and then at the data grid. Later a data grid restarts between two batches.

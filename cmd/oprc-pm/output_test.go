@@ -15,10 +15,10 @@ func TestEqualWarningsAreFolded(t *testing.T) {
 		fmt.Fprintf(&files, "---\nname: p%d\nsalt: 1\n", i)
 	}
 	r := oprc(t, "", files.String()+"---\nname: q\npepper: 1\n---\nname: r\npepper: 1\n", "apply", "--dry-run=client", "-f", "-").want(t, cli.ExitOK)
-	equal(t, r.err, `WARNING: standard input: document 1: salt: is not a known field and is ignored
-WARNING: standard input: document 301: pepper: is not a known field and is ignored
-WARNING: 299 more (standard input: document 2, standard input: document 3, standard input: document 4, …): salt: is not a known field and is ignored
-WARNING: standard input: document 302: pepper: is not a known field and is ignored
+	equal(t, r.err, `warning: standard input: document 1: salt: is not a known field and is ignored
+warning: standard input: document 301: pepper: is not a known field and is ignored
+warning: 299 more (standard input: document 2, standard input: document 3, standard input: document 4, …): salt: is not a known field and is ignored
+warning: standard input: document 302: pepper: is not a known field and is ignored
 `)
 }
 

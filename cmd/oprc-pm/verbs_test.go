@@ -175,7 +175,7 @@ func TestApplyInput(t *testing.T) {
 		"unknown field is a warning": {
 			args: []string{"apply", "-f", "-"}, stdin: "name: loose\nversion: 1\ncolour: red\n",
 			out: "package/loose created\n",
-			err: []string{"WARNING: standard input: document 1: colour: is not a known field and is ignored\n"},
+			err: []string{"warning: standard input: document 1: colour: is not a known field and is ignored\n"},
 		},
 		"strict": {
 			args: []string{"apply", "--strict", "-f", "-"}, stdin: "name: strict\nversion: 1\ncolour: red\n",

@@ -126,7 +126,7 @@ func (p commands) unknownFields(path string, m model.Manifest, strict bool) []mo
 			problems = append(problems, model.Problem{Path: where + ": " + field, Message: "is not a known field" + m.FieldHint(field)})
 			continue
 		}
-		p.WarnOfMistake(where, field+": is not a known field and is ignored"+m.FieldHint(field))
+		p.Warn(where, field+": is not a known field and is ignored"+m.FieldHint(field))
 	}
 	return problems
 }

@@ -23,7 +23,7 @@ func CheckRunnable(ctx context.Context, env *cli.Env, c manifest.Stored, set Man
 	}
 	if set.Modules != nil {
 		for _, unread := range set.Modules.unread {
-			env.WarnOfMistake(unread.problem.Path, unread.message+"; the value stays as it is, and no cluster can run it")
+			env.Warn(unread.problem.Path, unread.message+"; the value stays as it is, and no cluster can run it")
 		}
 	}
 	return nil

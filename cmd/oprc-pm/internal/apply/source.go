@@ -53,7 +53,7 @@ func (p commands) tellMistakes(problems []model.Problem, strict bool) error {
 		if strict && problem.Mistake {
 			refused = append(refused, problem)
 		} else {
-			p.WarnOfMistake(problem.Path, problem.Message)
+			p.Warn(problem.Path, problem.Message)
 		}
 	}
 	return model.Invalid(refused)

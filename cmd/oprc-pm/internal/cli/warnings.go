@@ -27,18 +27,12 @@ type warnings struct {
 }
 
 type sameWarning struct {
-	label string
 	count int
 	named []string
 }
 
 // Warn prints a warning about a resource, or about a document in a file.
-func (p *Env) Warn(about, text string) { p.warnAs("warning", about, text) }
-
-// WarnOfMistake is warn for a likely mistake. It stands out from ordinary warnings.
-func (p *Env) WarnOfMistake(about, text string) { p.warnAs("WARNING", about, text) }
-
-func (p *Env) warnAs(label, about, text string) {
+func (p *Env) Warn(about, text string) {
 	text = Message(text)
 	same := p.Warned.more[text]
 	if same == nil {
@@ -46,8 +40,8 @@ func (p *Env) warnAs(label, about, text string) {
 			p.Warned.more = map[string]*sameWarning{}
 		}
 		p.Warned.order = append(p.Warned.order, text)
-		p.Warned.more[text] = &sameWarning{label: label}
-		p.warnOne(label, about, text)
+		p.Warned.more[text] = &sameWarning{}
+		p.warnOne(about, text)
 		return
 	}
 	if same.count++; len(same.named) < NamedWarnings {
@@ -55,8 +49,8 @@ func (p *Env) warnAs(label, about, text string) {
 	}
 }
 
-func (p *Env) warnOne(label, about, text string) {
-	_, _ = fmt.Fprintf(p.Err, "%s: %s: %s\n", label, Message(about), text)
+func (p *Env) warnOne(about, text string) {
+	_, _ = fmt.Fprintf(p.Err, "warning: %s: %s\n", Message(about), text)
 }
 
 // EndWarnings prints the summary of repeated warnings.
@@ -65,10 +59,10 @@ func (p *Env) EndWarnings() {
 		switch same := p.Warned.more[text]; {
 		case same.count <= fewWarnings:
 			for _, about := range same.named {
-				p.warnOne(same.label, about, text)
+				p.warnOne(about, text)
 			}
 		default:
-			_, _ = fmt.Fprintf(p.Err, "%s: %d more (%s, …): %s\n", same.label, same.count, Message(strings.Join(same.named, ", ")), text)
+			_, _ = fmt.Fprintf(p.Err, "warning: %d more (%s, …): %s\n", same.count, Message(strings.Join(same.named, ", ")), text)
 		}
 	}
 	p.Warned = warnings{Ended: append(p.Warned.Ended, p.Warned.order...)}

@@ -78,10 +78,10 @@ func (p commands) exportObjects(ctx context.Context, key, cluster, file string) 
 	p.Errorf("deployment/%s: %s exported%s (%s in %s)\n", key, model.Counted(export.count, "object"), where,
 		humanize.IBytes(export.bytes.Load()), p.Now().Sub(begun).Round(10*time.Millisecond))
 	for _, text := range export.warnings {
-		p.WarnOfMistake("deployment/"+key, text)
+		p.Warn("deployment/"+key, text)
 	}
 	if len(export.tooLarge) > 0 {
-		p.WarnOfMistake("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
+		p.Warn("deployment/"+key, fmt.Sprintf("the export is whole, but an import cannot bring back an object with an entry of more than %d bytes. "+
 			"Have the class split these entries before you give up the objects: %s", objects.MaxEntryBytes, model.NameList(export.tooLarge)))
 	}
 	return nil

@@ -86,7 +86,7 @@ type rollout struct {
 	// coming holds the deployments that are on their way, and failing those that have an error.
 	coming, failing map[string]bool
 
-	// live redraws a table on a terminal; otherwise each change is a line.
+	// live redraws a table on a terminal; otherwise said holds the last news of each deployment.
 	live  bool
 	drawn int
 	said  map[string]string
@@ -359,32 +359,51 @@ func (r *rollout) sorted(key string) []model.UnitStatus {
 	return units
 }
 
-// show prints the progress: redrawn in place on a terminal, else a line for each
-// deployment whose state changed.
+// show prints the progress. On a terminal it redraws a table. Otherwise a deployment gets a line
+// when the wait begins, when the reason for the wait changes, and when it runs.
 func (r *rollout) show() {
 	if r.live {
 		r.drawn = redraw(r.p.Err, r.secrets.news(), r.table(), r.drawn)
 		return
 	}
 	for _, key := range r.touched {
-		var units []string
-		for _, u := range r.sorted(key) {
-			text := u.Cluster + " " + string(u.Phase)
-			if u.Phase == model.UnitDeploying && u.Modules.State == model.ModulesCompiling {
-				text += ": " + cli.Cell(u.Message) // it may take minutes
-			}
-			units = append(units, text)
-		}
-		line := fmt.Sprintf("deployment/%s %s", key, show.ConditionText(r.deployments[key]))
-		if len(units) > 0 {
-			line += " (" + strings.Join(units, ", ") + ")"
-		}
-		if r.said[key] != line {
-			r.said[key] = line
-			_, _ = fmt.Fprintln(r.p.Err, line)
+		news, text := r.news(key)
+		if said, begun := r.said[key]; !begun || news != "" && news != said {
+			r.said[key] = news
+			r.p.Errorf("deployment/%s %s%s\n", key, show.ConditionText(r.deployments[key]), text)
 		}
 	}
 	r.p.Errorf("%s", r.secrets.news())
+}
+
+// news returns the reason why a deployment is waited for, or that it runs, and the text to print for
+// that. The same reason in another cluster is no news. Both are empty if nothing is in its way.
+func (r *rollout) news(key string) (news, text string) {
+	d, units := r.deployments[key], r.sorted(key)
+	if d.ObservedGeneration < d.Generation {
+		return "", ""
+	}
+	if d.Condition == model.DeploymentRunning {
+		phases := make([]string, len(units))
+		for i, u := range units {
+			phases[i] = u.Cluster + " " + string(u.Phase)
+		}
+		if len(units) > 0 {
+			text = " (" + model.NameList(phases) + ")"
+		}
+		return show.ConditionText(d), text
+	}
+	for _, u := range units {
+		if why := cli.Cell(withoutSecretCommands(show.UnitText(u))); show.UnitText(u) != "" && u.Phase != model.UnitRunning {
+			return why, ": " + u.Cluster + ": " + why
+		}
+	}
+	why := d.Summary().Why
+	if why == "" || slices.ContainsFunc(d.Conditions, func(c model.Condition) bool { return c.Message == why && c.Status == model.ConditionTrue }) {
+		return "", ""
+	}
+	why = cli.Cell(withoutSecretCommands(why))
+	return why, ": " + why
 }
 
 // redraw prints t over the lines drawn before and returns how many there are now. The lines in

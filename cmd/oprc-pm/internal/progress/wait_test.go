@@ -116,8 +116,49 @@ func TestWaitShowsTheCompilation(t *testing.T) {
 		}
 	}
 	r.show()
-	testtext.Contains(t, out.String(), "(edge DEPLOYING: it compiles)")
+	testtext.Contains(t, out.String(), ": edge: it compiles\n")
 	if opened != 1 {
 		t.Errorf("the wait was extended %d times, want once for one shard", opened)
+	}
+}
+
+// Fault: in a pipe, each step of each unit got a line, and none of them said why the wait went on.
+// Expected: a line at the start, one for each new reason, and one at the end.
+func TestWaitPrintsALineWhenTheReasonChanges(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	r := &rollout{p: commands{&cli.Env{Err: &out}}, touched: []string{"D"}}
+	r.reset()
+	const pull = "image cart:9 cannot be pulled"
+	for _, step := range []struct {
+		condition    model.DeploymentCondition
+		phaseA, whyA string
+		phaseB, whyB string
+	}{
+		{model.DeploymentPending, "PENDING", "", "PENDING", ""},
+		{model.DeploymentDeploying, "DEPLOYING", "", "PENDING", ""},
+		{model.DeploymentDeploying, "DEPLOYING", pull, "DEPLOYING", ""},
+		{model.DeploymentDeploying, "RUNNING", "", "DEPLOYING", pull},
+		{model.DeploymentDeploying, "RUNNING", "", "DEPLOYING", "no node has room"},
+		{model.DeploymentDeploying, "RUNNING", "", "RUNNING", ""},
+		{model.DeploymentRunning, "RUNNING", "", "RUNNING", ""},
+		{model.DeploymentRunning, "RUNNING", "", "RUNNING", ""},
+	} {
+		d := model.Deployment{Key: "D"}
+		d.Generation, d.ObservedGeneration, d.Condition = 1, 1, step.condition
+		r.deployments["D"] = d
+		r.units["D"] = map[string]model.UnitStatus{
+			"a/u": {Cluster: "a", Phase: model.UnitPhase(step.phaseA), Message: step.whyA},
+			"b/u": {Cluster: "b", Phase: model.UnitPhase(step.phaseB), Message: step.whyB},
+		}
+		r.show()
+	}
+	const want = `deployment/D PENDING
+deployment/D DEPLOYING: a: image cart:9 cannot be pulled
+deployment/D DEPLOYING: b: no node has room
+deployment/D RUNNING (a RUNNING, b RUNNING)
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}
 }
