@@ -38,8 +38,9 @@ func TestApplying(t *testing.T) {
 	b.see("All is well")
 	b.click("Apply")
 	b.paste(twoChanges)
-	b.see("2 changes to make", "Record", "oaas-2 removed", "−   - oaas-2", "second", "oaas-1 new", "oprc-pm apply -f FILE", "Apply 2 changes")
+	b.see("2 changes to make", "Record", "−   - oaas-2", "second", "oaas-1 gets a unit", "oprc-pm apply -f FILE", "Apply 2 changes")
 	b.asked("what would this change do?", 1)
+	b.wait("the removal stands out", `document.querySelector(".changes .reason.bad").innerText === "This stops and removes 1 unit in oaas-2."`)
 	b.wait("a red line with its sign", `document.querySelector(".diff .bad").innerText.startsWith("−")`)
 	b.loadAxe()
 	for scheme, rules := range map[string][]string{"light": nil, "dark": {"color-contrast"}} {
@@ -51,11 +52,11 @@ func TestApplying(t *testing.T) {
 	}
 
 	b.click("Rehearse")
-	b.see("Safe", "Apply is done after", "oaas-2 ends")
+	b.see("Safe", "Apply: this takes", "oaas-2 ends")
 	b.choose("oaas-1")
 	b.see("oprc-pm rehearse -f FILE --lose oaas-1")
 	b.click("Rehearse")
-	b.see("Unsafe", "Lose oaas-1 is done after", "Running in too few clusters")
+	b.see("Unsafe", "Lose oaas-1: this takes", "Running in too few clusters")
 	for _, violation := range b.violations() {
 		t.Error(violation)
 	}
@@ -65,7 +66,8 @@ func TestApplying(t *testing.T) {
 	// Somebody is faster.
 	p.deploy("second", "oaas-2")
 	b.click("Apply 2 changes")
-	b.see("something changed since the preview", "oaas-1 new, oaas-2 removed")
+	b.see("something changed since the preview")
+	b.wait("a second removal", `document.querySelectorAll(".changes .reason.bad").length === 2`)
 	b.click("Apply 2 changes")
 	b.see("Applied 2 changes")
 	b.wait("both run", `[...document.querySelectorAll(".changes li")].filter(e => e.innerText.includes("Running")).length === 2`)
@@ -81,7 +83,7 @@ func TestApplying(t *testing.T) {
 	b.choose("oaas-1")
 	b.see("oprc-pm rehearse --lose oaas-1")
 	b.click("Rehearse")
-	b.see("Lose oaas-1 is done after", "Unsafe")
+	b.see("Lose oaas-1: this takes", "Unsafe")
 }
 
 // choose chooses something from the only list on the page.
@@ -134,8 +136,56 @@ func TestEditing(t *testing.T) {
 	b.click("Edit")
 	b.wait("the deployment in the editor", `document.querySelector("textarea").value.includes("key: cart\n")`)
 	b.see("Nothing changes")
+
+	// Fault: a second Edit overwrote the draft that the first one had rescued.
+	// Expected: both drafts can be restored.
+	b.click(editor)
+	b.paste("name: other\n")
+	b.goTo("#/packages/shop")
+	b.click("Edit")
+	b.see("starts with name: other", "starts with name: mine")
+	b.click("Discard it")
+	b.wait("one draft is left", `!document.body.innerText.includes("name: other")`)
 	b.click("Restore the draft")
 	b.wait("the draft in the editor", `document.querySelector("textarea").value === "name: mine\n"`)
+
+	eval[bool](b, `(d => d.items.add(new File(["name: file"], "a.yaml")) && document.querySelector("textarea").dispatchEvent(new DragEvent("drop", {dataTransfer: d})))(new DataTransfer())`)
+	b.see("starts with name: mine")
+}
+
+// TestEditingAtTheSameTime has somebody else change a deployment between Edit and the preview.
+//
+// Fault: the text overwrote that change, and only the diff showed it.
+// Expected: the page shows the change, and applies nothing until the user goes on.
+func TestEditingAtTheSameTime(t *testing.T) {
+	t.Parallel()
+	b := newTab(t)
+	p := newProgram(t)
+	p.deploy("cart", "oaas-1")
+	b.open(p.url + "/#/deployments/cart")
+	b.click("Edit")
+	b.see("Nothing changes")
+	p.deploy("cart", "oaas-2")
+	const mine = "key: cart\npackage_name: example\nclass_key: Record\ntarget_envs: "
+	b.click(editor)
+	b.paste(mine + "[oaas-1, oaas-2]\n")
+	b.see("Somebody changed cart after you began to edit it", "Apply 1 change")
+	b.wait("their change", `document.querySelector("[aria-label='Their change'] .good").innerText.includes("oaas-2")`)
+	b.wait("the preview is current", `document.querySelector("section[aria-busy=false]")`)
+	if eval[bool](b, "!!"+named+`("Apply 1 change")`) {
+		t.Error("the text can be applied over the other change")
+	}
+	b.picture("conflict", "few", "light")
+	b.click("Continue with my text")
+	b.click("Apply 1 change")
+	b.see("Applied 1 change")
+
+	// The user's own change is no conflict.
+	b.click(editor)
+	b.paste(mine + "[oaas-1]\n")
+	b.see("1 change to make")
+	b.click("Apply 1 change")
+	b.see("Applied 1 change")
 }
 
 // TestReadersDoNotApply: a read-only user sees which right is missing.

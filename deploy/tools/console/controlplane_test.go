@@ -56,10 +56,10 @@ func TestControlPlane(t *testing.T) {
 	b := newTab(t)
 	urls, backups := newServers(t, 3)
 	b.open(urls[0])
-	b.see("3 of 3 healthy, tolerates 1 failure", "none: no schedule")
+	b.see("3 of 3 healthy, tolerates 1 failure", "No backups are scheduled")
 	b.asked("is the control plane healthy and backed up?", 0)
 	b.click("Control plane")
-	b.see("node-1", "node-2", "node-3", "leader", "Last contact", "Back up now", backups)
+	b.see("node-1", "node-2", "node-3", "leader", "Last contact", "Up to date", "Back up now", backups)
 	b.asked("which server, and which backup?", 1)
 
 	b.click("Back up now")
@@ -80,6 +80,7 @@ func TestControlPlane(t *testing.T) {
 	button := eval[string](b, `[...document.querySelectorAll("[aria-label=Servers] button")][0].innerText.trim()`)
 	words := strings.Fields(button)
 	next := words[len(words)-1]
+	b.size(390, 800) // a phone has the button too
 	b.click(button)
 	b.see("takes over from", "oprc-pm cluster transfer-leader "+next)
 	b.loadAxe()
@@ -87,6 +88,7 @@ func TestControlPlane(t *testing.T) {
 		t.Error(violation)
 	}
 	b.picture("transfer", "real", "light")
+	b.size(1280, 800)
 	b.click("Make " + next + " the leader")
 	b.wait(next+" leads", leader+`.innerText.includes(`+quoted(next)+`) && !document.querySelector("dialog")`)
 }
@@ -126,6 +128,10 @@ func TestControlPlaneInTrouble(t *testing.T) {
 	b.see("2 items need attention", "node-3", "does not answer for 4m12s", "the bucket does not exist", "2 of 3 healthy, no redundancy")
 	b.goTo("#/control-plane")
 	b.see("2 of 3 healthy, no redundancy", "does not answer for 4m12s", "Backups have failed since", "Latest warnings")
+	const backups = `document.querySelectorAll("table[aria-label=Backups] tbody tr").length`
+	b.wait("the newest backups", backups+" === 5")
+	b.click("Show all 30 backups")
+	b.wait("all backups", backups+" === 30")
 	p.running.Store(&model.RunningBackup{Since: ago(0), Destination: "https://s3.example.com/backups/oprc-pm", Step: model.BackupWrites, Done: 13_000_000, Size: 50_000_000})
 	b.see("Writing: 13 MB of 50 MB")
 	b.loadAxe()

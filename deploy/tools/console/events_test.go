@@ -38,7 +38,7 @@ func TestEventLog(t *testing.T) {
 	b.click("Alarm")
 	b.see("No stored event matches")
 	b.click("Warning")
-	b.see("connection refused", "registry.example.com", "No older ones that match are kept.")
+	b.see("connection refused", "registry.example.com", "No older events that match are kept.")
 	p.happen(2, model.EventNormal, "cart", "calm %d")
 	p.happen(3, model.EventAlarm, "cart", "storm %d")
 	b.click("3 new")

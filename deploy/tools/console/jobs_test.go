@@ -40,6 +40,7 @@ func TestJobs(t *testing.T) {
 
 	b.click("cart")
 	b.see("Down", missingImage, "Conditions", "oaas-2")
+	b.wait("open conditions", `document.querySelector(".conditions").open`)
 	b.asked("why does this not run?", 1)
 
 	b.goTo("#/")
@@ -150,6 +151,11 @@ func TestDraining(t *testing.T) {
 	b.see("being drained, but 1 deployment can't leave")
 
 	b.goTo("#/clusters/" + home)
+	b.click("Delete…")
+	b.see("The cluster is being drained.")
+	b.click("See what is left…")
+	b.see("1 deployment can't leave:")
+	b.click("Cancel")
 	b.click("Stop draining")
 	b.click("Cordon")
 	b.see("accepts no new units", "Uncordon")
@@ -201,7 +207,8 @@ func TestFinding(t *testing.T) {
 	b.press("ews")
 	b.wait("one hit", `document.querySelectorAll("[role=option]").length === 1`)
 	b.press("\r")
-	b.see("newsletter", "Conditions")
+	b.see("newsletter", "Conditions", "All are true")
+	b.wait("folded conditions", `!document.querySelector(".conditions").open`)
 	b.asked("where is X?", 0)
 }
 

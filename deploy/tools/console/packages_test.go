@@ -59,6 +59,17 @@ func TestDeleting(t *testing.T) {
 	p.deploy("cart", "oaas-2")
 	b.open(p.url)
 	b.see("2 running")
+
+	// Fault: the dialog refused to delete a cluster that is in use, and offered only Retry.
+	// Expected: it leads to the drain.
+	b.goTo("#/clusters/oaas-2")
+	b.click("Delete…")
+	b.see("Drain the cluster to move its deployments elsewhere.")
+	b.click("Drain first…")
+	b.see("oprc-pm drain oaas-2", "can't leave")
+	b.wait("one dialog", `document.querySelectorAll("dialog").length === 1`)
+	b.click("Cancel")
+
 	b.click("cart")
 	b.click("Delete…")
 	b.see("This stops 1 unit in oaas-2. The objects there are lost.", "oprc-pm delete deployment cart")

@@ -80,6 +80,13 @@ func TestWaysOn(t *testing.T) {
 	b.click("Deployments")
 	b.wait("the list, and no menu", `location.hash === "#/deployments" && !document.querySelector("header nav").checkVisibility()`)
 
+	for _, list := range []string{"deployments", "packages", "clusters"} {
+		b.goTo("#/" + list + "/none")
+		b.see("Not found", "Go to the "+list)
+	}
+	b.goTo("#/deployments/checkout/placement")
+	b.wait("reasons below the cluster", `document.querySelector("[aria-label=Placement] .below")?.checkVisibility()`)
+
 	b.goTo("#/deployments/checkout")
 	b.see("Replicas wanted")
 	b.click("Roll back…")

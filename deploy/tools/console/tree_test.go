@@ -53,8 +53,10 @@ func TestOneBrokenUnit(t *testing.T) {
 	b.wait("all tiles", `document.querySelector(".map a:nth-child(1000)")`)
 	b.loadAxe()
 	b.accessible("overview")
-	if height := eval[float64](b, `document.querySelector(".map").offsetHeight`); height > 700 {
-		t.Errorf("the map of 1,000 clusters is %v pixels high, want that it fits on one screen", height)
+	for _, width := range []int64{390, 1280} {
+		if height := eval[float64](b.size(width, 800), `document.querySelector(".map").offsetHeight`); height > 700 {
+			t.Errorf("%d px: the map of 1,000 clusters is %v pixels high, want that it fits on one screen", width, height)
+		}
 	}
 
 	reason := func() {
@@ -65,6 +67,8 @@ func TestOneBrokenUnit(t *testing.T) {
 	reason()
 	b.asked("from the list to the reason", 1)
 	b.see("and 116 more", "Next:", "Old revision:", "188 more clusters")
+	b.wait("where the problem is", `/^cluster \S+ Unit down the cluster itself is healthy$/.test(document.querySelector(".broken .broken > .row").innerText.trim().replace(/\s+/g, " "))`)
+	b.see("Not reported")
 	b.accessible("deployment")
 	cluster := eval[string](b, `document.querySelector(".legend .is-failed + span a").innerText`)
 
@@ -89,6 +93,7 @@ func TestKeyboard(t *testing.T) {
 	b := newTab(t)
 	p := newFleet(t, 3, 100, noCluster)
 	p.rollOut("cart", p.healthy(20), 2)
+	p.clusters[99].Cordoned = true
 	b.open(p.url + "/#/deployments/cart")
 	b.wait("the tree", selected+`.startsWith("function open")`)
 	if names := b.spoken(); !slices.Contains(names, "cluster north-01 Healthy revision 7 running") || !slices.Contains(names, "deployment cart Degraded 4 min revision 7") {
@@ -118,6 +123,10 @@ func TestKeyboard(t *testing.T) {
 	b.goTo("#/")
 	b.wait("the map", `document.querySelector(".map a")`)
 	names := eval[[]string](b, `[...document.querySelectorAll(".map a")].map(a => a.ariaLabel)`)
+	b.see("100 healthy", "1 healthy, but cordoned or draining", "99 healthy")
+	if !strings.HasPrefix(names[0], p.clusters[99].Name+":") {
+		t.Errorf("the first tile is %q, want the cordoned cluster", names[0])
+	}
 	perRow := eval[int](b, `(all => all.filter(a => a.offsetTop === all[0].offsetTop).length)([...document.querySelectorAll(".map a")])`)
 	b.tabTo(names[0])
 	b.press(kb.ArrowRight + kb.ArrowDown)

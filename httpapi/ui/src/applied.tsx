@@ -1,4 +1,4 @@
-import { Waits } from "./cells";
+import { Waits, deeds } from "./cells";
 import { Diff } from "./code";
 import { deployments, clusters } from "./live";
 import { Mark, Said, count, counted, lookOf, stateLooks } from "./parts";
@@ -139,23 +139,32 @@ function Consequence({ thing }: { thing: AppliedThing }) {
       {thing.plan && <Units plan={thing.plan} />}
       {thing.kind === "package" && (thing.rolls ?? 0) > 0 && (
         <p>
-          Rolls {counted(thing.rolls!, "deployment")}
-          {named.length > 0 && `, including others than those in the YAML: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
+          This starts a rollout of {counted(thing.rolls!, "deployment")}.
+          {named.length > 0 && ` The YAML does not name these: ${named.join(", ")}${others.length > named.length ? ` and ${count(others.length - named.length)} more` : ""}`}
         </p>
       )}
-      {(thing.omitted ?? 0) > 0 && <p class="note">{counted(thing.omitted!, "more deployment")} were not looked at.</p>}
+      {(thing.omitted ?? 0) > 0 && <p class="note">This preview leaves out {counted(thing.omitted!, "more deployment")}.</p>}
     </>
   );
 }
 
-const deeds: Record<string, string> = { create: "new", replace: "replaced", change: "changes in place", remove: "removed", keep: "kept" };
+const mostClusters = 8;
 
+/** Removals come first and stand out, because they stop something that runs. */
 function Units({ plan }: { plan: AppliedPlan }) {
-  const told = plan.changes.slice(0, 8).map((c) => `${c.cluster} ${deeds[c.action] ?? c.action}`);
-  if (plan.changes.length > told.length) told.push(`${count(plan.changes.length - told.length)} more`);
+  const removed = plan.changes.filter((c) => c.action === "remove").map((c) => c.cluster);
+  const told = plan.changes.filter((c) => c.action !== "remove").map((c) => `${c.cluster} ${deeds[c.action] ?? c.action}`);
+  const list = (all: string[]): string => all.slice(0, mostClusters).join(", ") + (all.length > mostClusters ? ` and ${count(all.length - mostClusters)} more` : "");
   return (
     <>
-      {told.length > 0 && <p>{told.join(", ")}</p>}
+      {removed.length > 0 && (
+        <p class="reason bad">
+          <strong>
+            This stops and removes {counted(removed.length, "unit")} in {list(removed)}.
+          </strong>
+        </p>
+      )}
+      {told.length > 0 && <p>{list(told)}.</p>}
       {[plan.message, plan.message?.includes(plan.shortfall ?? "") ? "" : plan.shortfall].map(
         (text, i) =>
           text && (

@@ -3,7 +3,8 @@ import { Act, Lack, useDoing, useLack } from "./actions";
 import { type ApiError, send, words } from "./api";
 import { Changes, Mistakes, Outcome, Problems, lineOf } from "./applied";
 import { Yaml } from "./code";
-import { draft, edit, replaced, safe, wholeExample } from "./draft";
+import { type Conflict, Conflicting, accept, conflictOf } from "./conflict";
+import { Rescued, draft, edit, safe, wholeExample } from "./draft";
 import { Failure, counted } from "./parts";
 import { Rehearse } from "./rehearse";
 import { useStore } from "./store";
@@ -15,6 +16,7 @@ interface Preview {
   applied: Applied | null;
   /** Identifies the previewed state. Applying fails if that state has changed. */
   tag: string;
+  conflict?: Conflict | null;
   error: ApiError | null;
   /** Which question it answers. */
   attempt: number;
@@ -37,7 +39,8 @@ function usePreview(text: string, allowed: boolean): { preview: Preview | null; 
       try {
         const response = await post("?dry_run=true", text, { signal: asking.signal });
         const applied = (await response.json()) as Applied;
-        setPreview({ text, applied, tag: response.headers.get("ETag") ?? "", error: null, attempt });
+        const conflict = await conflictOf(applied);
+        if (!asking.signal.aborted) setPreview({ text, applied, tag: response.headers.get("ETag") ?? "", conflict, error: null, attempt });
       } catch (failure) {
         if (!asking.signal.aborted) setPreview({ text, applied: null, tag: "", error: words(failure), attempt });
       }
@@ -52,7 +55,6 @@ function usePreview(text: string, allowed: boolean): { preview: Preview | null; 
 
 export function ApplyPage() {
   const text = useStore(draft);
-  const earlier = useStore(replaced);
   const lack = useLack("packages");
   const editor = useRef<HTMLTextAreaElement>(null);
   const { preview, current, again } = usePreview(text, lack === "");
@@ -61,17 +63,20 @@ export function ApplyPage() {
   const applied = done?.text === text ? done.applied : (preview?.applied ?? null);
   const changes = applied?.things.filter((t) => t.outcome !== "unchanged").length ?? 0;
   const wrong = current ? (preview?.error?.problems ?? preview?.applied?.problems.filter((p) => p.mistake) ?? []) : [];
-  const restore = (): void => {
-    replaced.set("");
-    edit(earlier);
-    safe.set(""); // the restored text is the user's own
+  const conflict = preview?.conflict;
+  const goOn = (): void => {
+    accept(conflict!);
+    again();
   };
   const apply = (): Promise<boolean> =>
     run(async () => {
       try {
         const response = await post("", text, { headers: { "If-Match": preview!.tag } });
         safe.set(text);
-        setDone({ text, applied: (await response.json()) as Applied });
+        const stored = (await response.json()) as Applied;
+        // The user's own change is no conflict for the next one. If the read fails, the next preview shows that change.
+        await conflictOf(stored).then((own) => own && accept(own), () => {});
+        setDone({ text, applied: stored });
       } catch (failure) {
         again(); // after any result, show the current state
         throw failure;
@@ -80,14 +85,7 @@ export function ApplyPage() {
   return (
     <>
       <h1>Apply</h1>
-      {earlier && (
-        <p class="reason busy">
-          <span>This text replaced a draft that you had not applied.</span>{" "}
-          <button type="button" onClick={restore}>
-            Restore the draft
-          </button>
-        </p>
-      )}
+      <Rescued />
       <div class="apply">
         <Editor field={editor} text={text} wrong={wrong.map(lineOf)} disabled={lack !== ""} />
         <section aria-label="What would change" aria-busy={!current && text.trim() !== ""}>
@@ -107,13 +105,14 @@ export function ApplyPage() {
             </>
           )}
           {preview?.error && <Refusal error={preview.error} retry={again} goTo={(line) => goToLine(editor.current, line)} />}
+          {conflict && <Conflicting conflict={conflict} goOn={goOn} />}
           {applied && (
             <>
               <Outcome applied={applied} />
               <Mistakes problems={applied.problems.filter((p) => p.mistake)} goTo={(line) => goToLine(editor.current, line)} />
               {!applied.stored && changes > 0 && (
                 <div class="buttons">
-                  <Act kind="packages" look="main" busy={busy || !current} onClick={() => void apply()}>
+                  <Act kind="packages" look="main" busy={busy || !current || !!conflict} onClick={() => void apply()}>
                     Apply {counted(changes, "change")}
                   </Act>
                   <code>oprc-pm apply -f FILE</code>
@@ -159,7 +158,7 @@ function Editor({ field, text, wrong, disabled }: { field: { current: HTMLTextAr
   const take = async (files: FileList | null | undefined): Promise<void> => {
     if (!files?.length || disabled) return;
     const texts = await Promise.all([...files].map((file) => file.text()));
-    draft.set(texts.map((t) => t.replace(/\n?$/, "\n")).join("---\n"));
+    edit(texts.map((t) => t.replace(/\n?$/, "\n")).join("---\n"));
   };
   return (
     <div class="editor">

@@ -31,17 +31,17 @@ function Known({ told }: { told: Told }) {
       <Facts
         of={[
           [
-            "Newest",
+            "Newest backup",
             told.newest_at ? (
               <>
                 <Ago at={told.newest_at} /> ago, {bytes(told.newest_bytes ?? 0)}
               </>
             ) : (
-              "none"
+              "None yet"
             ),
           ],
-          ["Next", !told.scheduled ? "no schedule" : told.next_at ? <Until at={told.next_at} /> : "due now"],
-          ["Place", places.join(", ") || "none", "long"],
+          ["Next backup", !told.scheduled ? "No backups are scheduled" : told.next_at ? <Until at={told.next_at} /> : "Due now", "long"],
+          ["Stored in", places.join(", "), "long"],
         ]}
       />
       {told.last_error && (
@@ -106,7 +106,7 @@ function Buttons({ told, possible, done }: { told: Told; possible: boolean; done
       <p class="soft hint">
         {possible && (
           <>
-            <code>oprc-pm cluster snapshot run</code>,{" "}
+            <code>oprc-pm cluster snapshot run</code>{" "}
           </>
         )}
         <code>oprc-pm cluster snapshot save FILE</code>
@@ -136,16 +136,27 @@ function Progress({ running }: { running: RunningBackup | undefined }) {
   );
 }
 
+const firstBackups = 5;
+
 function Kept({ own, places, version }: { own: string; places: number; version: string }) {
   const { value, error, retry } = useRead(async () => (await read<StoredBackup[]>("/api/v1/cluster/snapshots")).body, [version]);
+  const [all, setAll] = useState(false);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
-  const ours = value.filter((b) => !own || !b.cluster_id || b.cluster_id === own);
+  const ours = value.filter((b) => !own || !b.cluster_id || b.cluster_id === own).sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
+  const shown = all ? ours : ours.slice(0, firstBackups);
   const others = value.length - ours.length;
   return (
     <>
       {error && <Failure error={error} retry={retry} />}
-      {ours.length === 0 ? <Empty>No backup has been made yet.</Empty> : <Table label="Backups" wraps keyOf={(b) => b.destination + "/" + b.name} rows={ours} columns={places > 1 ? columns : columns.filter((c) => c.title !== "Place")} />}
-      {others > 0 && <p class="soft more">{counted(others, "backup")} of other control planes are at the same place.</p>}
+      {ours.length === 0 ? <Empty>No backup has been made yet.</Empty> : <Table label="Backups" wraps keyOf={(b) => b.destination + "/" + b.name} rows={shown} columns={places > 1 ? columns : columns.filter((c) => c.title !== "Place")} />}
+      {shown.length < ours.length && (
+        <p class="more">
+          <button type="button" onClick={() => setAll(true)}>
+            Show all {counted(ours.length, "backup")}
+          </button>
+        </p>
+      )}
+      {others > 0 && <p class="soft more">The same place also holds {counted(others, "backup")} of other control planes.</p>}
     </>
   );
 }

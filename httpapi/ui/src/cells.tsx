@@ -24,6 +24,15 @@ export function Why({ text }: { text: string }) {
   );
 }
 
+/** What each action of a plan means for a cluster. */
+export const deeds: Record<string, string> = {
+  create: "gets a unit",
+  replace: "gets a new unit in place of the old one",
+  change: "changes its unit in place",
+  remove: "loses its unit",
+  keep: "keeps its unit",
+};
+
 /** What a change waits for, and what can be done about it. */
 export function Waits({ plan }: { plan: { waits?: string; ways?: string[] } }) {
   if (!plan.waits) return null;

@@ -45,7 +45,7 @@ export function ClusterFacts({ cluster: c }: { cluster: Cluster }) {
         ["Environments", c.environments?.join(", ")],
         ["Weight", c.weight?.toString()],
         ["Managed by", c.managed_by],
-        ["Calls itself", h.cluster_name !== c.name && h.cluster_name],
+        ["Name in CRM", h.cluster_name !== c.name && h.cluster_name],
       ]}
     />
   );

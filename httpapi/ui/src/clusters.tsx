@@ -8,7 +8,7 @@ import { New } from "./draft";
 import { clusters, connection, deployments, session } from "./live";
 import { Named, Names, Why } from "./cells";
 import { FleetMap, GroupBy, byHealth, clusterWhy, unitsText } from "./map";
-import { Ago, Empty, Failure, Loading, Mark, Said, Tabs, count, counted, lookOf } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Missing, Said, Tabs, count, counted, lookOf } from "./parts";
 import { useRead } from "./read";
 import { Removal } from "./remove";
 import { clusterHref, deploymentHref, filterHref, href, replace, route } from "./route";
@@ -99,7 +99,7 @@ export function ClusterPage({ name, tab }: { name: string; tab: string }) {
   const { state } = useStore(connection);
   const { worst } = useStore(deployments);
   const cluster = all.find((c) => c.name === name);
-  if (!cluster) return state === "loading" ? <Loading /> : <Empty>There is no cluster {name}. <a href={href(["clusters"])}>Clusters</a></Empty>;
+  if (!cluster) return state === "loading" ? <Loading /> : <Missing text={`There is no cluster ${name}`} list="clusters" />;
   const here = worst.filter((d) => d.clusters.includes(name));
   const why = clusterWhy(cluster);
   return (
@@ -158,6 +158,23 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
   const [draining, setDraining] = useState(false);
   const path = clusterPath(cluster.name);
   const held = cluster.cordoned || cluster.draining;
+  const drainInstead = (click: MouseEvent): void => {
+    (click.target as Element).closest("dialog")?.close();
+    setDraining(true);
+  };
+  const inUse = (
+    <>
+      <p>
+        {cluster.draining ? "The cluster is being drained." : "Drain the cluster to move its deployments elsewhere."} If a deployment names it in <code>target_envs</code>, edit that
+        deployment. Delete the cluster when it is empty.
+      </p>
+      <p>
+        <Act kind="clusters" look="main" onClick={drainInstead}>
+          {cluster.draining ? "See what is left…" : "Drain first…"}
+        </Act>
+      </p>
+    </>
+  );
   return (
     <div class="actions">
       <Lack kind="clusters" />
@@ -169,7 +186,7 @@ function ClusterActions({ cluster }: { cluster: Cluster }) {
           Drain…
         </Act>
       )}
-      <Removal kind="clusters" name={cluster.name} path={path} command={"oprc-pm delete cluster " + cluster.name} next={href(["clusters"])} />
+      <Removal kind="clusters" name={cluster.name} path={path} command={"oprc-pm delete cluster " + cluster.name} next={href(["clusters"])} inUse={inUse} />
       {error && <Failure error={error} />}
       {draining && <Drain name={cluster.name} path={path} close={() => setDraining(false)} />}
     </div>
@@ -208,7 +225,7 @@ function Drain({ name, path, close }: { name: string; path: string; close: () =>
               </ul>
             </>
           )}
-          {value.omitted > 0 && <p class="note">{counted(value.omitted, "deployment")} more were not checked.</p>}
+          {value.omitted > 0 && <p class="note">This preview leaves out {counted(value.omitted, "more deployment")}.</p>}
         </>
       )}
     </Dialog>
@@ -224,5 +241,5 @@ function summaryOf(moves: DrainPlan["moves"]): string {
   const where = named.slice(0, 6).map(([target, n]) => `${count(n)} to ${target}`);
   if (named.length > 6) where.push(`others to ${counted(named.length - 6, "more cluster")}`);
   const words = `${counted(moves.length, "deployment")} ${moves.length === 1 ? "moves" : "move"}`;
-  return where.length ? `${words}: ${where.join(", ")}.` : `${words} away, and run elsewhere already.`;
+  return where.length ? `${words}: ${where.join(", ")}.` : `${words} away. No other cluster needs a new unit.`;
 }

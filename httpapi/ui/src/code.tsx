@@ -1,4 +1,5 @@
 import { send } from "./api";
+import type { shorten } from "./diff";
 import { Failure, Loading } from "./parts";
 import { useRead } from "./read";
 
@@ -43,6 +44,11 @@ export function asYaml(document: object, indent = ""): string {
 }
 
 const tones: Record<string, string> = { "+": "good", "−": "bad" };
+
+/** A comparison that the console made itself. */
+export function Comparison({ lines, label }: { lines: ReturnType<typeof shorten>; label: string }) {
+  return <Diff label={label} lines={lines.map((line) => (line ? `${line.sign} ${line.text}` : "⋯"))} />;
+}
 
 /** The lines of a comparison. Each starts with its sign, so the colours only repeat it. */
 export function Diff({ lines, label }: { lines: string[]; label: string }) {

@@ -80,12 +80,12 @@ function Servers({ plane }: { plane: ControlPlane }) {
           },
           { title: "Role", kind: "number wide", cell: roleText },
           { title: "Version", kind: "version wide", cell: (s) => s.version },
-          { title: "Behind", kind: "number wide", cell: (s) => s.alive && <span title="changes">{s.lag > 0 ? count(s.lag) : "nothing"}</span> },
+          { title: "Replication", kind: "moment wide", cell: (s) => s.alive && (s.lag > 0 ? counted(s.lag, "change") + " behind" : "Up to date") },
           { title: "Last contact", kind: "moment wide", has: contactText, cell: contactText },
           { title: "Why", kind: "why", has: (s) => s.reason, cell: (s) => s.reason && <Why text={s.reason} /> },
           {
             title: "",
-            kind: "act wide",
+            kind: "act",
             has: movable,
             cell: (s) =>
               movable(s) && (

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Act, Lack, change, useDoing } from "./actions";
 import { ApiError, deploymentPath, read, words } from "./api";
-import { Ways, Why } from "./cells";
+import { Named, Ways, Why } from "./cells";
 import { YamlTab, readYaml } from "./code";
 import { DeploymentFacts } from "./deploymentfacts";
 import { Edit } from "./draft";
@@ -11,7 +11,7 @@ import { Invoke } from "./invoke";
 import { clusters, watchDeployment } from "./live";
 import { Logs } from "./logs";
 import { Objects } from "./objects";
-import { Ago, Empty, Failure, Loading, Mark, Said, Tabs, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
+import { Ago, Empty, Failure, Loading, Mark, Missing, Said, Tabs, Until, counted, lookOf, secretCommand, stateLooks } from "./parts";
 import { clusterHref, deploymentHref, href, packageHref, route } from "./route";
 import { useRead } from "./read";
 import { Removal } from "./remove";
@@ -19,7 +19,7 @@ import { useStore } from "./store";
 import { summaryOf } from "./summary";
 import { Table } from "./table";
 import { Resources } from "./tree";
-import type { Deployment, Plan, PlatformEvent, Summary, Unit } from "./types";
+import type { Condition, Deployment, Plan, PlatformEvent, Summary, Unit } from "./types";
 
 interface Details {
   document: Deployment;
@@ -66,12 +66,7 @@ export function DeploymentPage({ name, tab }: { name: string; tab: string }) {
     return () => void (current = false);
   }, [name, version]);
 
-  if (!details && error?.status === 404)
-    return (
-      <Empty>
-        {error.message}. <a href={href(["deployments"])}>Deployments</a>
-      </Empty>
-    );
+  if (!details && error?.status === 404) return <Missing text={error.message} list="deployments" />;
   if (!details) return error ? <Failure error={error} retry={changed} /> : <Loading />;
   const { document, summary, units } = details;
   const homes = [...new Set(units.map((u) => u.cluster))];
@@ -125,7 +120,7 @@ function Actions({ name, document, leads }: { name: string; document: Deployment
   return (
     <div class="actions">
       <Lack kind="deployments" />
-      <Edit kind="deployments" path={deploymentPath(name)} main={leads && !paused} />
+      <Edit kind="deployment" name={name} path={deploymentPath(name)} main={leads && !paused} />
       {failed && !paused && (
         <Act kind="deployments" busy={busy} onClick={act("resume")}>
           Try again
@@ -245,12 +240,24 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
           ]}
         />
       )}
-      <h2>Conditions</h2>
+      <Conditions of={document.conditions ?? []} />
+    </>
+  );
+}
+
+/** The conditions are folded while all of them are true. */
+function Conditions({ of }: { of: Condition[] }) {
+  const well = of.length > 0 && of.every((c) => c.status === "True");
+  return (
+    <details class="conditions" open={!well}>
+      <summary>
+        <h2>Conditions</h2> {well && "All are true"}
+      </summary>
       <Table
         label="Conditions"
         wraps
         keyOf={(c) => c.type}
-        rows={document.conditions ?? []}
+        rows={of}
         columns={[
           { title: "Status", kind: "state", cell: (c) => <Mark look={lookOf(c.status)} /> },
           {
@@ -277,7 +284,7 @@ function Now({ document, units, version }: { document: Deployment; units: Unit[]
           { title: "Since", kind: "time", cell: (c) => <Ago at={c.last_transition_time} /> },
         ]}
       />
-    </>
+    </details>
   );
 }
 
@@ -313,17 +320,17 @@ function Placement({ name, document, version }: { name: string; document: Deploy
             <tr>
               <th scope="col" class="state">Chosen</th>
               <th scope="col" class="name">Cluster</th>
-              <th scope="col" class="why alone">Reasons</th>
+              <th scope="col" class="why">Reasons</th>
             </tr>
           </thead>
           <tbody>
             {shown.map((p) => (
               <tr key={p.cluster}>
                 <td class="state">{p.chosen ? <Mark look={{ word: "Here", sign: "check", tone: "good" }} /> : <span class="soft">Not here</span>}</td>
-                <td class="name">
-                  <a href={clusterHref(p.cluster)}>{p.cluster}</a>
+                <td class="name last">
+                  <Named name={p.cluster} href={clusterHref(p.cluster)} why={p.reasons.join("; ")} />
                 </td>
-                <td class="why alone">
+                <td class="why">
                   {p.reasons.map((reason, i) => (
                     <div key={i}>
                       <Said text={reason} />
@@ -358,7 +365,7 @@ function placesOf(plan: Plan, document: Deployment): Place[] {
       const stands = placed.get(cluster);
       if (stands && !reasons.some((r) => r.includes(stands))) reasons.unshift("stands in for " + stands);
       const left = avoided.get(cluster);
-      if (left) reasons.push(`was left ${left.since}${left.message ? ": " + left.message : ""}`);
+      if (left) reasons.push(`the deployment left this cluster at ${left.since}${left.message ? ": " + left.message : ""}`);
       return { cluster, chosen: placed.has(cluster), reasons };
     })
     .sort((a, b) => Number(b.chosen) - Number(a.chosen) || (a.cluster < b.cluster ? -1 : 1));

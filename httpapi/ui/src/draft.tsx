@@ -2,25 +2,68 @@ import { Act, useDoing } from "./actions";
 import { readYaml } from "./code";
 import { Failure } from "./parts";
 import { href } from "./route";
-import { Store } from "./store";
+import { Store, useStore } from "./store";
 
 // The text of the Apply page, and the buttons on other pages that fill it.
 
 /** The draft, which survives visits to other pages. */
 export const draft = new Store("");
 
-/** The draft that a button replaced. The Apply page offers it, so that no typed text is lost. */
-export const replaced = new Store("");
+/** The stored document from which Edit made a draft. */
+export interface Origin {
+  kind: "package" | "deployment";
+  name: string;
+  path: string;
+  /** Its YAML as the user last saw it. */
+  yaml: string;
+}
+
+/** The origin of the draft, if it has one. */
+export const origin = new Store<Origin | null>(null);
+
+/** The drafts that buttons replaced. The Apply page offers them, so that no typed text is lost. */
+export const replaced = new Store<{ text: string; from: Origin | null }[]>([]);
 
 /** The last text that needs no rescue, because a button made it or it was applied. */
 export const safe = new Store("");
 
 /** Opens the Apply page with a text. */
-export function edit(text: string): void {
-  if (draft.value.trim() && draft.value !== safe.value) replaced.set(draft.value);
+export function edit(text: string, from: Origin | null = null): void {
+  if (draft.value.trim() && draft.value !== safe.value) replaced.set([{ text: draft.value, from: origin.value }, ...replaced.value]);
+  origin.set(from);
   safe.set(text);
   draft.set(text);
   location.hash = href(["apply"]);
+}
+
+/** Offers the drafts that were replaced. */
+export function Rescued() {
+  const all = useStore(replaced);
+  return (
+    <>
+      {all.map((one) => {
+        const discard = (): void => replaced.set(all.filter((other) => other !== one));
+        const restore = (): void => {
+          discard();
+          edit(one.text, one.from);
+          safe.set(""); // the restored text is the user's own
+        };
+        return (
+          <p class="reason busy buttons">
+            <span>
+              You have not applied an earlier draft, which starts with <code>{one.text.trim().split("\n", 1)[0]!.slice(0, 40)}</code>
+            </span>
+            <button type="button" onClick={restore}>
+              Restore the draft
+            </button>
+            <button type="button" onClick={discard}>
+              Discard it
+            </button>
+          </p>
+        );
+      })}
+    </>
+  );
 }
 
 /** Texts to start from. */
@@ -60,11 +103,15 @@ export function New({ kind }: { kind: keyof typeof examples }) {
 }
 
 /** Opens the YAML of a package or deployment on the Apply page. */
-export function Edit({ kind, path, main }: { kind: "packages" | "deployments"; path: string; main: boolean }) {
+export function Edit({ main, ...edited }: Omit<Origin, "yaml"> & { main: boolean }) {
   const { busy, error, run } = useDoing();
+  const open = async (): Promise<void> => {
+    const yaml = await readYaml(edited.path);
+    edit(yaml, { ...edited, yaml });
+  };
   return (
     <>
-      <Act kind={kind} look={main ? "main" : undefined} busy={busy} onClick={() => void run(async () => edit(await readYaml(path)))}>
+      <Act kind={`${edited.kind}s`} look={main ? "main" : undefined} busy={busy} onClick={() => void run(open)}>
         Edit
       </Act>
       {error && <Failure error={error} />}

@@ -74,7 +74,7 @@ export function Events() {
               Older
             </button>
           ) : (
-            <span class="soft">No older ones{typed || types ? " that match" : ""} are kept.</span>
+            <span class="soft">No older events{typed || types ? " that match" : ""} are kept.</span>
           )}
         </p>
       )}

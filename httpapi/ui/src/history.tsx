@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { Act, Dialog, change, preview } from "./actions";
 import { deploymentPath, read } from "./api";
-import { Waits } from "./cells";
-import { Diff, readYaml } from "./code";
+import { Waits, deeds } from "./cells";
+import { Comparison, readYaml } from "./code";
 import { compare, shorten } from "./diff";
 import { Ago, Empty, Failure, Loading, Moment, Sender, counted } from "./parts";
 import { useRead } from "./read";
@@ -16,7 +16,7 @@ function Difference({ name, from, to }: { name: string; from: number; to: number
   const { value, error, retry } = useRead(async () => shorten(compare(...(await Promise.all([yamlOf(name, from), yamlOf(name, to)])))), [name, from, to]);
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
   if (!value.some(Boolean)) return <p class="soft">The deployment is the same in both revisions; its package changed.</p>;
-  return <Diff label={`From revision ${from} to ${to}`} lines={value.map((line) => (line ? `${line.sign} ${line.text}` : "⋯"))} />;
+  return <Comparison label={`From revision ${from} to ${to}`} lines={value} />;
 }
 
 /** Every revision that is kept, the newest first, with what it changed and the way back to it. */
@@ -84,7 +84,7 @@ export function Revisions({ name, document }: { name: string; document: Deployme
 
 function whatChanged(r: Revision): string {
   if (r.cause) return r.cause + ";";
-  return r.changed ? `${r.changed} changed;` : r.revision === 1 ? "first;" : "planned anew;";
+  return r.changed ? `${r.changed} changed;` : r.revision === 1 ? "first revision;" : "planned again;";
 }
 
 /** Shows what a return would do, and makes it. Revision 0 leaves the choice to the server. */
@@ -119,8 +119,6 @@ export function RollBack({ name, document, revision, close }: { name: string; do
     </Dialog>
   );
 }
-
-const deeds: Record<string, string> = { create: "gets a unit", replace: "gets a new unit in place of the old one", change: "changes its unit in place", remove: "loses its unit" };
 
 const mostDeeds = 8;
 

@@ -12,7 +12,7 @@ import { behind, connection, follow, platform, retryNow } from "./live";
 import { Overview } from "./overview";
 import { PackagePage } from "./package";
 import { Packages } from "./packages";
-import { Empty, Mark, Said, Until, clock, span } from "./parts";
+import { Mark, Missing, Said, Until, clock, span } from "./parts";
 import { href, route } from "./route";
 import { Account, Doors, SignInWarning } from "./signon";
 import { useStore } from "./store";
@@ -103,11 +103,7 @@ function Page({ page, name, tab }: { page: string; name: string; tab: string }) 
     case "apply":
       return <ApplyPage />;
     default:
-      return (
-        <Empty>
-          There is no such page. <a href={href([])}>Overview</a>
-        </Empty>
-      );
+      return <Missing text="There is no such page" />;
   }
 }
 

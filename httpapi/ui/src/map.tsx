@@ -15,7 +15,7 @@ const mostGroups = 60;
 
 /** Sorts the worst health first. */
 export const byHealth = (a: Cluster, b: Cluster): number => rank(a) - rank(b) || (a.name < b.name ? -1 : 1);
-const rank = (c: Cluster): number => (isWell(c) ? 3 : c.health.status === "Healthy" ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
+const rank = (c: Cluster): number => (isWell(c) && !c.cordoned ? 3 : c.health.status === "Healthy" ? 2 : lookOf(c.health.status).tone === "bad" ? 0 : 1);
 const isWell = (c: Cluster): boolean => c.health.status === "Healthy" && !c.draining;
 
 /** Says whether a cluster is cordoned or draining, and why it is unhealthy. */
@@ -31,7 +31,7 @@ const describe = (c: Cluster): string => [`${c.name}: ${unitsText(c)}`, c.health
 
 /** The shape of a tile. Health counts more than a cordon. */
 const shapeOf = (c: Cluster): string => (c.health.status === "Healthy" && (c.cordoned || c.draining) ? "Cordoned" : c.health.status in shapes ? c.health.status : "Unknown");
-const shapes: Record<string, string> = { Unhealthy: "unhealthy", Degraded: "degraded", Unknown: "unknown", Cordoned: "cordoned or draining", Healthy: "healthy" };
+const shapes: Record<string, string> = { Unhealthy: "unhealthy", Degraded: "degraded", Unknown: "unknown", Cordoned: "healthy, but cordoned or draining", Healthy: "healthy" };
 
 /** How full a cluster is, in percent: by units if it has a capacity, or else by its reported load. */
 function fillOf(c: Cluster): number {
@@ -123,7 +123,7 @@ function Heading({ value, members }: { value: string; members: Cluster[] }) {
   const ill = members.filter((c) => !isWell(c)).length;
   return (
     <p>
-      <strong>{value}</strong> <span class="soft">{ill ? `${count(ill)} of ${counted(members.length, "cluster")} not well` : counted(members.length, "cluster")}</span>
+      <strong>{value}</strong> <span class="soft">{ill ? `${count(ill)} of ${counted(members.length, "cluster")} ${ill === 1 ? "needs" : "need"} attention` : counted(members.length, "cluster")}</span>
     </p>
   );
 }

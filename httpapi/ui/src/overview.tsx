@@ -42,7 +42,7 @@ function clusterNeeds(all: Cluster[]): Need[] {
     .map((c) => {
       const told = c.health.message || c.health.reason || "does not answer";
       const silent = c.health.status === "Unhealthy" && c.units > 0;
-      const units = silent ? `; ${counted(c.units, "unit")} there, as last seen` : "";
+      const units = silent ? `; it had ${counted(c.units, "unit")} when it last answered` : "";
       return { id: "c/" + c.name, look: lookOf(c.health.status), name: c.name, href: clusterHref(c.name), why: told + units, since: c.health.since };
     });
 }
@@ -225,7 +225,7 @@ function Figures({ tally, more, clusters, plane, told }: { tally: Record<State, 
             </dd>
           </div>
           <div class="card">
-            <Topic name="Newest backup" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : neutral} />
+            <Topic name="Backups" look={told?.backup.last_error ? unwell : told?.backup.newest_at ? well : neutral} />
             <dd>
               <a href={href(["control-plane"])}>{backupText(told)}</a>
             </dd>
@@ -247,7 +247,7 @@ function Topic({ name, look }: { name: string; look: Look }) {
 
 function planeText(plane: ControlPlane | ApiError | null): string {
   if (!plane) return "…";
-  return plane instanceof ApiError ? "not known" : serversText(plane);
+  return plane instanceof ApiError ? "Its state is unknown" : serversText(plane);
 }
 
 function backupText(told: Platform | null) {
@@ -255,8 +255,8 @@ function backupText(told: Platform | null) {
   if (told.backup.newest_at)
     return (
       <>
-        <Ago at={told.backup.newest_at} /> ago
+        The newest is <Ago at={told.backup.newest_at} /> old
       </>
     );
-  return told.backup.scheduled ? "none yet" : "none: no schedule";
+  return told.backup.scheduled ? "No backup has been made yet" : "No backups are scheduled";
 }

@@ -6,7 +6,7 @@ import { Edit } from "./draft";
 import { worstFirst } from "./filter";
 import { clusters, deployments, packageChanges } from "./live";
 import { type Tally, TallyLink, calmMillis, portion, readPackages } from "./packages";
-import { Ago, Empty, Facts, Failure, Loading, Tabs, count } from "./parts";
+import { Ago, Empty, Facts, Failure, Loading, Missing, Tabs, count } from "./parts";
 import { useCalm, useRead } from "./read";
 import { Removal } from "./remove";
 import { filterHref, href, packageHref } from "./route";
@@ -26,6 +26,7 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
   const path = "/api/v1/packages/" + encodeURIComponent(name);
   const changes = useCalm(useStore(packageChanges), calmMillis);
   const { value, error, retry } = useRead(async () => (await read<Package>(path)).body, [name, changes]);
+  if (!value && error?.status === 404) return <Missing text={error.message} list="packages" />;
   if (!value) return error ? <Failure error={error} retry={retry} /> : <Loading />;
   return (
     <>
@@ -38,7 +39,7 @@ export function PackagePage({ name, tab }: { name: string; tab: string }) {
         </span>
         <div class="actions">
           <Lack kind="packages" />
-          <Edit kind="packages" path={path} main />
+          <Edit kind="package" name={name} path={path} main />
           <Removal kind="packages" name={name} path={path} query="cascade=true" shown={value} command={`oprc-pm delete package ${name} --cascade`} next={href(["packages"])} />
         </div>
       </div>
@@ -159,7 +160,7 @@ function tallyOf(all: Summary[], key: string): Tally {
 
 function Packages({ names }: { names: string[] }) {
   return names.length === 0 ? (
-    <>nothing</>
+    <>No other package</>
   ) : (
     <>
       {names.map((n, i) => (

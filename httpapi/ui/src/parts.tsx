@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, words } from "./api";
+import { href } from "./route";
 import { useNow } from "./store";
 import type { ChangedBy, State } from "./types";
 
@@ -192,6 +193,18 @@ export function Loading() {
 
 export function Empty({ children }: { children: ComponentChildren }) {
   return <p class="empty">{children}</p>;
+}
+
+/** The page for something that does not exist. It leads to a list, or else to the overview. */
+export function Missing({ text, list }: { text: string; list?: string }) {
+  return (
+    <>
+      <h1>Not found</h1>
+      <Empty>
+        {text}. <a href={href(list ? [list] : [])}>Go to the {list ?? "overview"}</a>
+      </Empty>
+    </>
+  );
 }
 
 /** A name, its value, and how much room it needs. */

@@ -97,12 +97,12 @@ function Report({ report }: { report: Rehearsal }) {
       {report.steps.map((s) => (
         <div key={s.step}>
           <p>
-            <strong>{s.step.charAt(0).toUpperCase() + s.step.slice(1)}</strong>{" "}
+            <strong>{s.step.charAt(0).toUpperCase() + s.step.slice(1)}:</strong>{" "}
             {!s.rested
-              ? "did not settle within two hours"
+              ? "the platform did not settle within two hours"
               : s.units.length === 0
-                ? "changes no unit"
-                : `is done after ${span(s.seconds * 1000)}: ${counted(s.units.length, "unit")}`}
+                ? "no unit changes"
+                : `this takes ${span(s.seconds * 1000)} and changes ${counted(s.units.length, "unit")}`}
           </p>
           <Rows of={s.units.map((u) => ({ deployment: u.deployment, text: `${u.from ? `${u.from} → ${u.cluster}` : u.cluster} ${u.action}${u.reason ? ": " + u.reason : ""}` }))} />
           {s.brake !== "off" && (

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Act, Dialog, type Kind, asShown, preview } from "./actions";
 import { send } from "./api";
@@ -16,6 +17,8 @@ interface Removed {
   command: string;
   /** The page that comes afterwards; "": this one. */
   next: string;
+  /** What to do if it is still in use. */
+  inUse?: ComponentChildren;
 }
 
 export function Removal(removed: Removed) {
@@ -33,7 +36,7 @@ export function Removal(removed: Removed) {
 const mostNamed = 12;
 
 /** Previews a deletion. If it removes other resources too, the user must type the name. */
-function Question({ kind, name, path, query = "", shown, command, next, close }: Removed & { close: () => void }) {
+function Question({ kind, name, path, query = "", shown, command, next, inUse, close }: Removed & { close: () => void }) {
   const { value, error, retry } = useRead(() => preview<DeletionPlan>("DELETE", path + (query && "?" + query)), [path]);
   const [typed, setTyped] = useState("");
   const many = value ? value.deployments.length + value.omitted : 0;
@@ -44,7 +47,14 @@ function Question({ kind, name, path, query = "", shown, command, next, close }:
   };
   return (
     <Dialog title={"Delete " + name} command={command} close={close} ready={value !== null} held={many > 0 && typed.trim() !== name} act={{ name: "Delete " + name, kind, run: remove, destroys: true }}>
-      {error && <Failure error={error} retry={retry} />}
+      {inUse && error?.status === 409 ? (
+        <>
+          <p class="note">{error.message}.</p>
+          {inUse}
+        </>
+      ) : (
+        error && <Failure error={error} retry={retry} />
+      )}
       {!value && !error && <Loading />}
       {value && (
         <>

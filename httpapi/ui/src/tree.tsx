@@ -77,12 +77,15 @@ function Tree({ root }: { root: ResourceNode }) {
 
 function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle: (item: Item, open: boolean) => void }) {
   const { node } = item;
-  const look = lookOfNode(node);
+  // A green badge would say that all is well in a cluster whose unit is broken.
+  const unit = node.state === "healthy" && node.children?.find((u) => u.broken);
+  const unitLook = unit && lookOfNode(unit);
+  const look = unitLook ? { ...unitLook, word: "Unit " + unit.state } : lookOfNode(node);
   const isSelected = item === selected;
   const why = node.why && (isSelected || !item.open || !repeats(node.why, node)) ? node.why : "";
   // A closed cluster still says what runs in it.
   const units = node.kind === "cluster" && !item.open ? (node.children ?? []).map((u) => `${u.detail ?? "unit"} ${u.state}`) : [];
-  const detail = [node.detail, ...units].filter(Boolean).join(", ");
+  const detail = [unitLook && "the cluster itself is healthy", node.detail, ...units].filter(Boolean).join(", ");
   const click = (event: MouseEvent): void => {
     const target = event.target as Element;
     if (target.closest("a") || getSelection()?.toString()) return; // a reason can be copied
@@ -127,9 +130,12 @@ function Branch({ item, selected, toggle }: { item: Item; selected: Item; toggle
   );
 }
 
+/** While a unit does not run, its cluster reports only on the part that is to blame. */
+const unreported: Look = { word: "Not reported", sign: "question", tone: "calm" };
+
 /** A cluster has its own health; everything else has the state of a deployment. */
 function lookOfNode({ kind, state }: ResourceNode): Look | undefined {
-  if (!state) return undefined;
+  if (!state) return ["function", "data grid", "volume"].includes(kind) ? unreported : undefined;
   return kind === "cluster" ? lookOf(state.charAt(0).toUpperCase() + state.slice(1)) : stateLooks[state as State];
 }
 

@@ -52,8 +52,8 @@ export function LastHour() {
       )}
       <p class="readout soft">
         {edited && (edited.edits ? `▲ ${minuteOf(edited)}: ${editsText(edited, news)}. ` : `${minuteOf(edited)}. `)}
-        {minutes.some((m) => m.partial) && "Dotted: some nodes have no figures of that time. "}
-        {value?.missing && `Without ${value.missing.join(", ")}, which could not be asked. `}
+        {minutes.some((m) => m.partial) && "A dotted line means that some nodes have no figures for that time. "}
+        {value?.missing && `The figures leave out ${value.missing.join(", ")}, which did not answer. `}
         {value?.only && `Only ${value.only} is counted: nodes that share an etcd can't ask each other. `}
         {error?.message}
       </p>
@@ -61,11 +61,11 @@ export function LastHour() {
   );
 }
 
-/** 3 edits; Ana changed cart. */
+/** 3 changes; Ana changed cart. */
 function editsText(m: TrendMinute, news: PlatformEvent[]): string {
   const begin = Date.parse(m.at);
   const event = news.find((e) => e.by && Date.parse(e.at) >= begin && Date.parse(e.at) < begin + 60_000);
-  return counted(m.edits ?? 0, "edit") + (event ? `; ${event.by_name || event.by} changed ${event.name}` : " by users or their programs");
+  return counted(m.edits ?? 0, "change") + (event ? `; ${event.by_name || event.by} changed ${event.name}` : "");
 }
 
 // The drawing has one unit of width for each minute, and is stretched to fit.
