@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/oprc/oprc-pm/internal/manifest"
 )
 
 // indexHTML is the whole console: one page, nothing loaded from elsewhere. `make ui` builds
@@ -113,5 +115,12 @@ func (s *Server) handleOpenAPI(rq request) error {
 		body = bytes.Replace(openAPI, []byte("\n  - url: /\n"), []byte("\n  - url: '"+prefix+"'\n"), 1)
 	}
 	rq.ctx.Response.SetBodyRaw(body)
+	return nil
+}
+
+// handleSchema returns the JSON Schema with which editors complete and check users' files.
+func (s *Server) handleSchema(rq request) error {
+	rq.ctx.SetContentType(contentJSON)
+	rq.ctx.Response.SetBodyRaw(manifest.Schema)
 	return nil
 }

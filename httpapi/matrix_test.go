@@ -30,7 +30,7 @@ const public model.Role = "public"
 // leastRoles lists the minimum role of every operation. It is written by hand, not derived from the
 // route table, so that it catches mistakes there.
 var leastRoles = map[model.Role][]string{
-	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "ui", "console", "getArtifact"},
+	public: {"listDoors", "login", "logout", "beginLogin", "finishLogin", "health", "livez", "readyz", "openapi", "schema", "ui", "console", "getArtifact"},
 	model.RoleViewer: {
 		"listPackages", "getPackage", "listDeployments", "getDeployment", "getDeploymentPlan", "getDeploymentTree", "getPackageTree", "getTrends", "listRevisions", "getRevision", "diffRevisions",
 		"listDeploymentEvents", "listUnits", "getClusterMappings", "getEnvMappings", "listClasses", "listFunctions", "listRecords",

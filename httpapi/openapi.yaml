@@ -2,12 +2,22 @@ openapi: 3.0.3
 info:
   title: oprc-pm
   description: >-
-    The Package Manager of an Object-as-a-Service platform. Any node answers any request. Lists are bare JSON arrays in
-    key order. HEAD works wherever GET does; OPTIONS answers 200 with CORS headers. A write that a foreign web page
-    sends is refused with 403, unless the setting server.cors_allow_origin names its origin. Every error has the shape
-    of the schema Error. Every answer carries X-Request-Id; reads and writes carry X-Oprc-Index, the log index they
-    stand for, and one header Warning for each field or parameter without effect. Questions that need
-    the CRMs of clusters are answered with what those say that answer in time; a header names the others.
+    oprc-pm is the Package Manager of an Object-as-a-Service platform. Its nodes form the control plane, and any node can handle
+    any request. A cluster is a Kubernetes cluster that runs a Class Runtime Manager (CRM). A unit is one deployment in one
+    cluster, and its data grid holds the objects. The paths under `/api/v1/cluster/` manage the control plane itself.
+
+
+    Lists are plain JSON arrays sorted by key, unless an operation says otherwise. Every error has the schema `Error`. HEAD
+    works wherever GET does, and OPTIONS returns 200 with CORS headers. A write from a web page of another origin is refused
+    with 403, unless the `server.cors_allow_origin` setting lists that origin.
+
+
+    Every response has an `X-Request-Id` header. Responses to reads and writes also have `X-Oprc-Index`, which is the log index
+    of the state that was read or written. They have one `Warning` header for each field or parameter that had no effect.
+
+
+    Some requests query the CRMs of several clusters. The response then has the results of the CRMs that responded in time, and
+    the `X-Oprc-Failed-Clusters` header lists the other clusters.
   version: v1
   license:
     name: Apache-2.0
@@ -47,7 +57,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The matching packages, or their summaries with `view=summary`.
           headers:
             Link:
               $ref: '#/components/headers/Link'
@@ -83,13 +93,13 @@ paths:
               $ref: '#/components/schemas/Package'
       responses:
         '200':
-          description: With dry_run, what would follow
+          description: The result of a dry run, which shows what would change.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/PackagePlan'
         '201':
-          description: Created
+          description: The package was created.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -126,7 +136,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The package.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -138,7 +148,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Package'
         '304':
-          description: The document still has the given ETag
+          description: The document has not changed. Its ETag matches `If-None-Match`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -149,7 +159,7 @@ paths:
     post:
       operationId: updatePackage
       tags: [packages]
-      summary: "Replace a package that exists"
+      summary: "Replace an existing package"
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/forcePackage'
@@ -170,7 +180,7 @@ paths:
               $ref: '#/components/schemas/Package'
       responses:
         '200':
-          description: OK; with dry_run what would follow
+          description: The package was stored. For a dry run, the body shows what would change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -225,7 +235,7 @@ paths:
               $ref: '#/components/schemas/Package'
       responses:
         '200':
-          description: OK; with dry_run what would follow
+          description: The existing package was replaced or is unchanged. For a dry run, the body shows what would change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -236,7 +246,7 @@ paths:
                   - $ref: '#/components/schemas/Outcome'
                   - $ref: '#/components/schemas/PackagePlan'
         '201':
-          description: Created
+          description: The package was created.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -265,7 +275,10 @@ paths:
     delete:
       operationId: deletePackage
       tags: [packages]
-      summary: "Delete a package; refused while packages depend on it, or while it has deployments and cascade is not set"
+      summary: "Delete a package"
+      description: >-
+        The request is refused if other packages depend on this one. It is also refused if the package has deployments, unless
+        `cascade` is true.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/cascade'
@@ -274,13 +287,13 @@ paths:
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: With dry_run, what would follow
+          description: The result of a dry run, which shows what would be deleted.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/DeletionPlan'
         '204':
-          description: Deleted
+          description: The package was deleted.
         '404':
           $ref: '#/components/responses/E404'
         '409':
@@ -299,15 +312,18 @@ paths:
     get:
       operationId: getPackageTree
       tags: [packages]
-      summary: "Get a package with its classes and the trees of their deployments"
-      description: The tree holds the 100 worst deployments, or fewer if they have over 5,000 units. Each has its 10 worst clusters, and at most 5 have their rollout.
+      summary: "Get the resource tree of a package"
+      description: >-
+        Returns the package, its classes and the tree of each of their deployments. A large tree is truncated to the resources
+        in the worst state. The tree includes up to 100 deployments, or fewer if they have more than 5,000 units in total. Each
+        deployment shows up to 10 clusters, and up to 5 deployments show their rollout.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The tree, with the package as its root.
           content:
             application/json:
               schema:
@@ -338,7 +354,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The matching deployments, or their summaries with `view=summary`.
           headers:
             Link:
               $ref: '#/components/headers/Link'
@@ -355,7 +371,10 @@ paths:
     post:
       operationId: postDeployment
       tags: [deployments]
-      summary: "Create or replace a deployment; it is carried out asynchronously"
+      summary: "Submit a deployment"
+      description: >-
+        Creates or replaces the deployment whose key is in the request body. The control plane stores the deployment and then
+        rolls it out asynchronously. Use `wait` to wait for the outcome.
       parameters:
         - $ref: '#/components/parameters/forceDeployment'
         - $ref: '#/components/parameters/dryRun'
@@ -376,7 +395,7 @@ paths:
               $ref: '#/components/schemas/Deployment'
       responses:
         '200':
-          description: OK; with dry_run what would follow
+          description: The deployment was stored. For a dry run, the body shows what would change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -387,7 +406,7 @@ paths:
                   - $ref: '#/components/schemas/Outcome'
                   - $ref: '#/components/schemas/Plan'
         '202':
-          description: Stored, but the state that was waited for is not reached yet
+          description: The deployment was stored, but the wait ended before the outcome was known.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -426,7 +445,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The deployment, in the form that `view` selects.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -441,7 +460,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Deployment'
         '304':
-          description: The document still has the given ETag
+          description: The document has not changed. Its ETag matches `If-None-Match`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -453,6 +472,8 @@ paths:
       operationId: putDeployment
       tags: [deployments]
       summary: "Create or replace a deployment"
+      description: >-
+        The control plane stores the deployment and then rolls it out asynchronously. Use `wait` to wait for the outcome.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/forceDeployment'
@@ -474,7 +495,7 @@ paths:
               $ref: '#/components/schemas/Deployment'
       responses:
         '200':
-          description: OK; with dry_run what would follow
+          description: The existing deployment was replaced or is unchanged. For a dry run, the body shows what would change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -485,7 +506,7 @@ paths:
                   - $ref: '#/components/schemas/Outcome'
                   - $ref: '#/components/schemas/Plan'
         '201':
-          description: Created
+          description: The deployment was created.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -494,7 +515,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Outcome'
         '202':
-          description: Stored, but the state that was waited for is not reached yet
+          description: The deployment was stored, but the wait ended before the outcome was known.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -523,7 +544,10 @@ paths:
     delete:
       operationId: deleteDeployment
       tags: [deployments]
-      summary: "Delete a deployment and its units everywhere"
+      summary: "Delete a deployment"
+      description: >-
+        Deletes the deployment and its units in all clusters. With `cluster`, the deployment is removed from that cluster only.
+        The units are removed asynchronously. Use `wait` to wait until they are gone.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/deleteCluster'
@@ -534,7 +558,7 @@ paths:
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The deletion was accepted. For a dry run, the body shows what would be deleted.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -545,7 +569,7 @@ paths:
                   - $ref: '#/components/schemas/Deletion'
                   - $ref: '#/components/schemas/DeletionPlan'
         '202':
-          description: Stored, but the state that was waited for is not reached yet
+          description: The deletion was accepted, but the wait ended before all units were gone.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -571,14 +595,15 @@ paths:
     get:
       operationId: getDeploymentPlan
       tags: [deployments]
-      summary: "Where the deployment belongs now, why, and which units would change"
+      summary: "Get the placement plan of a deployment"
+      description: Shows in which clusters the deployment should run now, why they were chosen, and which units would change.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The plan.
           content:
             application/json:
               schema:
@@ -593,14 +618,14 @@ paths:
     get:
       operationId: listRevisions
       tags: [deployments]
-      summary: "List the kept revisions, the oldest first"
+      summary: "List the revisions of a deployment"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The retained revisions, oldest first.
           content:
             application/json:
               schema:
@@ -615,7 +640,7 @@ paths:
     get:
       operationId: getRevision
       tags: [deployments]
-      summary: "Get a revision"
+      summary: "Get a revision of a deployment"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/revisionNumber'
@@ -624,7 +649,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The revision. With `view=yaml`, the body is the deployment as it was at that revision.
           content:
             application/json:
               schema:
@@ -642,7 +667,7 @@ paths:
     get:
       operationId: diffRevisions
       tags: [deployments]
-      summary: "What differs between a revision and another one, as diff -u shows it; nothing: they ask for the same"
+      summary: "Compare two revisions of a deployment"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/revisionNumber'
@@ -651,7 +676,8 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: >-
+            The differences in the format of `diff -u`. The body is empty if both revisions have the same desired state.
           content:
             text/x-diff:
               schema: {type: string}
@@ -665,7 +691,11 @@ paths:
     post:
       operationId: rollbackDeployment
       tags: [deployments]
-      summary: "Return to an earlier revision; without one, to the newest that ran everywhere and differs; the one that runs is left as it is"
+      summary: "Roll back a deployment"
+      description: >-
+        Returns the deployment to an earlier revision. If the request names no revision, the target is the newest earlier
+        revision that ran in all its clusters and differs from the current one. A rollback to the revision that is already
+        running leaves that revision in place. A rollback also resumes a paused rollout.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/dryRun'
@@ -683,7 +713,9 @@ paths:
               $ref: '#/components/schemas/Rollback'
       responses:
         '200':
-          description: OK
+          description: >-
+            The rollback was accepted, or the deployment is already at that revision. For a dry run, the body shows what would
+            change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -713,14 +745,14 @@ paths:
     post:
       operationId: pauseDeployment
       tags: [deployments]
-      summary: "Hold the rollout where it is"
+      summary: "Pause the rollout of a deployment"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The rollout is paused.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -746,14 +778,15 @@ paths:
     post:
       operationId: resumeDeployment
       tags: [deployments]
-      summary: "Go on with a rollout that is paused, or try again one that failed"
+      summary: "Resume the rollout of a deployment"
+      description: Continues a paused rollout, or retries a failed one.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The request was accepted.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -779,12 +812,15 @@ paths:
     post:
       operationId: restartDeployment
       tags: [deployments]
-      summary: "Replace the pod of a data grid on a volume"
+      summary: "Restart the data grid of a deployment"
+      description: >-
+        Replaces the pod of the data grid. The data grid must keep its objects on a volume. If it keeps them in memory, the
+        request is refused with 409, because a restart would lose them.
       parameters:
         - $ref: '#/components/parameters/key'
       responses:
         '200':
-          description: Kubernetes has the order
+          description: Kubernetes has accepted the restart. The new pod may not be running yet.
           content:
             application/json:
               schema:
@@ -799,15 +835,19 @@ paths:
     post:
       operationId: restartFunctions
       tags: [deployments]
-      summary: "Replace the pods of the functions in all clusters, so that they read their Secrets again"
+      summary: "Restart the functions of a deployment"
       description: >-
-        Needs the role developer, and access to each cluster's Kubernetes. The data grids keep running, and no revision is made.
-        A cluster that fails does not stop the others, so check the state in the answer. It is safe to repeat the request.
+        Replaces the pods of the functions in all clusters, so that they read their Secrets again. The data grids keep running,
+        and no revision is created. A failure in one cluster does not stop the restart in the others, so check `state` in the
+        response. It is safe to repeat the request.
+
+
+        The caller needs the developer role, and the control plane needs access to the Kubernetes API of each cluster.
       parameters:
         - $ref: '#/components/parameters/key'
       responses:
         '200':
-          description: Each cluster has accepted the restart or failed
+          description: The result for each cluster, which has either accepted the restart or failed.
           content:
             application/json:
               schema:
@@ -821,13 +861,15 @@ paths:
     get:
       operationId: getFunctionRestart
       tags: [deployments]
-      summary: "Tell how far each cluster is with the last restart of functions that it accepted"
-      description: Needs the role developer. A cluster that did not accept a restart may be done with an earlier one.
+      summary: "Get the progress of a function restart"
+      description: >-
+        Reports the progress of the last restart that each cluster accepted. If a cluster did not accept the latest restart, it
+        may report an earlier one as done. The caller needs the developer role.
       parameters:
         - $ref: '#/components/parameters/key'
       responses:
         '200':
-          description: OK
+          description: The progress in each cluster.
           content:
             application/json:
               schema:
@@ -842,11 +884,18 @@ paths:
     post:
       operationId: invoke
       tags: [deployments]
-      summary: "Run a method of a deployment, at most once"
+      summary: "Invoke a method of a deployment"
       description: >-
-        Needs the role developer, and access to the cluster's Kubernetes. The body is the payload, whatever its type, up to 1 MiB;
-        a WebAssembly module gets null in place of an empty one. The method has 30 s and may answer with 4 MiB. A node runs up to 8 calls
-        of a deployment at once. After unknown_outcome, the method may have run; after any other error of the API it has not.
+        Runs the method at most once. After an error with the code `unknown_outcome`, the method may have run. After any other
+        API error, it has not run.
+
+
+        The request body is the method's payload. It can have any content type and can be up to 1 MiB. If the body is empty, a
+        WebAssembly module receives `null`. The method has 30 seconds to finish and can return up to 4 MiB. Each node runs up to
+        8 concurrent calls per deployment.
+
+
+        The caller needs the developer role, and the control plane needs access to the cluster's Kubernetes API.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/callMethod'
@@ -859,7 +908,8 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: The payload of the method, unchanged. Its type is application/json if it is JSON
+          description: >-
+            The payload that the method returned, unchanged. The content type is `application/json` if the payload is JSON.
           headers:
             X-Oprc-Call-Status:
               $ref: '#/components/headers/CallStatus'
@@ -873,7 +923,9 @@ paths:
         '409':
           $ref: '#/components/responses/E409'
         '422':
-          description: 'The method failed. The body is its payload, unchanged: often {"error": TEXT}, or text'
+          description: >-
+            The method failed. The body is the payload that it returned, unchanged. This is often `{"error": TEXT}` or plain
+            text.
           headers:
             X-Oprc-Call-Status:
               $ref: '#/components/headers/CallStatus'
@@ -888,10 +940,13 @@ paths:
     get:
       operationId: listObjects
       tags: [deployments]
-      summary: "List the objects of a deployment, in the order of collection, partition and id"
+      summary: "List the objects of a deployment"
       description: >-
-        Like all operations on objects, it needs the role developer, and access to the Kubernetes of the deployment's clusters.
-        A node works on it for up to 2 minutes.
+        Objects are sorted by collection, partition and ID.
+
+
+        For all operations on objects, the caller needs the developer role, and the control plane needs access to the Kubernetes
+        API of the deployment's clusters. A request to list, get or import objects times out after 2 minutes.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'
@@ -902,7 +957,7 @@ paths:
         - $ref: '#/components/parameters/objectsCursor'
       responses:
         '200':
-          description: OK
+          description: One page of objects.
           content:
             application/json:
               schema:
@@ -919,7 +974,7 @@ paths:
     get:
       operationId: getObject
       tags: [deployments]
-      summary: "Read one object, as a line of an export"
+      summary: "Get an object"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectId'
@@ -929,10 +984,10 @@ paths:
         - $ref: '#/components/parameters/objectAsText'
       responses:
         '200':
-          description: OK
+          description: The object, in the same format as a line of an export.
           headers:
             X-Oprc-Cluster:
-              description: the cluster that the object was read from, which can also run its methods
+              description: The cluster that the object was read from. This cluster can also run the object's methods.
               schema: {type: string}
           content:
             application/json:
@@ -951,15 +1006,18 @@ paths:
       operationId: exportObjects
       tags: [deployments]
       summary: "Export all objects of a deployment"
-      description: "It changes nothing, and is no snapshot while writers run. A Warning header names the data grids that the choice of a cluster leaves out. A node runs up to 4 exports and imports of a deployment at once."
+      description: >-
+        An export changes nothing. It is not a consistent snapshot if clients write objects while it runs. If `cluster` excludes
+        some data grids, a `Warning` header names them. Each node runs up to 4 concurrent exports and imports per deployment.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'
       responses:
         '200':
           description: >-
-            JSON Lines: {"oprc_pm_export":1,"deployment":KEY,"collections":[NAME]}, an Object in each further line, and {"count":N}.
-            The export is whole only if it ends with that count. After a failure the last line is {"error":TEXT}, or the connection ends
+            The export, as JSON Lines. The first line is `{"oprc_pm_export":1,"deployment":KEY,"collections":[NAME]}`. Each
+            following line is an `Object`, and the last line is `{"count":N}`. The export is complete only if it ends with this
+            count. If the export fails, the last line is `{"error":TEXT}` or the connection is closed.
           content:
             application/x-ndjson:
               schema: {type: string, format: binary}
@@ -975,11 +1033,15 @@ paths:
     post:
       operationId: importObjects
       tags: [deployments]
-      summary: "Write a batch of objects, and read each back"
+      summary: "Import a batch of objects"
       description: >-
-        The body has an Object in each line, up to 1,000, without the first and last line of an export. Send about 1 MiB at a time, and a
-        larger object alone. The objects may have 64 MiB together, where each entry and trigger counts 64 bytes beside its key and value.
-        If a line is invalid, nothing is written. A repetition does no harm. Triggers may fire.
+        Writes the objects and reads each one back to verify it. If any line is invalid, nothing is written. It is safe to
+        repeat the request. Writing the objects may fire their triggers.
+
+
+        The body has one `Object` per line, and up to 1,000 lines. Leave out the first and last lines of an export. Send about 1
+        MiB per request, and send a larger object in a request of its own. The objects in a batch can total 64 MiB. For this
+        limit, each entry and each trigger counts as 64 bytes plus the size of its key and value.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/objectCluster'
@@ -991,7 +1053,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: Each object was tried; failed names those that are not stored as they were sent
+          description: The whole batch was processed. `failed` lists the objects that were not stored as they were sent.
           content:
             application/json:
               schema:
@@ -1010,8 +1072,9 @@ paths:
     get:
       operationId: getLogs
       tags: [deployments]
-      summary: "Read what the pods of a deployment wrote"
-      description: "Needs the role developer. An answer has up to 20 pods, 512 KiB of each, and 8 KiB of a line."
+      summary: "Get the pod logs of a deployment"
+      description: >-
+        A response covers up to 20 pods, with up to 512 KiB per pod and 8 KiB per line. The caller needs the developer role.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/logCluster'
@@ -1021,7 +1084,7 @@ paths:
         - $ref: '#/components/parameters/logAfter'
       responses:
         '200':
-          description: OK
+          description: The log lines of each pod.
           content:
             application/json:
               schema:
@@ -1036,14 +1099,17 @@ paths:
     post:
       operationId: loseObjects
       tags: [deployments]
-      summary: "Let the change that is planned now end data grids together with the objects they hold"
+      summary: "Allow a change to delete objects"
+      description: >-
+        Allows the deployment's pending change to delete data grids together with the objects in them. The permission covers
+        only the change that is planned now. A later change that would lose objects waits for permission again.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The change may proceed. If no change needs this permission, `status` is `unchanged`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1069,7 +1135,7 @@ paths:
     get:
       operationId: listDeploymentEvents
       tags: [deployments]
-      summary: "List the newest events about the deployment, the oldest of them first"
+      summary: "List the events of a deployment"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/eventsOfType'
@@ -1083,7 +1149,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The most recent matching events, sorted oldest first.
           content:
             application/json:
               schema:
@@ -1100,19 +1166,18 @@ paths:
     get:
       operationId: getDeploymentTree
       tags: [deployments]
-      summary: "Get a deployment with its clusters, units and their parts"
-      description: The states are the recorded ones. The tree holds all clusters of the deployment.
+      summary: "Get the resource tree of a deployment"
+      description: >-
+        Returns the deployment, all its clusters, its units and the parts of each unit. The tree shows the states that the
+        control plane has recorded.
       parameters:
         - $ref: '#/components/parameters/key'
-        - name: replicas
-          in: query
-          description: Ask Kubernetes for the replicas of each function in the 10 worst clusters, for up to 2 seconds.
-          schema: {type: boolean}
+        - $ref: '#/components/parameters/replicas'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The tree, with the deployment as its root.
           content:
             application/json:
               schema:
@@ -1132,7 +1197,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The units.
           content:
             application/json:
               schema:
@@ -1147,27 +1212,31 @@ paths:
     delete:
       operationId: endUnit
       tags: [deployments]
-      summary: "End a unit that is held: an earlier package manager put another one in its place"
+      summary: "Delete a held unit"
+      description: >-
+        A held unit is one that an earlier package manager replaced with another unit but left running. Only held units can be
+        deleted this way. For any other unit, the response is 409.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/id'
       responses:
         '204':
-          description: It is being ended
+          description: The unit is being deleted.
         default:
           $ref: '#/components/responses/Error'
   /api/v1/deployments/{key}/cluster-mappings:
     get:
       operationId: getClusterMappings
       tags: [deployments]
-      summary: "By which id each CRM knows the deployment"
+      summary: "Get the ID of a deployment in each CRM"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: >-
+            The IDs that the CRMs use for the deployment, by cluster. The maps are empty if the deployment does not exist.
           content:
             application/json:
               schema:
@@ -1178,14 +1247,16 @@ paths:
     get:
       operationId: getEnvMappings
       tags: [deployments]
-      summary: "Same as cluster-mappings"
+      summary: "Get the ID of a deployment in each CRM (alias)"
+      description: This is an alias of `GET /api/v1/deployments/{key}/cluster-mappings`.
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: >-
+            The IDs that the CRMs use for the deployment, by cluster. The maps are empty if the deployment does not exist.
           content:
             application/json:
               schema:
@@ -1196,7 +1267,7 @@ paths:
     get:
       operationId: listClasses
       tags: [catalogue]
-      summary: "List the classes of all packages; each key is <package>.<class>"
+      summary: "List the classes of all packages"
       parameters:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/ofPackage'
@@ -1204,7 +1275,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The matching classes. Each key has the form `PACKAGE.CLASS`.
           content:
             application/json:
               schema:
@@ -1225,7 +1296,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The matching functions.
           content:
             application/json:
               schema:
@@ -1238,7 +1309,8 @@ paths:
     get:
       operationId: listRecords
       tags: [records]
-      summary: "List what the CRMs hold, all clusters in parallel"
+      summary: "List deployment records"
+      description: A deployment record is a CRM's own report of a unit. The node queries the CRMs of all clusters in parallel.
       parameters:
         - $ref: '#/components/parameters/recordCluster'
         - $ref: '#/components/parameters/packageName'
@@ -1249,13 +1321,15 @@ paths:
         - $ref: '#/components/parameters/offset'
       responses:
         '200':
-          description: OK
+          description: The matching records from the CRMs that responded.
           headers:
             X-Oprc-Failed-Clusters:
-              description: Clusters whose CRM did not answer, as name=class,name=class; absent when all did
+              description: >-
+                The clusters whose CRM did not respond, as up to 100 comma-separated `name=class` pairs, where `class` is the
+                kind of failure. The header is absent if all CRMs responded.
               schema: {type: string}
             X-Oprc-Failed-Count:
-              description: How many did not answer
+              description: The number of clusters whose CRM did not respond.
               schema: {type: integer}
           content:
             application/json:
@@ -1279,14 +1353,17 @@ paths:
     get:
       operationId: getRecord
       tags: [records]
-      summary: "Get the record of a unit, wherever it is, by its id; or by the key of its deployment, of which it is the newest"
+      summary: "Get a deployment record"
+      description: >-
+        Returns the record of a unit from whichever cluster has it. `id` is the ID of the unit or the key of a deployment. A
+        deployment key selects the newest unit of that deployment.
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/env'
         - $ref: '#/components/parameters/recordCluster'
       responses:
         '200':
-          description: OK
+          description: The record.
           content:
             application/json:
               schema:
@@ -1309,7 +1386,10 @@ paths:
     get:
       operationId: listClassRuntimes
       tags: [records]
-      summary: "Same as deployment-records, except that an unknown cluster holds nothing"
+      summary: "List deployment records (alias)"
+      description: >-
+        This works like `GET /api/v1/deployment-records`, except that an unknown cluster gives an empty list instead of an
+        error.
       parameters:
         - $ref: '#/components/parameters/recordCluster'
         - $ref: '#/components/parameters/packageName'
@@ -1320,13 +1400,15 @@ paths:
         - $ref: '#/components/parameters/offset'
       responses:
         '200':
-          description: OK
+          description: The matching records from the CRMs that responded.
           headers:
             X-Oprc-Failed-Clusters:
-              description: Clusters whose CRM did not answer, as name=class,name=class; absent when all did
+              description: >-
+                The clusters whose CRM did not respond, as up to 100 comma-separated `name=class` pairs, where `class` is the
+                kind of failure. The header is absent if all CRMs responded.
               schema: {type: string}
             X-Oprc-Failed-Count:
-              description: How many did not answer
+              description: The number of clusters whose CRM did not respond.
               schema: {type: integer}
           content:
             application/json:
@@ -1350,14 +1432,15 @@ paths:
     get:
       operationId: getClassRuntime
       tags: [records]
-      summary: "Same as deployment-records/{id}"
+      summary: "Get a deployment record (alias)"
+      description: This is an alias of `GET /api/v1/deployment-records/{id}`.
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/env'
         - $ref: '#/components/parameters/recordCluster'
       responses:
         '200':
-          description: OK
+          description: The record.
           content:
             application/json:
               schema:
@@ -1380,7 +1463,13 @@ paths:
     get:
       operationId: getDeploymentStatus
       tags: [records]
-      summary: "How a deployment is, by its key, as recorded; or a unit, by its id, its CRMs id, or its deployment's key and its cluster, as its CRM says"
+      summary: "Get the status of a deployment or unit"
+      description: >-
+        For a deployment, pass its key as `id`. The response has the status that the control plane has recorded.
+
+
+        For a unit, pass its ID, the ID that its CRM gave it, or the deployment's key together with `cluster`. The response has
+        the status that the unit's CRM reports.
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/env'
@@ -1389,7 +1478,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The status of the deployment or unit.
           content:
             application/json:
               schema:
@@ -1412,7 +1501,7 @@ paths:
     get:
       operationId: getTopology
       tags: [records]
-      summary: "What is deployed where, as a graph"
+      summary: "Get the topology graph"
       parameters:
         - $ref: '#/components/parameters/source'
         - $ref: '#/components/parameters/recordCluster'
@@ -1420,7 +1509,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: A graph that shows what is deployed in which cluster.
           content:
             application/json:
               schema:
@@ -1441,7 +1530,7 @@ paths:
     get:
       operationId: listEvents
       tags: [events]
-      summary: "List the newest events, the oldest of them first"
+      summary: "List events"
       parameters:
         - $ref: '#/components/parameters/eventsOfKind'
         - $ref: '#/components/parameters/eventName'
@@ -1456,7 +1545,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The most recent matching events, sorted oldest first.
           content:
             application/json:
               schema:
@@ -1471,23 +1560,28 @@ paths:
     get:
       operationId: listClusters
       tags: [clusters]
-      summary: "List the clusters with their health, from memory"
+      summary: "List clusters"
+      description: The node reports the last known health of each cluster. It contacts the CRMs only if `refresh` is true.
       parameters:
         - $ref: '#/components/parameters/refresh'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The clusters and their health.
           headers:
             X-Oprc-Last-Contact-Ms:
-              description: How long ago this node heard from the leader, 0 on the leader itself, -1 never
+              description: >-
+                The milliseconds since this node last heard from the leader. The value is 0 on the leader, and -1 if the node
+                has never heard from a leader.
               schema: {type: integer}
             X-Oprc-Failed-Clusters:
-              description: Clusters whose CRM did not answer, as name=class,name=class; absent when all did
+              description: >-
+                The clusters whose CRM did not respond, as up to 100 comma-separated `name=class` pairs, where `class` is the
+                kind of failure. The header is absent if all CRMs responded.
               schema: {type: string}
             X-Oprc-Failed-Count:
-              description: How many did not answer
+              description: The number of clusters whose CRM did not respond.
               schema: {type: integer}
           content:
             application/json:
@@ -1517,7 +1611,7 @@ paths:
               $ref: '#/components/schemas/Cluster'
       responses:
         '201':
-          description: Created
+          description: The cluster was added.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1545,7 +1639,7 @@ paths:
     get:
       operationId: getCluster
       tags: [clusters]
-      summary: "Get a cluster with its health"
+      summary: "Get a cluster"
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/refresh'
@@ -1553,7 +1647,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The cluster and its health.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1576,7 +1670,8 @@ paths:
     put:
       operationId: putCluster
       tags: [clusters]
-      summary: "Add or replace a cluster; of one that the configuration manages, only cordoned and draining can change"
+      summary: "Add or replace a cluster"
+      description: If the cluster is managed by the nodes' configuration, only `cordoned` and `draining` can be changed.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/strict'
@@ -1594,7 +1689,7 @@ paths:
               $ref: '#/components/schemas/Cluster'
       responses:
         '200':
-          description: OK
+          description: The existing cluster was replaced or is unchanged.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1603,7 +1698,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Outcome'
         '201':
-          description: Created
+          description: The cluster was added.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1632,7 +1727,10 @@ paths:
     delete:
       operationId: deleteCluster
       tags: [clusters]
-      summary: "Remove a cluster; without force refused while units are recorded there or deployments name it"
+      summary: "Remove a cluster"
+      description: >-
+        Unless `force` is true, the request is refused if units are recorded in the cluster or if a deployment names it in
+        `target_envs`.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/forceCluster'
@@ -1641,7 +1739,9 @@ paths:
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: Deleted, but the configuration of this node still names the cluster, so that it will come back; with dry_run, what would follow
+          description: >-
+            The cluster was removed, but it will be added again because this node's configuration still lists it. For a dry run,
+            the body shows what would happen.
           content:
             application/json:
               schema:
@@ -1649,7 +1749,7 @@ paths:
                   - $ref: '#/components/schemas/Outcome'
                   - $ref: '#/components/schemas/DeletionPlan'
         '204':
-          description: Deleted
+          description: The cluster was removed.
         '404':
           $ref: '#/components/responses/E404'
         '409':
@@ -1668,14 +1768,15 @@ paths:
     post:
       operationId: cordonCluster
       tags: [clusters]
-      summary: "Place nothing new in the cluster"
+      summary: "Cordon a cluster"
+      description: The control plane places no new deployments in a cordoned cluster.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The cluster is cordoned.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1699,14 +1800,15 @@ paths:
     post:
       operationId: uncordonCluster
       tags: [clusters]
-      summary: "End a cordon or a drain"
+      summary: "Uncordon a cluster"
+      description: Lifts a cordon or stops a drain.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The cluster is neither cordoned nor draining.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1730,7 +1832,8 @@ paths:
     post:
       operationId: drainCluster
       tags: [clusters]
-      summary: "Move what is in the cluster to others"
+      summary: "Drain a cluster"
+      description: Moves the deployments in this cluster to other clusters.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/dryRun'
@@ -1738,7 +1841,7 @@ paths:
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         '200':
-          description: OK
+          description: The cluster is draining. For a dry run, the body shows which deployments would move.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1764,14 +1867,14 @@ paths:
     get:
       operationId: listClusterUnits
       tags: [clusters]
-      summary: "List the units of all deployments in the cluster"
+      summary: "List the units in a cluster"
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The units of all deployments in the cluster.
           content:
             application/json:
               schema:
@@ -1786,7 +1889,7 @@ paths:
     get:
       operationId: listClusterEvents
       tags: [clusters]
-      summary: "List the newest events about the cluster, the oldest of them first"
+      summary: "List the events of a cluster"
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/eventsOfType'
@@ -1800,7 +1903,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The most recent matching events, sorted oldest first.
           content:
             application/json:
               schema:
@@ -1817,7 +1920,7 @@ paths:
     get:
       operationId: getClusterHealth
       tags: [clusters]
-      summary: "Health of one cluster"
+      summary: "Get the health of a cluster"
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/refresh'
@@ -1825,7 +1928,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The health of the cluster.
           content:
             application/json:
               schema:
@@ -1838,14 +1941,15 @@ paths:
     get:
       operationId: listEnvs
       tags: [clusters]
-      summary: "Same as clusters"
+      summary: "List clusters (alias)"
+      description: This is an alias of `GET /api/v1/clusters`.
       parameters:
         - $ref: '#/components/parameters/refresh'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The clusters and their health.
           content:
             application/json:
               schema:
@@ -1858,14 +1962,14 @@ paths:
     get:
       operationId: listEnvHealth
       tags: [clusters]
-      summary: "Health of all clusters"
+      summary: "List the health of all clusters"
       parameters:
         - $ref: '#/components/parameters/refresh'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The health of each cluster.
           content:
             application/json:
               schema:
@@ -1878,7 +1982,8 @@ paths:
     get:
       operationId: getEnvHealth
       tags: [clusters]
-      summary: "Health of one cluster"
+      summary: "Get the health of a cluster (alias)"
+      description: This is an alias of `GET /api/v1/clusters/{name}/health`.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/refresh'
@@ -1886,7 +1991,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The health of the cluster.
           content:
             application/json:
               schema:
@@ -1908,7 +2013,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The runtime states.
           headers:
             Link:
               $ref: '#/components/headers/Link'
@@ -1932,7 +2037,7 @@ paths:
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The runtime state.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1941,7 +2046,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/RuntimeState'
         '304':
-          description: The document still has the given ETag
+          description: The document has not changed. Its ETag matches `If-None-Match`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1952,7 +2057,7 @@ paths:
     put:
       operationId: putRuntimeState
       tags: [runtime states]
-      summary: "Store a runtime state"
+      summary: "Create or update a runtime state"
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/strict'
@@ -1969,7 +2074,7 @@ paths:
               $ref: '#/components/schemas/RuntimeState'
       responses:
         '200':
-          description: OK
+          description: The existing runtime state was updated or is unchanged.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -1978,7 +2083,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Outcome'
         '201':
-          description: Created
+          description: The runtime state was created.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2006,8 +2111,16 @@ paths:
     post:
       operationId: apply
       tags: [packages]
-      summary: "Store all that a text describes, as oprc-pm apply does: clusters, then packages and deployments at once or not at all (in parts where they are longer than 768 KiB), then runtime states"
-      description: "Clusters take the role operator. The ETag of a dry run, as If-Match, refuses the text when somebody has changed what it describes since."
+      summary: "Apply a manifest"
+      description: >-
+        Stores all documents in the request body, like `oprc-pm apply`. Clusters are stored first, then packages and
+        deployments, then runtime states. Packages and deployments are stored in one atomic write. If they exceed 768 KiB in
+        total, they are split into several writes. During an upgrade, while the nodes run different releases, each document is
+        stored separately. Storing clusters requires the operator role.
+
+
+        To apply exactly what you previewed, send the `ETag` of a dry run in `If-Match`. The request is then refused if any of
+        the documents has changed since the dry run.
       parameters:
         - $ref: '#/components/parameters/dryRunApply'
         - $ref: '#/components/parameters/forcePackage'
@@ -2019,12 +2132,12 @@ paths:
         required: true
         content:
           application/yaml:
-            schema: {type: string, description: any number of documents}
+            schema: {type: string, description: "A manifest with any number of YAML documents."}
           application/json:
-            schema: {description: 'a document, a list of them, or several in a row'}
+            schema: {description: "One JSON document, an array of documents, or several documents one after another."}
       responses:
         '200':
-          description: OK
+          description: The result for each document. For a dry run, the body shows what would change.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2056,8 +2169,10 @@ paths:
     post:
       operationId: rehearse
       tags: [packages]
-      summary: "Try a text, and then the loss of a cluster, on a simulated copy of the platform, as oprc-pm rehearse does; nothing is stored"
-      description: "One at a time for each node. What fails after it has begun is answered with status 200 and the member error."
+      summary: "Rehearse a change or the loss of a cluster"
+      description: >-
+        Applies the manifest to a simulated copy of the platform, like `oprc-pm rehearse`. With `lose`, it then simulates the
+        loss of that cluster. Nothing is stored. Each node runs one rehearsal at a time.
       parameters:
         - $ref: '#/components/parameters/lose'
         - $ref: '#/components/parameters/forcePackage'
@@ -2067,12 +2182,14 @@ paths:
         required: false
         content:
           application/yaml:
-            schema: {type: string, description: any number of documents}
+            schema: {type: string, description: "A manifest with any number of YAML documents."}
           application/json:
-            schema: {description: 'a document, a list of them, or several in a row'}
+            schema: {description: "One JSON document, an array of documents, or several documents one after another."}
       responses:
         '200':
-          description: OK
+          description: >-
+            The report of the rehearsal. If the rehearsal fails after it has started, the status is still 200 and the body has
+            an `error` field.
           content:
             application/json:
               schema:
@@ -2097,7 +2214,8 @@ paths:
     get:
       operationId: watch
       tags: [changes]
-      summary: "Stream changes as server-sent events, in index order, from an index on"
+      summary: "Watch for changes"
+      description: Streams changes in the order of their log index. Use `since` or `Last-Event-ID` to start after a given index.
       parameters:
         - $ref: '#/components/parameters/since'
         - $ref: '#/components/parameters/lastEventID'
@@ -2106,7 +2224,7 @@ paths:
         - $ref: '#/components/parameters/unitsOf'
       responses:
         '200':
-          description: OK
+          description: A stream of server-sent events.
           content:
             text/event-stream:
               schema:
@@ -2123,13 +2241,14 @@ paths:
     get:
       operationId: getSummary
       tags: [node]
-      summary: "What concerns the platform as a whole: whether failover is held, and how old the newest backup is"
+      summary: "Get a summary of the platform"
+      description: Reports whether failover is suspended and how old the newest backup is.
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The summary.
           content:
             application/json:
               schema:
@@ -2140,11 +2259,13 @@ paths:
     get:
       operationId: getTrends
       tags: [node]
-      summary: "Get the figures of the last hour, added up over all nodes"
-      description: Each node keeps its figures in memory, and loses them when it restarts. Over a shared etcd, only the node that answers is counted.
+      summary: "Get statistics for the last hour"
+      description: >-
+        The statistics are aggregated over all nodes. Each node keeps its statistics in memory and loses them when it restarts.
+        If the nodes share an etcd, the statistics cover only the node that handles the request.
       responses:
         '200':
-          description: OK
+          description: The statistics for each minute.
           content:
             application/json:
               schema:
@@ -2155,10 +2276,10 @@ paths:
     get:
       operationId: getSession
       tags: [node]
-      summary: "Who the caller is taken for, and which changes are not for him"
+      summary: "Get the caller's identity and permissions"
       responses:
         '200':
-          description: OK
+          description: The caller's identity and role, and the kinds of change that the caller may not make.
           content:
             application/json:
               schema:
@@ -2169,10 +2290,10 @@ paths:
     get:
       operationId: listMembers
       tags: [node]
-      summary: "List the servers of the cluster"
+      summary: "List the nodes of the control plane"
       responses:
         '200':
-          description: OK
+          description: The nodes.
           content:
             application/json:
               schema:
@@ -2185,10 +2306,11 @@ paths:
     get:
       operationId: getControlPlaneHealth
       tags: [node]
-      summary: "How the leader sees the servers: who is healthy, and how many may fail"
+      summary: "Get the health of the control plane"
+      description: Reports the leader's view of which nodes are healthy and how many nodes can fail before writes stop.
       responses:
         '200':
-          description: OK
+          description: The health of the control plane.
           content:
             application/json:
               schema:
@@ -2203,13 +2325,16 @@ paths:
     post:
       operationId: leaveControlPlane
       tags: [node]
-      summary: "Take this node out of the cluster; it answers, stops, and stays away until joinControlPlane asks it back"
+      summary: "Remove this node from the control plane"
+      description: >-
+        The node responds and then stops. To bring it back, start it again and call `joinControlPlane` on it. A node that left
+        with `until_start` rejoins by itself when it starts.
       parameters:
         - $ref: '#/components/parameters/forceMember'
         - $ref: '#/components/parameters/untilStart'
       responses:
         '200':
-          description: OK
+          description: The node is leaving.
           content:
             application/json:
               schema:
@@ -2226,22 +2351,24 @@ paths:
     get:
       operationId: saveSnapshot
       tags: [node]
-      summary: "A backup of the whole state, as a stream; the file ends in a checksum"
+      summary: "Download a backup"
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: A backup of the whole state, as a stream. The file ends with a checksum.
           headers:
             X-Oprc-Index:
-              description: Index of the state
+              description: The log index of the state in the backup.
               schema: {type: integer}
             X-Oprc-Digest:
-              description: Digest of all pairs in the backup
+              description: The digest of all key-value pairs in the backup.
               schema: {type: string}
             X-Oprc-Content-Digest:
-              description: The same without what is the cluster's own, equal after a restore
+              description: >-
+                The digest of the backup without the data that is specific to this control plane. It stays the same after a
+                restore.
               schema: {type: string}
           content:
             application/vnd.oprc.backup:
@@ -2257,7 +2384,8 @@ paths:
     post:
       operationId: restoreSnapshot
       tags: [node]
-      summary: "Replace the whole state by that of a backup, at once or not at all"
+      summary: "Restore a backup"
+      description: Replaces the whole state with the state in the backup. The restore is atomic.
       parameters:
         - $ref: '#/components/parameters/forceRestore'
       requestBody:
@@ -2267,7 +2395,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: OK
+          description: The backup was restored.
           content:
             application/json:
               schema:
@@ -2292,10 +2420,10 @@ paths:
     get:
       operationId: listSnapshots
       tags: [node]
-      summary: "The scheduled backups, the newest first"
+      summary: "List scheduled backups"
       responses:
         '200':
-          description: OK
+          description: The stored backups, newest first.
           content:
             application/json:
               schema:
@@ -2312,10 +2440,11 @@ paths:
     post:
       operationId: runSnapshot
       tags: [node]
-      summary: "Make a backup now, where the scheduled ones go"
+      summary: "Create a backup now"
+      description: Writes a backup to the same destinations as the scheduled backups.
       responses:
         '200':
-          description: OK
+          description: The backups that were written.
           content:
             application/json:
               schema:
@@ -2332,13 +2461,14 @@ paths:
     post:
       operationId: removeMember
       tags: [node]
-      summary: "Take a server out of the cluster, by name or id; one that runs stops"
+      summary: "Remove a node from the control plane"
+      description: Specify the node by its name or ID. If the node is running, it stops.
       parameters:
         - $ref: '#/components/parameters/serverName'
         - $ref: '#/components/parameters/forceMember'
       responses:
         '200':
-          description: OK
+          description: The node was removed.
           content:
             application/json:
               schema:
@@ -2359,7 +2489,7 @@ paths:
     post:
       operationId: transferLeader
       tags: [node]
-      summary: "Make another server the leader"
+      summary: "Transfer leadership to another node"
       requestBody:
         content:
           application/json:
@@ -2367,7 +2497,7 @@ paths:
               $ref: '#/components/schemas/TransferLeader'
       responses:
         '200':
-          description: OK
+          description: Leadership was transferred.
           content:
             application/json:
               schema:
@@ -2388,10 +2518,13 @@ paths:
     post:
       operationId: compactNode
       tags: [node]
-      summary: "Make the files of this node smaller: a snapshot, then the state file without its free pages"
+      summary: "Compact the files of this node"
+      description: >-
+        The node takes a snapshot, so that old log entries can be deleted. It then rewrites its state file without the free
+        pages.
       responses:
         '200':
-          description: OK
+          description: The result of the compaction.
           content:
             application/json:
               schema:
@@ -2408,7 +2541,7 @@ paths:
     post:
       operationId: setLogLevel
       tags: [node]
-      summary: "Change for a while how much a node logs"
+      summary: "Change a node's log level temporarily"
       requestBody:
         required: true
         content:
@@ -2417,12 +2550,12 @@ paths:
               type: object
               required: [level]
               properties:
-                level: {type: string, enum: [debug, info, warn, error, default], description: "default: what the settings say, at once"}
-                for: {type: string, description: "after so long the level of the settings is back; at most 24h", default: 10m}
-                node: {type: string, description: "name or id of the node; empty: the one that answers"}
+                level: {type: string, enum: [debug, info, warn, error, default], description: "The new log level. `default` restores the configured level immediately."}
+                for: {type: string, description: "How long the new level lasts before the configured level is restored. The maximum is 24h.", default: 10m}
+                node: {type: string, description: "The name or ID of the node. The default is the node that handles the request."}
       responses:
         '200':
-          description: OK
+          description: The log level that is now in effect.
           content:
             application/json:
               schema:
@@ -2431,7 +2564,7 @@ paths:
                 properties:
                   node: {type: string}
                   level: {type: string}
-                  until: {type: string, format: date-time, description: "when the level of the settings is back; absent: it holds"}
+                  until: {type: string, format: date-time, description: "When the configured level will be restored. The field is absent if that level is already in effect."}
         '400':
           $ref: '#/components/responses/E400'
         '404':
@@ -2446,14 +2579,15 @@ paths:
     get:
       operationId: getProfile
       tags: [node]
-      summary: "A profile of a node, in the format of pprof; one at a time"
+      summary: "Download a profile of a node"
+      description: A node records one profile at a time.
       parameters:
         - $ref: '#/components/parameters/profileKind'
         - $ref: '#/components/parameters/lookedSeconds'
         - $ref: '#/components/parameters/lookedNode'
       responses:
         '200':
-          description: OK
+          description: The profile, in pprof format.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2473,13 +2607,15 @@ paths:
     get:
       operationId: getReport
       tags: [node]
-      summary: "What a node tells of its inside, as a tar: masked settings, status, metrics, profiles, log lines, facts of the machine"
+      summary: "Download a node's diagnostics"
       parameters:
         - $ref: '#/components/parameters/lookedSeconds'
         - $ref: '#/components/parameters/lookedNode'
       responses:
         '200':
-          description: OK
+          description: >-
+            A tar archive with the node's settings (secrets are masked), status, metrics, profiles and log lines, and
+            information about its machine.
           content:
             application/x-tar:
               schema: {type: string, format: binary}
@@ -2497,7 +2633,8 @@ paths:
     post:
       operationId: joinControlPlane
       tags: [node]
-      summary: "Make this node meet others at their gossip addresses"
+      summary: "Join this node to other nodes"
+      description: Makes this node contact other nodes at their gossip addresses.
       requestBody:
         content:
           application/json:
@@ -2505,7 +2642,7 @@ paths:
               $ref: '#/components/schemas/JoinAddrs'
       responses:
         '200':
-          description: OK
+          description: The node has made contact.
           content:
             application/json:
               schema:
@@ -2522,16 +2659,18 @@ paths:
     get:
       operationId: health
       tags: [node]
-      summary: "Whether this node can serve"
+      summary: "Check the health of this node"
+      description: >-
+        A node is healthy if it knows a leader and has caught up with it. The health of the CRMs does not affect the result.
       responses:
         '200':
-          description: OK
+          description: The node can serve requests.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Health'
         '503':
-          description: Not ready
+          description: The node is not ready to serve requests.
           content:
             application/json:
               schema:
@@ -2542,10 +2681,10 @@ paths:
     get:
       operationId: livez
       tags: [node]
-      summary: "Whether the process answers"
+      summary: "Check whether this node is alive"
       responses:
         '200':
-          description: OK
+          description: The process is running and responds.
           content:
             application/json:
               schema:
@@ -2560,16 +2699,16 @@ paths:
     get:
       operationId: readyz
       tags: [node]
-      summary: "Whether this node should get requests"
+      summary: "Check whether this node is ready"
       responses:
         '200':
-          description: OK
+          description: The node is ready to receive requests.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/Ready'
         '503':
-          description: Not ready
+          description: The node is not ready and should not receive requests.
           content:
             application/json:
               schema:
@@ -2580,10 +2719,10 @@ paths:
     get:
       operationId: metrics
       tags: [node]
-      summary: "Metrics of the process as Prometheus text"
+      summary: "Get the metrics of this node"
       responses:
         '200':
-          description: OK
+          description: The metrics, in the Prometheus text format.
           content:
             text/plain:
               schema:
@@ -2594,26 +2733,40 @@ paths:
     get:
       operationId: openapi
       tags: [node]
-      summary: "This document"
+      summary: "Get the OpenAPI description"
       responses:
         '200':
-          description: OK
+          description: This document.
           content:
             application/yaml:
-              schema: {description: an OpenAPI document}
+              schema: {description: "An OpenAPI document."}
+        default:
+          $ref: '#/components/responses/Error'
+  /schema.json:
+    get:
+      operationId: schema
+      tags: [node]
+      summary: "Get the JSON Schema of users' files"
+      description: With this schema, an editor completes and checks the packages, deployments and clusters in a file for `oprc-pm apply`.
+      responses:
+        '200':
+          description: A JSON Schema of draft 7.
+          content:
+            application/json:
+              schema: {description: "A JSON Schema."}
         default:
           $ref: '#/components/responses/Error'
   /api/v1/artifacts:
     get:
       operationId: listArtifacts
       tags: [scripts]
-      summary: "List the modules that were built of scripts, and the others on this node"
+      summary: "List WebAssembly modules"
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The modules that were built from scripts, and any other modules that are stored on this node.
           content:
             application/json:
               schema:
@@ -2626,14 +2779,17 @@ paths:
     get:
       operationId: getArtifact
       tags: [scripts]
-      summary: "Get a module by its SHA-256; nobody needs a token for that"
-      description: A node that lacks the module asks the others. The answer is 503, not 404, if one of them was silent.
+      summary: "Download a WebAssembly module"
+      description: >-
+        The module is identified by its SHA-256 hash. This operation requires no token. A node that does not have the module
+        fetches it from the other nodes. If the module is not found and one of those nodes did not respond, the response is 503
+        instead of 404.
       parameters:
         - $ref: '#/components/parameters/module'
         - $ref: '#/components/parameters/here'
       responses:
         '200':
-          description: OK
+          description: The module.
           content:
             application/wasm:
               schema: {type: string, format: binary}
@@ -2642,8 +2798,10 @@ paths:
     put:
       operationId: putArtifact
       tags: [scripts]
-      summary: "Store a module that was built elsewhere"
-      description: Answers once a majority of the nodes has the module, which may have 64 MiB. The answer is 507 if there is no room for it.
+      summary: "Upload a WebAssembly module"
+      description: >-
+        Stores a module that was built elsewhere. The module can be up to 64 MiB. If there is no space for it, the request is
+        refused with 507.
       parameters:
         - $ref: '#/components/parameters/module'
       requestBody:
@@ -2653,7 +2811,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: OK
+          description: A majority of the nodes has stored the module.
           content:
             application/json:
               schema:
@@ -2664,13 +2822,15 @@ paths:
     get:
       operationId: getArtifactStatus
       tags: [scripts]
-      summary: "Get the URL of a module, and whether it must still be uploaded"
-      description: The answer is 412 while a node of release 0.7 runs, or if there are several nodes and `scripts.artifact_base_url` is not set.
+      summary: "Get the URL and upload status of a module"
+      description: >-
+        The request is refused with 412 if any node still runs release 0.7, or if the control plane has several nodes and
+        `scripts.artifact_base_url` is not set.
       parameters:
         - $ref: '#/components/parameters/module'
       responses:
         '200':
-          description: OK
+          description: The module's URL, and whether the module is already stored.
           content:
             application/json:
               schema:
@@ -2678,15 +2838,15 @@ paths:
                 required: [id, url, stored]
                 properties:
                   id: {type: string}
-                  url: {type: string, description: the wasm_module_url for documents}
-                  stored: {type: boolean, description: a majority of the nodes has the module}
+                  url: {type: string, description: "The URL to use as `wasm_module_url` in a package or deployment."}
+                  stored: {type: boolean, description: "Whether a majority of the nodes has the module. If false, the module must still be uploaded."}
         default:
           $ref: '#/components/responses/Error'
   /api/v1/scripts/compile:
     post:
       operationId: compileScript
       tags: [scripts]
-      summary: "Say whether a source can be built"
+      summary: "Check whether a script compiles"
       requestBody:
         required: true
         content:
@@ -2695,13 +2855,13 @@ paths:
               $ref: '#/components/schemas/ScriptRequest'
       responses:
         '200':
-          description: OK
+          description: The script compiles.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/ScriptAnswer'
         '400':
-          description: The source cannot be built, or the request is not valid
+          description: The script does not compile, or the request is invalid.
           content:
             application/json:
               schema:
@@ -2714,7 +2874,8 @@ paths:
     post:
       operationId: buildScript
       tags: [scripts]
-      summary: "Build a source, and keep both"
+      summary: "Build a script"
+      description: Compiles the source to a WebAssembly module, and stores both the source and the module.
       requestBody:
         required: true
         content:
@@ -2723,13 +2884,13 @@ paths:
               $ref: '#/components/schemas/ScriptRequest'
       responses:
         '200':
-          description: OK
+          description: The script was built and stored.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/ScriptAnswer'
         '400':
-          description: The source cannot be built, or the request is not valid
+          description: The script does not compile, or the request is invalid.
           content:
             application/json:
               schema:
@@ -2742,7 +2903,8 @@ paths:
     post:
       operationId: deployScript
       tags: [scripts]
-      summary: "Build a source, put it into its class and deploy that"
+      summary: "Build and deploy a script"
+      description: Compiles the source, sets the resulting module as the code of its class, and deploys the class.
       requestBody:
         required: true
         content:
@@ -2751,19 +2913,21 @@ paths:
               $ref: '#/components/schemas/ScriptRequest'
       responses:
         '200':
-          description: OK
+          description: The script was built, and its deployment was stored.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/ScriptAnswer'
         '202':
-          description: The script is stored, but the change waits. success is false, and errors has the reason and the ways on
+          description: >-
+            The script was stored, but the change cannot proceed until you act. `success` is false, and `errors` gives the
+            reason and what you can do.
           content:
             application/json:
               schema:
                 $ref: '#/components/schemas/ScriptAnswer'
         '400':
-          description: The source cannot be built, or the request is not valid
+          description: The script does not compile, or the request is invalid.
           content:
             application/json:
               schema:
@@ -2776,7 +2940,8 @@ paths:
     post:
       operationId: testScript
       tags: [scripts]
-      summary: "Have the compiler run a method of a source"
+      summary: "Test a method of a script"
+      description: Sends the source to the compiler service, which runs the method.
       requestBody:
         required: true
         content:
@@ -2785,7 +2950,7 @@ paths:
               $ref: '#/components/schemas/ScriptRequest'
       responses:
         '200':
-          description: OK
+          description: The result of the test run.
           content:
             application/json:
               schema:
@@ -2796,13 +2961,14 @@ paths:
     get:
       operationId: getScript
       tags: [scripts]
-      summary: "Get the source of a class, or of the function that runs it"
+      summary: "Get the source of a script"
+      description: Specify the script by the key of its class, or by the key of the function that runs it.
       parameters:
         - $ref: '#/components/parameters/name'
         - $ref: '#/components/parameters/classOrFunction'
       responses:
         '200':
-          description: OK
+          description: The source.
           content:
             application/json:
               schema:
@@ -2813,12 +2979,13 @@ paths:
     get:
       operationId: getFromGateway
       tags: [deployments]
-      summary: "Read objects: the request is passed on to the platform's gateway (setting gateway.url)"
+      summary: "Read objects through the gateway"
+      description: Forwards the request to the platform's gateway, whose address is the `gateway.url` setting.
       parameters:
         - $ref: '#/components/parameters/gatewayPath'
       responses:
         '200':
-          description: What the gateway answers, with its status
+          description: The gateway's response. Its status code is passed on and may differ from 200.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2827,7 +2994,8 @@ paths:
     post:
       operationId: postToGateway
       tags: [deployments]
-      summary: "Call a function: the request is passed on to the platform's gateway (setting gateway.url)"
+      summary: "Call a function through the gateway"
+      description: Forwards the request to the platform's gateway, whose address is the `gateway.url` setting.
       parameters:
         - $ref: '#/components/parameters/gatewayPath'
       requestBody:
@@ -2836,7 +3004,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: What the gateway answers, with its status
+          description: The gateway's response. Its status code is passed on and may differ from 200.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2845,7 +3013,8 @@ paths:
     put:
       operationId: putToGateway
       tags: [deployments]
-      summary: "Write an object: the request is passed on to the platform's gateway (setting gateway.url)"
+      summary: "Write an object through the gateway"
+      description: Forwards the request to the platform's gateway, whose address is the `gateway.url` setting.
       parameters:
         - $ref: '#/components/parameters/gatewayPath'
       requestBody:
@@ -2854,7 +3023,7 @@ paths:
             schema: {type: string, format: binary}
       responses:
         '200':
-          description: What the gateway answers, with its status
+          description: The gateway's response. Its status code is passed on and may differ from 200.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2863,12 +3032,13 @@ paths:
     delete:
       operationId: deleteAtGateway
       tags: [deployments]
-      summary: "Delete an object: the request is passed on to the platform's gateway (setting gateway.url)"
+      summary: "Delete an object through the gateway"
+      description: Forwards the request to the platform's gateway, whose address is the `gateway.url` setting.
       parameters:
         - $ref: '#/components/parameters/gatewayPath'
       responses:
         '200':
-          description: What the gateway answers, with its status
+          description: The gateway's response. Its status code is passed on and may differ from 200.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2878,12 +3048,13 @@ paths:
     get:
       operationId: console
       tags: [node]
-      summary: "The console, also where other pages have its place (setting server.static_dir)"
+      summary: "Get the web console"
+      description: The console is always available at this path, even if the `server.static_dir` setting puts other pages at `/`.
       parameters:
         - $ref: '#/components/parameters/ifNoneMatch'
       responses:
         '200':
-          description: OK
+          description: The HTML page of the console.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2892,7 +3063,7 @@ paths:
               schema:
                 type: string
         '304':
-          description: The page still has the given ETag
+          description: The page has not changed. Its ETag matches `If-None-Match`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2902,12 +3073,13 @@ paths:
     get:
       operationId: ui
       tags: [node]
-      summary: "The web page"
+      summary: "Get the home page"
+      description: The home page is the web console, unless the `server.static_dir` setting provides other pages.
       parameters:
         - $ref: '#/components/parameters/ifNoneMatch'
       responses:
         '200':
-          description: OK
+          description: The HTML page.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2916,7 +3088,7 @@ paths:
               schema:
                 type: string
         '304':
-          description: The page still has the given ETag
+          description: The page has not changed. Its ETag matches `If-None-Match`.
           headers:
             ETag:
               $ref: '#/components/headers/ETag'
@@ -2926,14 +3098,14 @@ paths:
     get:
       operationId: listProjects
       tags: [access]
-      summary: "The projects in which the caller may read, with their limits and what they hold"
-      description: "The default one is among them once another was made."
+      summary: "List projects"
+      description: Lists the projects that the caller may read. The default project appears only once another project exists.
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The projects, with their limits and current usage.
           content:
             application/json:
               schema:
@@ -2947,8 +3119,10 @@ paths:
     post:
       operationId: createProject
       tags: [access]
-      summary: "Make a project, in which somebody can be given a role"
-      description: "What is made with the header `X-Oprc-Project: NAME` is in it, and everything that a caller makes who may do so in this project only."
+      summary: "Create a project"
+      description: >-
+        A project groups packages and deployments, and roles can be granted per project. To create a resource in the project,
+        send the header `X-Oprc-Project: NAME`. A caller who has write permission in only this project can omit the header.
       requestBody:
         required: true
         content:
@@ -2957,7 +3131,7 @@ paths:
               $ref: '#/components/schemas/NewProject'
       responses:
         '200':
-          description: OK
+          description: The project was created.
           content:
             application/json:
               schema:
@@ -2970,8 +3144,11 @@ paths:
     put:
       operationId: putProject
       tags: [access]
-      summary: "Bound what a project may hold, and make it if it is not there"
-      description: "Bounds that are left out are taken away. What would make the project grow beyond one is answered with 403, which names it; what is there stays."
+      summary: "Set a project's limits"
+      description: >-
+        Creates the project if it does not exist. Any limit that the request omits is removed. A later write that would grow the
+        project beyond a limit is refused with 403, and the error names the limit. Existing resources are kept even if they
+        exceed a limit.
       parameters:
         - $ref: '#/components/parameters/projectName'
       requestBody:
@@ -2982,7 +3159,7 @@ paths:
               $ref: '#/components/schemas/Project'
       responses:
         '200':
-          description: OK
+          description: The project with its new limits.
           content:
             application/json:
               schema:
@@ -2994,12 +3171,13 @@ paths:
     delete:
       operationId: deleteProject
       tags: [access]
-      summary: "Delete a project in which there are no packages, deployments and grants"
+      summary: "Delete a project"
+      description: The project must have no packages, deployments or grants.
       parameters:
         - $ref: '#/components/parameters/projectName'
       responses:
         '200':
-          description: OK
+          description: The deleted project.
           content:
             application/json:
               schema:
@@ -3016,8 +3194,14 @@ paths:
     post:
       operationId: movePackages
       tags: [access]
-      summary: "Put packages into a project, with their deployments"
-      description: "All that hangs on them goes along, and what runs stays as it is, except that functions with secrets are rolled out with the Secrets of that project. Refused with 409 while one of them would depend on a package of another project than `shared`, or one of another project on it."
+      summary: "Move packages to a project"
+      description: >-
+        Moves the packages together with their deployments and everything else that belongs to them. Running units are not
+        changed, except that functions that use secrets are rolled out again with the Secrets of the new project.
+
+
+        The request is refused with 409 if, after the move, a package would depend on a package in another project. Dependencies
+        on packages in the project `shared` are allowed.
       parameters:
         - $ref: '#/components/parameters/projectName'
         - $ref: '#/components/parameters/dryRunMove'
@@ -3036,7 +3220,7 @@ paths:
                     type: string
       responses:
         '200':
-          description: OK
+          description: The packages and deployments that were moved. For a dry run, the body shows what would move.
           content:
             application/json:
               schema:
@@ -3049,13 +3233,13 @@ paths:
     get:
       operationId: listGrants
       tags: [access]
-      summary: "Who has which role"
+      summary: "List role grants"
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The grants. Each grant gives a role to a principal.
           content:
             application/json:
               schema:
@@ -3069,7 +3253,8 @@ paths:
     post:
       operationId: createGrant
       tags: [access]
-      summary: "Give somebody a role; nobody can give more than he has"
+      summary: "Grant a role"
+      description: Callers cannot grant more permissions than they have themselves.
       requestBody:
         required: true
         content:
@@ -3078,7 +3263,7 @@ paths:
               $ref: '#/components/schemas/NewGrant'
       responses:
         '200':
-          description: OK
+          description: The grant.
           content:
             application/json:
               schema:
@@ -3093,12 +3278,12 @@ paths:
     delete:
       operationId: deleteGrant
       tags: [access]
-      summary: "Take a role from somebody"
+      summary: "Revoke a role grant"
       parameters:
         - $ref: '#/components/parameters/accessId'
       responses:
         '200':
-          description: OK
+          description: The deleted grant.
           content:
             application/json:
               schema:
@@ -3115,10 +3300,10 @@ paths:
     get:
       operationId: listWebhooks
       tags: [node]
-      summary: "How the webhooks do that events are posted to, as the node that leads knows"
+      summary: "List webhooks with their delivery status"
       responses:
         '200':
-          description: OK
+          description: The webhooks that receive events, with the delivery status that the leader reports for each.
           content:
             application/json:
               schema:
@@ -3134,12 +3319,12 @@ paths:
     post:
       operationId: testWebhook
       tags: [node]
-      summary: "Send an event that says nothing to a webhook, and tell what came of it"
+      summary: "Send a test event to a webhook"
       parameters:
         - $ref: '#/components/parameters/name'
       responses:
         '200':
-          description: OK
+          description: The result of the delivery attempt.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/WebhookTest'}
@@ -3155,14 +3340,16 @@ paths:
     get:
       operationId: listAuditHashes
       tags: [node]
-      summary: "What the cluster knows of the nodes' audit records"
-      description: "With these hashes `oprc-pm audit check` finds a record that was written anew as a whole, or that lacks its end."
+      summary: "List the hashes of the audit logs"
+      description: >-
+        The control plane stores hashes of the lines in each node's audit log. `oprc-pm audit check` uses them to detect a log
+        that was completely rewritten or whose end was cut off.
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The stored hashes.
           content:
             application/json:
               schema:
@@ -3177,10 +3364,10 @@ paths:
     get:
       operationId: listDoors
       tags: [access]
-      summary: "Where people sign in"
+      summary: "List the sign-in providers"
       responses:
         '200':
-          description: OK
+          description: The OpenID Connect issuers that users can sign in with.
           content:
             application/json:
               schema:
@@ -3192,7 +3379,8 @@ paths:
     post:
       operationId: login
       tags: [access]
-      summary: "Sign in: get a token for what an issuer says of somebody"
+      summary: "Exchange an ID token for an API token"
+      description: Signs a user in with an ID token from an OpenID Connect issuer.
       requestBody:
         required: true
         content:
@@ -3201,11 +3389,11 @@ paths:
               type: object
               required: [id_token]
               properties:
-                id_token: {type: string, description: "what the issuer gave for signing in there, to one of the clients that it has for this control plane"}
-                access_token: {type: string, description: "of the same sign-in; the node asks UserInfo with it if the ID token has no groups"}
+                id_token: {type: string, description: "The ID token from the issuer. It must be issued to one of the clients that are configured for this control plane."}
+                access_token: {type: string, description: "The access token from the same sign-in. If the ID token has no groups, the node uses this token to query the issuer's UserInfo endpoint."}
       responses:
         '200':
-          description: OK
+          description: The new API token, including its secret.
           content:
             application/json:
               schema:
@@ -3219,10 +3407,11 @@ paths:
     delete:
       operationId: logout
       tags: [access]
-      summary: "Sign out: end the token that is shown, if it was got by signing in"
+      summary: "Sign out"
+      description: Revokes the token that the request carries, if that token was obtained by signing in. Other tokens stay valid.
       responses:
         '200':
-          description: OK
+          description: The caller is signed out.
           content:
             application/json:
               schema:
@@ -3238,20 +3427,22 @@ paths:
     get:
       operationId: beginLogin
       tags: [access]
-      summary: "Send a browser to an issuer, to sign in to the console"
+      summary: "Start a browser sign-in"
+      description: Redirects the browser to an issuer, where the user signs in to the console.
       parameters:
         - $ref: '#/components/parameters/issuer'
         - $ref: '#/components/parameters/loginPage'
       responses:
         '303':
-          description: To the issuer
+          description: A redirect to the issuer.
         default:
           $ref: '#/components/responses/Error'
   /api/v1/login/{name}/callback:
     get:
       operationId: finishLogin
       tags: [access]
-      summary: "Where the issuer sends the browser back to"
+      summary: "Complete a browser sign-in"
+      description: The issuer redirects the browser to this callback after the user has signed in.
       parameters:
         - $ref: '#/components/parameters/issuer'
         - $ref: '#/components/parameters/loginCode'
@@ -3260,20 +3451,20 @@ paths:
         - $ref: '#/components/parameters/loginErrorDescription'
       responses:
         '303':
-          description: To the console, with the cookie __Host-oprc
+          description: A redirect to the console. The response sets the `__Host-oprc` cookie.
         default:
           $ref: '#/components/responses/Error'
   /api/v1/access/tokens:
     get:
       operationId: listTokens
       tags: [access]
-      summary: "What tokens there are; never what they say"
+      summary: "List API tokens"
       parameters:
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/minIndex'
       responses:
         '200':
-          description: OK
+          description: The tokens. Their secrets are never included.
           content:
             application/json:
               schema:
@@ -3287,7 +3478,7 @@ paths:
     post:
       operationId: createToken
       tags: [access]
-      summary: "Make a token; the answer tells it, once"
+      summary: "Create an API token"
       requestBody:
         required: true
         content:
@@ -3296,7 +3487,7 @@ paths:
               $ref: '#/components/schemas/NewToken'
       responses:
         '200':
-          description: OK
+          description: The new token. This is the only response that includes its secret.
           content:
             application/json:
               schema:
@@ -3311,12 +3502,13 @@ paths:
     delete:
       operationId: revokeToken
       tags: [access]
-      summary: "End a token, with all its roles"
+      summary: "Revoke an API token"
+      description: Deletes the token and all roles that were granted to it.
       parameters:
         - $ref: '#/components/parameters/accessId'
       responses:
         '200':
-          description: OK
+          description: The revoked token.
           content:
             application/json:
               schema:
@@ -3333,12 +3525,13 @@ paths:
     post:
       operationId: rotateToken
       tags: [access]
-      summary: "Give a token another secret; the one before is good for 24 hours more"
+      summary: "Rotate the secret of an API token"
+      description: Gives the token a new secret. The previous secret stays valid for another 24 hours.
       parameters:
         - $ref: '#/components/parameters/accessId'
       responses:
         '200':
-          description: OK
+          description: The token, including its new secret.
           content:
             application/json:
               schema:
@@ -3354,150 +3547,152 @@ paths:
 components:
   headers:
     CallStatus:
-      description: How the method ended
+      description: "The outcome of the method call."
       schema: {type: string, enum: [OKAY, INVALID_REQUEST, APP_ERROR, SYSTEM_ERROR]}
     ETag:
-      description: Version of the document, for If-Match and If-None-Match
+      description: "The resource version of the document. Use it in `If-Match` and `If-None-Match`."
       schema: {type: string}
     Link:
-      description: 'Where the list goes on, as </api/v1/packages?cursor=…>; rel="next"; absent: it ends here'
+      description: 'The link to the next page, such as `</api/v1/packages?cursor=…>; rel="next"`. Absent on the last page.'
       schema: {type: string}
   securitySchemes:
     token:
       type: http
       scheme: bearer
-      description: A token (oprc-pm token create). It is wanted where the setting auth.mode is enforce.
+      description: "An API token, created with `oprc-pm token create`. Required if the setting `auth.mode` is `enforce`."
   parameters:
-    callMethod: {name: method, in: path, required: true, schema: {type: string}, description: the name of a function binding}
-    callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: 'its id, in any case; it need not exist yet. A stateless method takes none'}
-    callCluster: {name: cluster, in: query, schema: {type: string}, description: needed if the deployment runs in several}
-    callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "the number in the gateway's path"}
-    objectCluster: {name: cluster, in: query, schema: {type: string}, description: 'use only this cluster for the partitions that it holds. Needed if several hold a partition and do not copy to each other'}
-    objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: in any case}
-    objectCollection: {name: collection, in: query, schema: {type: string}, description: by default the first}
-    objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: 'JSON values come in text too, for parsers that would round numbers'}
-    objectsPrefix: {name: prefix, in: query, schema: {type: string}, description: 'the start of the ids, in any case'}
-    objectsCollection: {name: collection, in: query, schema: {type: string}, description: this collection only}
-    objectsPartition: {name: partition, in: query, schema: {type: integer, minimum: 0}, description: this partition only}
-    objectsLimit: {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 100}, description: 'objects in a page. 0 gives only the collections, and is quick however large they are'}
-    objectsCursor: {name: cursor, in: query, schema: {type: string}, description: next_cursor of the previous page}
-    objectsOverwrite: {name: overwrite, in: query, schema: {type: boolean}, description: 'replace objects that exist with other contents. An empty value is refused'}
-    logCluster: {name: cluster, in: query, schema: {type: string}, description: this cluster only}
-    logDataGrid: {name: data_grid, in: query, schema: {type: boolean}, description: 'the data grids, not the functions'}
-    logPrevious: {name: previous, in: query, schema: {type: boolean}, description: the containers that ran before the last crash}
-    logTail: {name: tail, in: query, schema: {type: integer, minimum: 1, maximum: 2000, default: 200}, description: lines of each pod}
-    logAfter: {name: after, in: query, schema: {type: string}, description: 'next of an earlier answer, for the lines since'}
+    callMethod: {name: method, in: path, required: true, schema: {type: string}, description: "The method to call, which is the name of a function binding of the class."}
+    callObject: {name: object, in: query, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object to call, case-insensitive. The object does not have to exist yet. Omit it for a stateless method."}
+    callCluster: {name: cluster, in: query, schema: {type: string}, description: "The cluster in which to call the method. Required if the deployment runs in more than one cluster."}
+    callPartition: {name: partition, in: query, schema: {type: integer, minimum: 0, default: 0}, description: "The partition number, as in the path of a request to the platform's gateway."}
+    objectCluster: {name: cluster, in: query, schema: {type: string}, description: "Use only this cluster for the partitions that it holds. Required if several clusters hold the same partition and do not replicate it to each other."}
+    objectId: {name: id, in: query, required: true, schema: {type: string, pattern: '^[A-Za-z0-9._:-]{1,160}$'}, description: "The ID of the object, case-insensitive."}
+    objectCollection: {name: collection, in: query, schema: {type: string}, description: "The collection that holds the object. Defaults to the deployment's first collection."}
+    objectAsText: {name: as_text, in: query, schema: {type: boolean}, description: "If true, JSON values are returned as strings in `text` instead of in `entries`. Use this if your JSON parser would round numbers."}
+    objectsPrefix: {name: prefix, in: query, schema: {type: string}, description: "Return only objects whose ID starts with this prefix, case-insensitive."}
+    objectsCollection: {name: collection, in: query, schema: {type: string}, description: "Return only objects in this collection."}
+    objectsPartition: {name: partition, in: query, schema: {type: integer, minimum: 0}, description: "Return only objects in this partition."}
+    objectsLimit: {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 100}, description: "The maximum number of objects in a page. With 0, the response lists only the collections, which is fast regardless of their size."}
+    objectsCursor: {name: cursor, in: query, schema: {type: string}, description: "The `next_cursor` of the previous page. Omit it to get the first page."}
+    objectsOverwrite: {name: overwrite, in: query, schema: {type: boolean}, description: "If true, replace existing objects that have different contents. An empty value is rejected."}
+    logCluster: {name: cluster, in: query, schema: {type: string}, description: "Return only logs from this cluster. Defaults to all clusters of the deployment."}
+    logDataGrid: {name: data_grid, in: query, schema: {type: boolean}, description: "If true, return the logs of the data grids, which hold the objects, instead of the logs of the functions."}
+    logPrevious: {name: previous, in: query, schema: {type: boolean}, description: "If true, return the logs of the containers that ran before the last crash."}
+    logTail: {name: tail, in: query, schema: {type: integer, minimum: 1, maximum: 2000, default: 200}, description: "The number of most recent lines to read from each pod."}
+    logAfter: {name: after, in: query, schema: {type: string}, description: "The `next` value of an earlier response. Only lines written since that response are returned."}
     profileKind:
       name: kind
       in: path
+      description: "The kind of profile to return."
       required: true
       schema: {type: string, enum: [allocs, block, cpu, goroutine, heap, mutex, threadcreate]}
     lookedSeconds:
       in: query
       name: seconds
-      description: "How long is looked at what takes a time"
+      description: "How long to record the `cpu`, `block` and `mutex` profiles, in seconds. The other profiles are taken at once."
       schema: {type: integer, minimum: 0, maximum: 60, default: 5}
     lookedNode:
       in: query
       name: node
-      description: "Name or id of the node; without it the one that answers. An empty value is refused."
+      description: "The name or ID of the node to inspect. Defaults to the node that receives the request. An empty value is rejected."
       schema: {type: string}
     accessId:
       in: path
       name: id
+      description: "The ID of the grant or token."
       required: true
       schema: {type: string}
     name:
       in: path
       name: name
-      description: "Name of the package or cluster"
+      description: "The name of the package or cluster."
       required: true
       schema:
         type: string
     key:
       in: path
       name: key
-      description: "Key of the document"
+      description: "The key of the deployment or runtime state."
       required: true
       schema:
         type: string
     namePattern:
       in: query
       name: name_pattern
-      description: "Substring of the name"
+      description: "Return only items whose name contains this text. For deployments, the key is searched."
       schema:
         type: string
     disabled:
       in: query
       name: disabled
-      description: "Only packages with this flag"
+      description: "If true, return only disabled packages. If false, return only enabled packages. If omitted, return both."
       schema:
         type: boolean
     tags:
       in: query
       name: tags
-      description: "Packages with any of these tags; repeated or separated by commas"
+      description: "Return only packages that have at least one of these tags. Repeat the parameter, or separate the tags with commas."
       schema:
         type: string
     packageName:
       in: query
       name: package_name
-      description: "Only deployments of this package"
+      description: "Return only items that belong to this package."
       schema:
         type: string
     classKey:
       in: query
       name: class_key
-      description: "Only deployments of this class"
+      description: "Return only items that belong to this class."
       schema:
         type: string
     targetEnv:
       in: query
       name: target_env
-      description: "Only deployments that target this cluster"
+      description: "Return only deployments that target this cluster."
       schema:
         type: string
     targetCluster:
       in: query
       name: target_cluster
-      description: "Same as target_env"
+      description: "An alias of `target_env`."
       schema:
         type: string
     condition:
       in: query
       name: condition
-      description: "PENDING, DEPLOYING, RUNNING, DOWN or DELETED, or its number from 1 to 5"
+      description: "Return only deployments in this condition: `PENDING`, `DEPLOYING`, `RUNNING`, `DOWN` or `DELETED`. The numbers 1 to 5 stand for these conditions, in that order."
       schema:
         type: string
     status:
       in: query
       name: status
-      description: "Same as condition"
+      description: "An alias of `condition`."
       schema:
         type: string
     unitsIn:
       in: query
       name: cluster
-      description: "Deployments that have units in this cluster"
+      description: "Return only deployments that have units in this cluster."
       schema:
         type: string
     module:
       in: path
       name: id
-      description: "The module's SHA-256, in hexadecimal"
+      description: "The SHA-256 hash of the WebAssembly module, in hexadecimal."
       required: true
       schema:
         type: string
     here:
       in: query
       name: here
-      description: "true: only if the node has it that is asked; else it asks the others"
+      description: "If true, return the module only if the node that receives the request has it. Otherwise, a node that lacks the module fetches it from the other nodes."
       schema:
         type: boolean
     classOrFunction:
       in: path
       name: function
-      description: "Key of a class, or of a function"
+      description: "The key of a class or of a function."
       required: true
       schema:
         type: string
@@ -3505,486 +3700,497 @@ components:
       in: path
       name: path
       required: true
-      description: "What follows at the gateway; it may hold slashes"
+      description: "The path to request from the platform's gateway. It may contain slashes."
       schema:
         type: string
     viewList:
       in: query
       name: view
-      description: "summary: deployments come as one line each, with a state and the reason for it; pages of them may be 20 times longer. full is the default"
+      description: "The form in which deployments are returned. `full` (the default) returns whole documents. `summary` returns a short entry for each deployment, with its state and the reason for that state. A page of summaries may hold 20 times as many items."
       schema:
         type: string
         enum: [full, summary]
     viewPackages:
       in: query
       name: view
-      description: "summary: packages come as one line each, with how many deployments they have. full is the default"
+      description: "The form in which packages are returned. `full` (the default) returns whole documents. `summary` returns a short entry for each package, with the number of its deployments."
       schema:
         type: string
         enum: [full, summary]
     viewPackage:
       in: query
       name: view
-      description: "yaml: what the user wrote, as it can be applied. full is the default"
+      description: "The form in which the package is returned. `full` (the default) returns the whole document. `yaml` returns only the fields that the user wrote, as YAML that can be applied again."
       schema:
         type: string
         enum: [full, yaml]
     dependsOn:
       in: query
       name: depends_on
-      description: "Only packages that depend on this one"
+      description: "Return only packages that depend on this package."
       schema:
         type: string
     diffTo:
       in: query
       name: to
-      description: "The other revision; the newest is the default"
+      description: "The revision to compare with. Defaults to the newest revision."
       schema:
         type: integer
     viewRevision:
       in: query
       name: view
-      description: "yaml: the deployment as it was then, as it can be applied. full is the default"
+      description: "The form in which the revision is returned. `full` (the default) returns the whole revision. `yaml` returns the deployment as it was at that revision, as YAML that can be applied again."
       schema:
         type: string
         enum: [full, yaml]
     viewOne:
       in: query
       name: view
-      description: "summary: only the state and the reason for it; yaml: what the user wrote, as it can be applied; methods: how to call it. full is the default"
+      description: "The form in which the deployment is returned. `full` (the default) returns the whole document. `summary` returns its state and the reason for that state. `yaml` returns only the fields that the user wrote, as YAML that can be applied again. `methods` returns its methods and how to call them."
       schema:
         type: string
         enum: [full, summary, yaml, methods]
     unitsOf:
       in: query
       name: deployment
-      description: "Units and revisions come of this deployment only"
+      description: "Send changes to units and revisions only if they belong to this deployment."
       schema:
         type: string
     limit:
       in: query
       name: limit
-      description: "Most items to return (capped); absent is all"
+      description: "The maximum number of items to return. The server caps values that are too large. If omitted, all items are returned."
       schema:
         type: integer
     offset:
       in: query
       name: offset
-      description: "Items to leave out first"
+      description: "The number of items to skip before the first item that is returned."
       schema:
         type: integer
     cursor:
       in: query
       name: cursor
-      description: "Where to go on, from the Link header of the page before"
+      description: "The position at which to continue the list, taken from the `Link` header of the previous page. Omit it to get the first page."
       schema:
         type: string
     filter:
       in: query
       name: filter
-      description: "Substring of the key"
+      description: "Return only items whose key contains this text."
       schema:
         type: string
     ofPackage:
       in: query
       name: package
-      description: "Only this package"
+      description: "Return only items that belong to this package."
       schema:
         type: string
     consistency:
       in: query
       name: consistency
-      description: "linearizable (default) or stale; lease means linearizable"
+      description: "The consistency of the read. `linearizable` (the default) reflects every acknowledged write. `stale` reads the node's own copy of the state, which may be out of date. `lease` is an alias of `linearizable`."
       schema:
         type: string
     minIndex:
       in: query
       name: min_index
-      description: "Wait until this log index is applied"
+      description: "Wait until the node has applied this log index before reading. Responses report their index in the `X-Oprc-Index` header."
       schema:
         type: integer
     strict:
       in: query
       name: strict
-      description: "Refuse unknown fields instead of warning"
+      description: "If true, reject a document that has unknown fields or other probable mistakes. Otherwise, they only cause warnings."
       schema:
         type: boolean
     applyDeployments:
       in: query
       name: apply_deployments
-      description: "Also store the embedded deployments; otherwise they are dropped, and a header Warning says so. The default is a setting of the node (packages.apply_deployments)"
+      description: "If true, also store the deployments that are embedded in the package. If false, they are dropped, and a `Warning` header reports this. Defaults to the node's setting `packages.apply_deployments`."
       schema:
         type: boolean
     cascade:
       in: query
       name: cascade
-      description: "Also delete the deployments of the package; the default is a setting of the node (packages.delete_cascade)"
+      description: "If true, also delete the package's deployments. Defaults to the node's setting `packages.delete_cascade`."
       schema:
         type: boolean
     wait:
       in: query
       name: wait
-      description: "How long to wait for the outcome, such as 30s"
+      description: "How long to wait for the change to take effect, such as `30s`. If omitted, the response is sent as soon as the change is stored."
       schema:
         type: string
     since:
       in: query
       name: since
-      description: "Index after which to begin; absent is from now on"
+      description: "Send the changes after this log index. If omitted, the stream starts with the next change."
       schema:
         type: integer
     kind:
       in: query
       name: kind
-      description: "package, deployment, unit, runtime_state, cluster, cluster_health, event, revision; repeated or separated by commas; absent is all"
+      description: "Send only changes of these kinds: `package`, `deployment`, `unit`, `runtime_state`, `cluster`, `cluster_health`, `event` or `revision`. Repeat the parameter, or separate the kinds with commas. Defaults to all kinds."
       schema:
         type: string
     id:
       in: path
       name: id
-      description: "Id of a unit, or the one that its CRM gave it"
+      description: "The ID of the unit, or the ID that the cluster's CRM assigned to it."
       required: true
       schema:
         type: string
     revisionNumber:
       in: path
       name: revision
-      description: "Number of a revision"
+      description: "The number of the revision."
       required: true
       schema:
         type: integer
     dryRun:
       in: query
       name: dry_run
-      description: "Change nothing; answer what would change (a schema Plan or PackagePlan)"
+      description: "If true, change nothing, and return a plan of what the request would change."
       schema:
         type: boolean
     lose:
       in: query
       name: lose
-      description: "A cluster that stops answering once the text is applied"
+      description: "The name of a cluster whose failure is simulated. The cluster stops responding after the manifest in the request body, if any, is applied."
       schema:
         type: string
     projectName:
       in: path
       name: name
+      description: "The name of the project."
       required: true
       schema:
         type: string
     dryRunMove:
       in: query
       name: dry_run
-      description: "Change nothing; answer what would move"
+      description: "If true, change nothing, and return what would be moved."
       schema:
         type: boolean
     dryRunApply:
       in: query
       name: dry_run
-      description: "Store nothing; answer what would be"
+      description: "If true, store nothing, and return what would be stored."
       schema:
         type: boolean
     dryRunDelete:
       in: query
       name: dry_run
-      description: |
-        Change nothing; answer what would follow, or refuse it as the deletion would be. Nodes of 5e6f7c1 do not know this, nor dry runs of drains and
-        rollbacks, and do what is asked: who may reach one sends the header If-Match: "9223372036854775807", a version that no document has.
+      description: >-
+        If true, delete nothing, and return what would be deleted, or the error that the deletion would cause. Nodes of release 0.2 ignore
+        `dry_run` on deletions, drains and rollbacks, and really perform them. If your request may reach such a node, also send
+        `If-Match: "9223372036854775807"`. No document has that version, so the old node rejects the request. Newer nodes
+        ignore that version in a dry run.
       schema:
         type: boolean
     takeOver:
       in: query
       name: take_over
-      description: "Store deployments although they belong to another package"
+      description: "If true, store the deployments even if they currently belong to another package."
       schema:
         type: boolean
     forcePackage:
       in: query
       name: force
-      description: "Store the package although classes vanish that are deployed, or no cluster can run what it says"
+      description: "If true, store the package even if this removes classes that are deployed, or if no cluster can run the package as written."
       schema:
         type: boolean
     forceDeployment:
       in: query
       name: force
-      description: "Store the deployment although no cluster can run what it says"
+      description: "If true, store the deployment even if no cluster can run it as written."
       schema:
         type: boolean
     forceRestore:
       in: query
       name: force
-      description: "Restore although the cluster holds documents, which are lost"
+      description: "If true, restore the backup even if the control plane already holds documents. Those documents are lost."
       schema:
         type: boolean
     untilStart:
       in: query
       name: until_start
-      description: "It belongs to the cluster again when it is started again; not with force"
+      description: "If true, the node rejoins the control plane the next time it starts. Cannot be combined with `force`."
       schema:
         type: boolean
     forceMember:
       in: query
       name: force
-      description: "Do it although the vote is needed, or, for leave, although it is the last one; this can end the cluster's ability to write"
+      description: "If true, proceed even if the control plane needs the node's vote for a quorum. A node that is asked to leave then proceeds even if it is the last voter. This can make the control plane unable to accept writes."
       schema:
         type: boolean
     serverName:
       in: path
       name: name
       required: true
-      description: "Name or id of a server"
+      description: "The name or ID of a control plane node."
       schema:
         type: string
     forceCluster:
       in: query
       name: force
-      description: "Remove the cluster although units are recorded there; they are forgotten, not stopped"
+      description: "If true, remove the cluster even if units are recorded in it. The control plane forgets those units, but does not stop them."
       schema:
         type: boolean
     deleteCluster:
       in: query
       name: cluster
-      description: "Delete from this cluster only: take it off target_envs. An empty value is refused."
+      description: "Delete the deployment from this cluster only, by removing the cluster from `target_envs`. If omitted, the deployment is deleted from all clusters. An empty value is rejected."
       schema:
         type: string
     deleteEnv:
       in: query
       name: env
-      description: "Same as cluster"
+      description: "An alias of `cluster`."
       schema:
         type: string
+    replicas:
+      in: query
+      name: replicas
+      description: >-
+        If true, the node asks Kubernetes for the replica counts of each function and waits up to 2 seconds for them. It
+        asks only the 10 clusters that are in the worst state.
+      schema:
+        type: boolean
     refresh:
       in: query
       name: refresh
-      description: "Ask the CRMs now instead of answering from memory"
+      description: "If true, query the CRMs now instead of returning their last known health."
       schema:
         type: boolean
     recordCluster:
       in: query
       name: cluster
-      description: "Ask this cluster only"
+      description: "Query only this cluster."
       schema:
         type: string
     env:
       in: query
       name: env
-      description: "Same as cluster; wins over it"
+      description: "An alias of `cluster`. If both are given, `env` takes precedence."
       schema:
         type: string
     environment:
       in: query
       name: environment
-      description: "Only records of this environment: as the CRM calls it, or the name of the cluster"
+      description: "Return only records of this environment. Use the CRM's name for the environment, or the name of the cluster."
       schema:
         type: string
     recordStatus:
       in: query
       name: status
-      description: "Only records in this condition or phase"
+      description: "Return only records in this condition or phase, case-insensitive."
       schema:
         type: string
     source:
       in: query
       name: source
-      description: "deployments (default), or zenoh: the data plane of a cluster as its CRM sees it"
+      description: "The source of the topology. `deployments` (the default) builds it from the deployments. `zenoh` returns the data plane of a cluster, as its CRM reports it."
       schema:
         type: string
     eventsOfKind:
       in: query
       name: kind
-      description: "Only events about a deployment, cluster, package or node (of the control plane)"
+      description: "Return only events about this kind of resource: `deployment`, `cluster`, `package` or `node` (a control plane node)."
       schema:
         type: string
     eventName:
       in: query
       name: name
-      description: "Only events about the one of this name"
+      description: "Return only events about the resource with this name."
       schema:
         type: string
     eventsOfType:
       in: query
       name: type
-      description: "Normal, Warning or Alarm; several, repeated or with commas between them, mean any of them"
+      description: "Return only events of these types: `Normal`, `Warning` or `Alarm`. Repeat the parameter, or separate the types with commas."
       schema:
         type: string
     eventReason:
       in: query
       name: reason
-      description: "Only events with this reason"
+      description: "Return only events with this reason."
       schema:
         type: string
     issuer:
       in: path
       name: name
       required: true
-      description: "Name of the issuer"
+      description: "The name of the issuer (identity provider), as configured in `auth.issuers`."
       schema:
         type: string
     loginPage:
       in: query
       name: page
-      description: "The page of the console to go to then, as #/deployments"
+      description: "The console page to open after the sign-in, such as `#/deployments`."
       schema:
         type: string
     loginCode:
       in: query
       name: code
-      description: "What the issuer gives in exchange for a login"
+      description: "The authorization code from the issuer, which the node exchanges to complete the sign-in."
       schema:
         type: string
     loginState:
       in: query
       name: state
-      description: "What it was sent with the browser"
+      description: "The `state` value that the node sent to the issuer when the sign-in began."
       schema:
         type: string
     loginError:
       in: query
       name: error
-      description: "Why there is no login"
+      description: "The issuer's error code, if the sign-in failed."
       schema:
         type: string
     loginErrorDescription:
       in: query
       name: error_description
-      description: "The same in words"
+      description: "The issuer's human-readable description of the error."
       schema:
         type: string
     eventText:
       in: query
       name: text
-      description: "Only events in which people read this: in the name, reason, message, cluster, or who led to it, in small letters or capitals"
+      description: "Return only events that contain this text, case-insensitive. The search covers `name`, `reason`, `message`, `cluster`, `by` and `by_name`."
       schema:
         type: string
     eventBy:
       in: query
       name: by
-      description: "Only events that somebody led to whose name, or principal, has this in it"
+      description: "Return only events caused by a user whose name or principal contains this text, case-insensitive."
       schema:
         type: string
     eventBefore:
       in: query
       name: before
-      description: "Only events before this sequence: with that of the oldest one that is known, the list goes on"
+      description: "Return only events whose sequence number is lower than this one. To page backwards, pass the `sequence` of the oldest event that you have."
       schema:
         type: integer
     eventSince:
       in: query
       name: since
-      description: "Only events after this sequence, at or after this time (RFC 3339), or no older than this (1h)"
+      description: "Return only recent events. The value is a sequence number (events after it), an RFC 3339 time (events at or after it), or a duration such as `1h` (events no older than that)."
       schema:
         type: string
     eventLimit:
       in: query
       name: limit
-      description: "Keep the newest so many (default 500)"
+      description: "The maximum number of events to return. If more events match, the newest are returned. Defaults to 500."
       schema:
         type: integer
     lastEventID:
       in: header
       name: Last-Event-ID
-      description: "Where a broken stream goes on; wins over since"
+      description: "The ID of the last event received, to resume an interrupted stream. Takes precedence over `since`."
       schema:
         type: integer
     ifMatch:
       in: header
       name: If-Match
-      description: "Resource versions of which one must be present, as ETag tells them, also weak; or *"
+      description: "Perform the request only if the document's current resource version is one of these ETags. Weak ETags are accepted. `*` matches any existing document."
       schema:
         type: string
     ifNoneMatch:
       in: header
       name: If-None-Match
-      description: "ETags for which the answer is 304"
+      description: "Respond with 304 Not Modified if the current ETag is one of these."
       schema:
         type: string
     ifAbsent:
       in: header
       name: If-None-Match
-      description: "There must be none of this name yet"
+      description: "Send `*` to perform the request only if no resource with this name exists yet."
       schema:
         type: string
         enum: ["*"]
     idempotencyKey:
       in: header
       name: Idempotency-Key
-      description: "1 to 128 visible ASCII characters; a write is applied once per key"
+      description: "A unique key of 1 to 128 visible ASCII characters that makes the request safe to retry. A write is applied only once for each key."
       schema:
         type: string
   responses:
     E400:
-      description: The input breaks a rule; problems names the fields
+      description: "The request is invalid. `problems` lists the fields at fault."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E403:
-      description: A web page of another origin sent the write, see server.cors_allow_origin
+      description: "The write came from a web page of another origin, which the setting `server.cors_allow_origin` does not allow."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E404:
-      description: The resource does not exist
+      description: "The resource does not exist."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E409:
-      description: The change collides with the present state
+      description: "The change conflicts with the current state."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E410:
-      description: The index is too old, or ahead of the cluster; oldest is the first that can be served
+      description: "The requested log index is too old, or is ahead of the control plane. `oldest` is the first index that can be served."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E412:
-      description: If-Match names another resource version
+      description: "A precondition failed. For example, the resource version in `If-Match` is not the current one."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E413:
-      description: The body is too large
+      description: "The request body is too large."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E415:
-      description: Content type or encoding is not supported
+      description: "The content type or content encoding is not supported."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E502:
-      description: The CRM of the cluster that the error names answered, and not with what was asked for
+      description: "A cluster's CRM responded with an error or with unexpected content. The error names the cluster."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E503:
-      description: Nothing was changed; try again after Retry-After
+      description: "The service is temporarily unavailable, and nothing was changed. Retry after the delay in the `Retry-After` header."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E504:
-      description: The write may or may not have happened; repeat it with the same Idempotency-Key
+      description: "The outcome is unknown: the write may or may not have been applied. Retry it with the same `Idempotency-Key`."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     E507:
-      description: Nothing was changed; the disk of the leader, or of a majority of the nodes, has no space for writes
+      description: "The leader, or a majority of the nodes, has no disk space left for writes. Nothing was changed."
       content:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
     Error:
-      description: Any error
+      description: "The request failed."
       content:
         application/json:
           schema:
@@ -3992,36 +4198,40 @@ components:
   schemas:
     Error:
       type: object
+      description: "The body of every error response."
       required: [error, code, request_id]
       properties:
-        error: {type: string}
-        code: {type: string}
+        error: {type: string, description: "A human-readable error message."}
+        code: {type: string, description: "A machine-readable error code, such as `not_found`."}
         problems:
           type: array
+          description: "The individual problems found in the request."
           items:
             type: object
             properties:
-              path: {type: string}
+              path: {type: string, description: "The path of the field, such as `classes[0].key`. Empty if the problem concerns the whole document."}
               message: {type: string}
-              line: {type: integer, description: 'of the text that was sent, from 1, where it is known'}
-              mistake: {type: boolean, description: 'refused by strict=true only'}
-        errors: {type: array, items: {type: string}, description: 'only of scripts: error again, for the platform''s pages'}
-        oldest: {type: integer, description: only with code gone}
-        cluster: {type: string, description: whose CRM did not answer; only with codes cluster_*}
-        request_id: {type: string}
+              line: {type: integer, description: "The line in the request body, counted from 1. Absent if unknown."}
+              mistake: {type: boolean, description: "True if the problem is a probable mistake, which is rejected only with `strict=true`."}
+        errors: {type: array, items: {type: string}, description: "A copy of `error`, for the platform's web pages. Present only in errors of the script operations."}
+        oldest: {type: integer, description: "The first log index that can be served. Present only if `code` is `gone`."}
+        cluster: {type: string, description: "The cluster whose CRM failed to respond as expected. Present only if `code` starts with `cluster_`."}
+        request_id: {type: string, description: "The ID of the request, as in the `X-Request-Id` header."}
     Outcome:
       type: object
+      description: "The result of a write."
       required: [id, status, message]
       properties:
-        id: {type: string}
-        status: {type: string, description: 'created, updated, unchanged, cordoned, uncordoned, draining, paused, resumed, rolled_back; running, down, failed, replaced, deploying, deleted when waited for'}
+        id: {type: string, description: "The name or key of the resource."}
+        status: {type: string, description: "What the request did: `created`, `updated`, `unchanged`, `cordoned`, `uncordoned`, `draining`, `paused`, `resumed` or `rolled_back`. A request with `wait` reports the result of waiting instead: `running`, `down`, `failed`, `replaced`, `deploying` or `deleted`."}
         message: {type: string}
         generation: {type: integer}
         condition: {type: string}
-        revision: {type: integer, description: only of a rollback}
-        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say'}
+        revision: {type: integer, description: "The revision that was restored. Present only after a rollback."}
+        warnings: {type: array, items: {type: string}, description: "The messages of the response's `Warning` headers."}
         deployments:
           type: array
+          description: "The result for each deployment that was stored with the package."
           items:
             type: object
             properties:
@@ -4029,46 +4239,48 @@ components:
               status: {type: string}
     DeploymentSummary:
       type: object
+      description: "A short form of a deployment, returned with `view=summary`."
       required: [key, state, package_name, class_key, clusters, resource_version]
       properties:
         key: {type: string}
-        state: {type: string, enum: [running, moving, degraded, down, unconfirmed]}
-        why: {type: string, description: the reason for the state in a sentence; absent of one that runs}
+        state: {type: string, enum: [running, moving, degraded, down, unconfirmed], description: "The overall state. `running`: it runs as requested. `moving`: it is changing and needs no help. `degraded`: something is wrong or needs a user's action, though part of it may run. `down`: in at least one cluster, nothing is running or starting. `unconfirmed`: it was running when its clusters were last reachable."}
+        why: {type: string, description: "A sentence that explains the state. Absent if the state is `running`."}
         package_name: {type: string}
         class_key: {type: string}
         clusters:
           type: array
-          description: where it is, or else where it should be
+          description: "The clusters in which the deployment is placed or, if it is not placed anywhere, the clusters that it targets."
           items: {type: string}
-        revision: {type: integer, description: that it runs or comes to run}
-        pinned_to: {type: integer, description: 'the revision whose functions it keeps after a rollback, whatever its package says'}
-        stranded: {type: boolean, description: 'it should leave a cluster, and no other one fits'}
-        since: {type: string, format: date-time}
+        revision: {type: integer, description: "The revision that is running or being rolled out. Absent if there is none yet."}
+        pinned_to: {type: integer, description: "The revision that a rollback restored. The deployment keeps the functions of that revision, even if its package changes, until the deployment is applied again. Absent if the deployment is not pinned."}
+        stranded: {type: boolean, description: "True if the deployment should leave a cluster, but no other cluster is eligible."}
+        since: {type: string, format: date-time, description: "When the deployment entered this state. Absent if unknown."}
         resource_version: {type: integer}
     ResourceNode:
       type: object
+      description: "A resource in a tree, with everything that runs for it as its descendants."
       required: [kind]
       properties:
         kind: {type: string, enum: [package, class, deployment, cluster, unit, function, data grid, volume, objects]}
-        name: {type: string, description: absent for a data grid and for objects}
+        name: {type: string, description: "The name of the resource. Absent for the kinds `data grid` and `objects`."}
         state:
           type: string
           enum: [running, moving, degraded, down, unconfirmed, healthy, unhealthy, unknown]
-          description: A cluster has its own health. The state is absent if it is not known, as for the other parts of a unit that is down.
-        why: {type: string, description: the reason for the state}
-        detail: {type: string, description: a description for people}
+          description: "The state of the resource. A cluster is `healthy`, `degraded`, `unhealthy` or `unknown`. The other kinds use the states of `DeploymentSummary`. Absent if the state is not known. For example, while a unit is down, only its failing part has a state."
+        why: {type: string, description: "The reason for the state."}
+        detail: {type: string, description: "A human-readable description of the resource."}
         since: {type: string, format: date-time}
         replicas:
           type: object
-          description: The pods of a function. It is present only if the request asked for it and Kubernetes answered.
+          description: "The pod counts of a function. Present only if the request asked for them and Kubernetes responded."
           required: [ready, desired]
           properties:
             ready: {type: integer}
             desired: {type: integer}
-        broken: {type: boolean, description: 'the resource, or one below it, needs attention'}
+        broken: {type: boolean, description: "True if the resource or one of its descendants needs attention."}
         rollout:
           type: object
-          description: on a deployment whose rollout is under way
+          description: "The progress of a rollout. Present only on a deployment whose rollout is in progress."
           required: [revision, phase, steps]
           properties:
             revision: {type: integer}
@@ -4081,45 +4293,48 @@ components:
                 required: [cluster, stage]
                 properties:
                   cluster: {type: string}
-                  stage: {type: string, enum: [new, failed, moving, next, old, empty]}
+                  stage: {type: string, enum: [new, failed, moving, next, old, empty], description: "The progress in this cluster. `new`: it runs the new revision. `failed`: the new revision is down or was rejected. `moving`: the new revision is starting. `next`: the cluster is in the next wave. `old`: it keeps an earlier revision until a later wave. `empty`: it has no unit until a later wave."}
         children:
           type: array
-          description: the worst first
+          description: "The resources below this one, those in the worst state first."
           items:
             $ref: '#/components/schemas/ResourceNode'
-        omitted: {type: integer, description: the number of children that are left out}
+        omitted: {type: integer, description: "The number of children that are not listed."}
     Trends:
       type: object
+      description: "The control plane's metrics for the last hour, combined over its nodes."
       required: [minutes]
       properties:
         minutes:
           type: array
-          description: 60 minutes, the oldest first. A figure is absent if no node knows it.
+          description: "One entry for each of the last 60 minutes, oldest first. A value is absent if no node has data for it."
           items:
             type: object
             required: [at]
             properties:
               at: {type: string, format: date-time}
-              units_running: {type: integer, description: 'at the end of the minute, without those in unhealthy clusters'}
-              changes_per_second: {type: number, description: "writes of clients and of the leader's orchestration"}
-              latency_ms: {type: number, description: 'the 99th percentile of the requests for documents, without those that wait'}
+              units_running: {type: integer, description: "The number of running units at the end of the minute, excluding units in unhealthy clusters."}
+              changes_per_second: {type: number, description: "The rate of writes, both by clients and by the leader's orchestration."}
+              latency_ms: {type: number, description: "The 99th percentile of the latency of requests for documents, in milliseconds. Requests that wait for an outcome are excluded."}
               crm_calls_per_second: {type: number}
-              edits: {type: integer, description: 'requests that changed a package, deployment or cluster'}
-              partial: {type: boolean, description: 'some nodes have no figures of this minute, so the rates may be too low'}
+              edits: {type: integer, description: "The number of requests that changed a package, deployment or cluster."}
+              partial: {type: boolean, description: "True if some nodes have no data for this minute, so the rates may be too low."}
         missing:
           type: array
-          description: the nodes that could not be asked
+          description: "The nodes that could not be queried."
           items: {type: string}
-        only: {type: string, description: 'the one node that is counted, if the nodes share an etcd'}
+        only: {type: string, description: "The name of the only node that the values cover. Present only if the nodes store their state in etcd, in which case they cannot query each other."}
     DrainPlan:
       type: object
+      description: "The predicted result of draining a cluster."
       required: [id, would, moves, omitted]
       properties:
-        id: {type: string}
-        would: {type: string}
-        omitted: {type: integer, description: deployments that were not looked at}
+        id: {type: string, description: "The name of the cluster."}
+        would: {type: string, description: "What the request would do to the cluster's document."}
+        omitted: {type: integer, description: "The number of deployments that were not evaluated because there are too many."}
         moves:
           type: array
+          description: "One entry for each deployment that has units in the cluster."
           items:
             type: object
             required: [deployment, to]
@@ -4127,23 +4342,24 @@ components:
               deployment: {type: string}
               to:
                 type: array
-                description: clusters that take over
+                description: "The clusters that would take over. Empty if the deployment cannot leave, or if it needs no additional cluster."
                 items: {type: string}
-              stays: {type: string, description: why it cannot leave}
+              stays: {type: string, description: "Why the deployment cannot leave the cluster. Absent if it can."}
     Session:
       type: object
+      description: "The caller's identity and permissions."
       required: [principal, role, needs]
       properties:
-        principal: {type: string}
-        role: {type: string, description: the highest that holds everywhere}
-        signed_in: {type: boolean, description: "a cookie of this browser says who he is, until he signs out"}
+        principal: {type: string, description: "The caller's identity. Empty if callers are not authenticated."}
+        role: {type: string, description: "The caller's highest role that applies to all projects."}
+        signed_in: {type: boolean, description: "True if a browser cookie identifies the caller. The session lasts until the caller signs out."}
         projects:
           type: array
-          description: "the projects that he has roles in, where he has none for all: the rest is not shown"
+          description: "The projects in which the caller has a role. Present only if the caller has no role that applies to all projects. Other projects are then hidden from the caller."
           items: {type: string}
         needs:
           type: object
-          description: "the role that a change takes, by what is changed; only where the caller lacks it"
+          description: "Maps each kind of resource that the caller may not change, such as `clusters`, to the role required to change it."
           additionalProperties: {type: string}
     PlatformSummary:
       type: object
@@ -4153,25 +4369,25 @@ components:
           type: object
           required: [braked]
           properties:
-            braked: {type: boolean, description: "most clusters look lost, so nothing is evicted"}
-            since: {type: string, format: date-time}
+            braked: {type: boolean, description: "True if failover is suspended because most clusters appear to be lost. No deployment is evicted from its clusters during that time."}
+            since: {type: string, format: date-time, description: "When failover was suspended."}
             message: {type: string}
         backup:
           type: object
           required: [scheduled, destinations]
           properties:
-            scheduled: {type: boolean}
+            scheduled: {type: boolean, description: "True if backups are created automatically."}
             destinations:
               type: array
-              description: "where they go; none: no backup can be made"
+              description: "The locations where backups are stored. If empty, no backup can be created."
               items: {type: string}
-            cluster_id: {type: string, description: "of this control plane, which its backups carry"}
-            newest_at: {type: string, format: date-time, description: "when the newest one of this control plane was made"}
-            newest_bytes: {type: integer}
-            next_at: {type: string, format: date-time, description: "when the next scheduled one is due; absent: now"}
+            cluster_id: {type: string, description: "The ID of this control plane, which is recorded in its backups."}
+            newest_at: {type: string, format: date-time, description: "When the newest backup of this control plane was created."}
+            newest_bytes: {type: integer, description: "The size of the newest backup, in bytes."}
+            next_at: {type: string, format: date-time, description: "When the next scheduled backup is due. Absent if it is due now."}
             running:
               $ref: '#/components/schemas/RunningBackup'
-            last_error: {type: string}
+            last_error: {type: string, description: "Why backups are failing, or why their state is unknown."}
             failing_since: {type: string, format: date-time}
     Deletion:
       type: object
@@ -4179,31 +4395,33 @@ components:
       properties:
         message: {type: string}
         id: {type: string}
-        cluster: {type: string, description: "the one that the request names; absent: it names none"}
+        cluster: {type: string, description: "The cluster named in the request. Absent if the request named none."}
         deleted_envs:
           type: array
+          description: "The clusters from which the deployment is being deleted."
           items: {type: string}
     DeletionPlan:
       type: object
-      description: "What a deletion would lead to"
+      description: "The predicted result of a deletion."
       required: [id, would, deployments, omitted, units, clusters]
       properties:
         id: {type: string}
         would: {type: string, enum: [delete]}
         deployments:
           type: array
-          description: "that are deleted with a package"
+          description: "The deployments that would be deleted together with the package."
           items: {type: string}
-        omitted: {type: integer, description: "how many more there are, which are not named"}
-        units: {type: integer, description: "that end; of a cluster: that are forgotten, and go on there"}
-        claims: {type: array, items: {type: string}, description: "they stay, with their objects"}
+        omitted: {type: integer, description: "The number of further deployments that would be deleted but are not listed."}
+        units: {type: integer, description: "The number of units that would be stopped. When a cluster is deleted, its units are only forgotten, and keep running there."}
+        claims: {type: array, items: {type: string}, description: "The persistent volume claims of those units. The claims and the objects on them are kept."}
         clusters:
           type: array
-          description: "where those units are"
+          description: "The clusters that run those units."
           items: {type: string}
-        message: {type: string, description: "what else there is to know"}
+        message: {type: string, description: "Additional information about the deletion."}
     PackageSummary:
       type: object
+      description: "A short form of a package, returned with `view=summary`."
       required: [name, version, resource_version, classes, functions, dependencies, deployments]
       properties:
         name: {type: string}
@@ -4213,12 +4431,13 @@ components:
         updated_at: {type: string, format: date-time}
         classes:
           type: array
+          description: "The keys of the package's classes."
           items: {type: string}
-        functions: {type: integer, description: "how many it has"}
+        functions: {type: integer, description: "The number of functions in the package."}
         dependencies:
           type: array
           items: {type: string}
-        deployments: {type: integer, description: "how many there are of it"}
+        deployments: {type: integer, description: "The number of deployments of the package."}
     Mappings:
       type: object
       required: [deployment_key, cluster_ids, env_ids]
@@ -4226,97 +4445,221 @@ components:
         deployment_key: {type: string}
         cluster_ids:
           type: object
+          description: "Maps the name of each cluster to the ID by which its CRM knows the deployment's unit."
           additionalProperties: {type: string}
         env_ids:
           type: object
+          description: "The same as `cluster_ids`."
           additionalProperties: {type: string}
     Package:
       type: object
       required: [name]
+      description: 'A package defines classes and the functions that they use. Nothing runs until a deployment names one of its classes. A change to a package reaches every deployment that uses the changed part.'
       properties:
-        resource_version: {type: integer, readOnly: true}
-        generation: {type: integer, readOnly: true}
-        created_at: {type: string, format: date-time, readOnly: true}
-        updated_at: {type: string, format: date-time, readOnly: true}
-        project: {type: string, readOnly: true, description: 'the project that it is in; absent: the default one'}
-        by: {type: string, readOnly: true, description: 'whose request led to the present generation, as token:ID or local:UID, where that is known'}
-        by_name: {type: string, readOnly: true, description: 'the name that he had then, if any; others may have the same'}
-        name: {type: string}
-        version: {type: string, nullable: true}
+        resource_version:
+          type: integer
+          readOnly: true
+          description: 'The index of the last change to this document. It is also the value of the `ETag` header.'
+        generation:
+          type: integer
+          readOnly: true
+          description: 'A counter that starts at 1 and goes up each time the desired state changes.'
+        created_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was created.'
+        updated_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was last changed.'
+        project:
+          type: string
+          readOnly: true
+          description: 'The project that the document belongs to. It is absent for the default project.'
+        by:
+          type: string
+          readOnly: true
+          description: 'The caller whose request created the current generation, such as `token:ID` or `local:UID`. It is absent if the caller is unknown.'
+        by_name:
+          type: string
+          readOnly: true
+          description: 'The name that the caller had at that time, if any. Several callers can have the same name.'
+        name:
+          type: string
+          description: 'The name of the package, unique across all projects. It has at most 253 letters, digits, `.`, `_` and `-`. To be deployed, it must begin with a letter or digit, and `PACKAGE.CLASS` must have at most 63 characters.'
+          x-change: identity
+        version:
+          type: string
+          nullable: true
+          description: 'Has no effect. It is stored and shown to users, and can be any line of text, such as `"1.4"`.'
+          x-change: nothing
         metadata:
           type: object
+          description: 'Information about the package for its users. It does not change what runs.'
+          x-change: nothing
           properties:
-            author: {type: string, nullable: true}
-            description: {type: string, nullable: true}
+            author:
+              type: string
+              nullable: true
+              description: 'Has no effect. It is stored to name the author of the package, in one line of text.'
+            description:
+              type: string
+              nullable: true
+              description: 'Has no effect. It is stored to explain the package to its users.'
             tags:
               type: array
+              description: 'Words by which you can filter the list of packages. A package can have up to 1,000 tags of at most 128 bytes each.'
               items: {type: string}
+            created_at:
+              type: string
+              format: date-time
+              description: 'Has no effect. It is stored as you write it, and must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The control plane records its own time in the package''s top-level `created_at`.'
+            updated_at:
+              type: string
+              format: date-time
+              description: 'Has no effect. It is stored as you write it, and must be an RFC 3339 time such as `2026-03-27T15:04:05Z`. The control plane records its own time in the package''s top-level `updated_at`.'
         dependencies:
           type: array
+          description: 'The names of other packages that must exist before this one, without a cycle. Deleting a package is refused while another package depends on it. A dependency does not import anything: a class can bind only the functions of its own package.'
+          x-change: nothing
           items: {type: string}
-        disabled: {type: boolean}
+        disabled:
+          type: boolean
+          description: 'If true, the package''s deployments are frozen: no unit is created, changed or moved, and they report `PackageDisabled`. Units that already run keep running. Changes that you make in the meantime take effect when you enable the package again.'
+          x-change: nothing
         classes:
           type: array
+          description: 'The classes of the package, at most 1,000. A class is a type of object together with the methods that callers can invoke on it. Removing a class that is still deployed is refused unless you use `--force`.'
           items:
             $ref: '#/components/schemas/Class'
         functions:
           type: array
+          description: 'The functions of the package, at most 10,000. A function is a container image or a WebAssembly module. It runs in each deployment of a class that binds it.'
           items:
             $ref: '#/components/schemas/Function'
         deployments:
           type: array
+          description: 'Deployments to apply together with the package, at most 1,000. Here they can leave out `package_name`. Each is stored as a document of its own, so this list is empty in the stored package.'
           items:
             $ref: '#/components/schemas/Deployment'
     Class:
       type: object
       required: [key]
+      description: 'A class is a type of object together with the methods that callers can invoke on it.'
       properties:
-        key: {type: string}
-        description: {type: string, nullable: true}
+        key:
+          type: string
+          description: 'The name of the class, unique within the package, made of letters, digits, `.`, `_` and `-`. To be deployed, it must end with a letter or digit, and `PACKAGE.CLASS` must have at most 63 characters. Another key is another class, so its deployments start without the old objects, even on a volume.'
+          x-change: grid
+        description:
+          type: string
+          nullable: true
+          description: 'Has no effect. It is stored to explain the class to its users.'
+          x-change: nothing
         state_spec:
           type: object
           nullable: true
+          description: 'How the class stores its objects. Every class has a data grid, even without this field. But if you leave it out, bind all methods with `stateless: true` and name no `odgm.collections`, the control plane assumes that there are no objects and replaces the data grid without asking for permission.'
           properties:
-            consistency_model: {type: string, enum: [NONE, READ_YOUR_WRITE, BOUNDED_STALENESS, STRONG], description: only STRONG has an effect}
-            persistent: {type: boolean, description: "a new deployment in one cluster keeps its objects on a volume"}
-            serialization_format: {type: string, description: "kept, without effect"}
-            default_provider: {type: string, description: "kept, without effect"}
+            consistency_model:
+              type: string
+              enum: [NONE, READ_YOUR_WRITE, BOUNDED_STALENESS, STRONG]
+              description: 'With `STRONG`, a majority of the deployment''s clusters must be up to meet its availability, so the control plane chooses an odd number of clusters, at least 3. A new `STRONG` deployment in a single cluster also gets the shard type `raft` by default, unless it is on a volume. `NONE` needs only one cluster to be up, and `READ_YOUR_WRITE` and `BOUNDED_STALENESS` act like `NONE`.'
+              x-default: '`NONE`'
+              x-change: placement
+            persistent:
+              type: boolean
+              description: 'If true, a new deployment of the class runs in one cluster and keeps its objects on a volume, so they survive a restart of the data grid. It uses memory instead if it asks for several clusters or its cluster cannot provide a volume, and the condition `Persistent` says why. Turning this on does not move an existing deployment to a volume, and turning it off leaves the objects behind on the volume, so it waits for permission.'
+              x-change: grid
+            serialization_format:
+              type: string
+              description: 'Has no effect. It is stored, and `apply` warns about it.'
+              x-change: nothing
+            default_provider:
+              type: string
+              description: 'Has no effect. It is stored, and `apply` warns about it.'
+              x-change: nothing
             key_specs:
               type: array
-              description: kept, without effect
+              description: 'Has no effect. It is stored to list the keys of an object''s state, but objects are not checked against it.'
+              x-change: nothing
               items:
                 type: object
                 required: [name, key_type]
                 properties:
-                  name: {type: string}
-                  key_type: {type: string}
-        options: {type: object, additionalProperties: {type: string}, description: for the data grid of every deployment of the class}
+                  name:
+                    type: string
+                    description: 'Has no effect. It is stored as the name of the key.'
+                  key_type:
+                    type: string
+                    description: 'Has no effect. It is stored as the type of the key, and can be any line of text.'
+        options:
+          type: object
+          description: 'Settings for the data grid of every deployment of the class, as names and text values, such as `{offload_max_pool_size: "32"}`. A deployment''s `odgm.options` override them by name. On a volume, another `storage_path` or `storage_backend` makes the stored objects unreachable.'
+          x-change: grid
+          additionalProperties: {type: string}
         function_bindings:
           type: array
+          description: 'The methods of the class, at most 1,000. Each binding gives a method a name and says which function serves it. Adding or removing a binding replaces the data grid, but changing their order does not.'
           items:
             $ref: '#/components/schemas/FunctionBinding'
     FunctionBinding:
       type: object
       required: [name, function_key]
+      description: 'A binding makes a function callable as a method of a class.'
       properties:
-        name: {type: string}
-        function_key: {type: string}
-        access_modifier: {type: string, enum: [PUBLIC, INTERNAL, PRIVATE], default: PUBLIC}
-        stateless: {type: boolean}
+        name:
+          type: string
+          description: 'The name by which callers invoke the method, unique within the class. It has at most 253 letters, digits, `.`, `_` and `-`.'
+          x-change: grid
+        function_key:
+          type: string
+          description: 'The `key` of the function that serves the method. The function must be in the same package. Several bindings can name the same function.'
+          x-change: grid
+        access_modifier:
+          type: string
+          enum: [PUBLIC, INTERNAL, PRIVATE]
+          default: PUBLIC
+          x-default: '`PUBLIC`'
+          description: 'Has no effect. `PUBLIC`, `INTERNAL` and `PRIVATE` are stored, but anyone who can reach the gateway can call the method.'
+          x-change: nothing
+        stateless:
+          type: boolean
+          description: 'If true, callers invoke the method on the class, without an object. If false, each call names the object that the method works on.'
+          x-change: grid
         parameters:
           type: array
+          description: 'Has no effect. It is stored to list the names of the method''s parameters, but calls are not checked against it.'
+          x-change: nothing
           items: {type: string}
     Function:
       type: object
       required: [key]
+      description: 'A function is code that a cluster can run: a container image or a WebAssembly module.'
       properties:
-        key: {type: string}
-        function_type: {type: string, enum: [BUILTIN, CUSTOM, MACRO, LOGICAL, WASM], description: "kept, without effect: provision_config says what runs"}
-        description: {type: string, nullable: true}
+        key:
+          type: string
+          description: 'The name of the function, unique within the package. Bindings and deployments refer to it as `function_key`. It has at most 253 letters, digits, `.`, `_` and `-`.'
+          x-change: grid
+        function_type:
+          type: string
+          enum: [BUILTIN, CUSTOM, MACRO, LOGICAL, WASM]
+          description: 'Has no effect. `BUILTIN`, `CUSTOM`, `MACRO`, `LOGICAL` and `WASM` are stored, but only `provision_config` decides whether a container or a module runs.'
+          x-default: '`CUSTOM`'
+          x-change: nothing
+        description:
+          type: string
+          nullable: true
+          description: 'Has no effect. It is stored to explain the function to its users.'
+          x-change: nothing
         provision_config:
           $ref: '#/components/schemas/ProvisionConfig'
         config:
           type: object
+          description: 'Environment variables for the function''s container, such as `{LOG_LEVEL: debug}`; a WebAssembly module does not get them. A name can have any printable ASCII characters except `=`. Everyone who can read the package can read the values, so put passwords in `secrets`.'
+          x-change: functions
           additionalProperties: {type: string}
         secrets:
           $ref: '#/components/schemas/Secrets'
@@ -4324,49 +4667,115 @@ components:
           $ref: '#/components/schemas/PullSecrets'
     Secrets:
       type: array
-      description: >-
-        Kubernetes Secrets whose keys become variables of the function. In the project shop, db means the Secret oaas.shop.db.
-        An override adds to the function's list. A function with wasm_module_url can have none.
       maxItems: 32
-      items: {type: string, description: "lower case letters, digits and '-', at most 63"}
+      description: 'Kubernetes Secrets whose keys become environment variables of the function''s container, at most 32; a WebAssembly module or a function on Knative cannot have any. In the project `shop`, the name `db` means the Secret `oaas.shop.db` (without a project, `oaas.default.db`), which you create in the CRM''s namespace of each cluster. A later Secret overrides an earlier one, `config` overrides both, and a list in `env_overrides` adds to the function''s list.'
+      x-change: functions
+      items:
+        type: string
+        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`.'
     PullSecrets:
       type: array
-      description: Kubernetes Secrets with which the function's image is pulled. The rules are those of secrets.
       maxItems: 32
-      items: {type: string}
+      description: 'Kubernetes Secrets with the registry credentials for pulling the function''s image, at most 32. They are used in place of those of the service account. Names and limits are the same as for `secrets`: in the project `shop`, `registry` means the Secret `oaas.shop.registry`.'
+      x-change: functions
+      items:
+        type: string
+        description: 'The short name of a Secret, with at most 63 lower-case letters, digits and `-`.'
     ProvisionConfig:
       type: object
       nullable: true
+      description: 'What a function runs, with which resources, and in how many pods. A function needs `container_image` or `wasm_module_url` to run; a module ignores all other fields here except `wasm_fuel`. In `env_overrides`, a field that is left out, `0` for `max_concurrency` and `false` for `need_http2` keep the function''s own value.'
+      x-change: functions
       properties:
-        container_image: {type: string, nullable: true}
-        wasm_module_url: {type: string, nullable: true}
-        port: {type: integer, nullable: true}
-        max_concurrency: {type: integer}
-        need_http2: {type: boolean}
-        cpu_request: {type: string, nullable: true, description: as Kubernetes writes it}
-        memory_request: {type: string, nullable: true}
-        cpu_limit: {type: string, nullable: true}
-        memory_limit: {type: string, nullable: true}
-        min_scale: {type: integer, nullable: true}
-        max_scale: {type: integer, nullable: true}
-        wasm_fuel: {type: integer, format: int64, description: bounds the work of one invocation of a module}
+        container_image:
+          type: string
+          nullable: true
+          description: 'The container image that the function runs, such as `ghcr.io/me/shop:1.4`. After a change, the old pods keep serving until the new ones are ready. Switching between an image and a module replaces the data grid.'
+        wasm_module_url:
+          type: string
+          nullable: true
+          description: 'The address of a WebAssembly module, which the data grid downloads at each start and runs in place of a container. It begins with `http://`, `https://`, `oci://`, `oci+http://`, or `file://` for a file in the data grid''s pod. With `oprc-pm apply` you can also give a path relative to your YAML file, such as `./dist/counter.wasm`, and the command uploads that module (up to 64 MiB).'
+          x-change: grid
+        port:
+          type: integer
+          nullable: true
+          description: 'The TCP port on which the function''s container listens, from 1 to 65535.'
+          x-default: '80, or 8080 on Knative'
+        max_concurrency:
+          type: integer
+          description: 'The largest number of requests that one pod handles at the same time; 0 sets no limit. Only Knative uses it. Without Knative, a change restarts nothing.'
+          x-default: '0'
+        need_http2:
+          type: boolean
+          description: 'If true, the function''s pods get the annotation `oaas.io/http2`, or `networking.knative.dev/http2` on Knative, for other tools to read. The platform itself calls the function in the same way with either value.'
+        cpu_request:
+          type: string
+          nullable: true
+          description: 'The CPU that Kubernetes reserves for each pod of the function, in cores, such as `"2"` or `500m` (half a core). It must not exceed `cpu_limit`. If an override raises only the request above the limit, the limit is raised to match.'
+        memory_request:
+          type: string
+          nullable: true
+          description: 'The memory that Kubernetes reserves for each pod of the function, such as `256Mi` or `1Gi`. It must not exceed `memory_limit`. If an override raises only the request above the limit, the limit is raised to match.'
+        cpu_limit:
+          type: string
+          nullable: true
+          description: 'The most CPU that each pod of the function can use, in cores, such as `"2"` or `500m` (half a core). If an override lowers only the limit below the request, the request is lowered to match.'
+        memory_limit:
+          type: string
+          nullable: true
+          description: 'The most memory that each pod of the function can use, such as `512Mi` or `1Gi`; Kubernetes kills a container that uses more. `512m` is refused, because `m` means thousandths of a byte. If an override lowers only the limit below the request, the request is lowered to match.'
+        min_scale:
+          type: integer
+          nullable: true
+          description: 'The number of pods that the function runs in each cluster; `nfr_requirements.min_throughput_rps` can raise it. It overrides the deployment''s `replicas.target` and `replicas.min`, and must not exceed `max_scale`. On Knative it is only the minimum, and a change restarts the pods; without Knative, 0 means that the function does not run.'
+          x-default: 'the deployment''s `replicas.target` or `replicas.min`, otherwise 1 (Knative may scale to 0)'
+          x-change: scale
+        max_scale:
+          type: integer
+          nullable: true
+          description: 'The largest number of pods that the function can have in each cluster. Only Knative adds pods under load, and there a change restarts the pods. Without Knative, it only limits the number of pods that `replicas` and `nfr_requirements.min_throughput_rps` ask for.'
+          x-default: 'the deployment''s `replicas.max`, otherwise no limit'
+          x-change: scale
+        wasm_fuel:
+          type: integer
+          format: int64
+          description: 'The most work that one invocation of a WebAssembly module can do, in units of about one instruction. An invocation that uses up its fuel fails. A container ignores this field, and then a change restarts nothing.'
+          x-default: '1000000000'
+          x-change: grid
     FunctionDeployment:
       type: object
       required: [function_key]
+      description: 'A function as one deployment runs it. It replaces the function''s definition in the package, and inherits nothing from it.'
       properties:
-        function_key: {type: string}
-        description: {type: string}
-        available_location: {type: string}
+        function_key:
+          type: string
+          description: 'The `key` of the function, as the class''s bindings name it. If the list has the same key twice, the first entry is used.'
+          x-change: grid
+        description:
+          type: string
+          description: 'Has no effect. It is stored to explain the function to its users.'
+          x-change: nothing
+        available_location:
+          type: string
+          description: 'Has no effect. It is stored and sent to the CRM, which does not use it. To choose clusters, use `target_envs` or `placement`.'
+          x-change: nothing
         qos_requirement:
           type: object
-          description: kept, without effect
+          description: 'Has no effect. It is stored, and `apply` warns about it. Use the deployment''s `nfr_requirements` instead.'
+          x-change: nothing
           properties:
-            throughput: {type: integer}
-            availability: {type: number}
+            throughput:
+              type: integer
+              description: 'Has no effect. Use `nfr_requirements.min_throughput_rps` instead.'
+            availability:
+              type: number
+              description: 'Has no effect. If you write `qos_requirement`, this field is required and must be between 0 and 1. Use `nfr_requirements.availability` instead.'
         provision_config:
           $ref: '#/components/schemas/ProvisionConfig'
         config:
           type: object
+          description: 'Environment variables for the function''s container, such as `{LOG_LEVEL: debug}`; a WebAssembly module does not get them. They replace all of the function''s `config` in the package. Everyone who can read the deployment can read the values, so put passwords in `secrets`.'
+          x-change: functions
           additionalProperties: {type: string}
         secrets:
           $ref: '#/components/schemas/Secrets'
@@ -4374,25 +4783,59 @@ components:
           $ref: '#/components/schemas/PullSecrets'
     Requirements:
       type: object
-      description: availability and cpu_utilization_target are fractions; above 1, up to 100, they are percent.
+      description: 'The availability and throughput that the deployment needs. The control plane uses them to choose the number of clusters and pods. It does not measure whether they are met.'
       properties:
-        min_throughput_rps: {type: integer, nullable: true}
-        availability: {type: number, nullable: true}
-        cpu_utilization_target: {type: number, nullable: true}
+        min_throughput_rps:
+          type: integer
+          nullable: true
+          description: 'The requests per second that each function must be able to serve in all clusters together, at least 1. The control plane divides it by the number of clusters and by the setting `crm.planning.replica_throughput` (100 by default), and runs at least that many pods in each cluster, up to `max_scale`. For example, 500 in two clusters gives each function 3 pods in each cluster.'
+          x-change: scale
+        availability:
+          type: number
+          nullable: true
+          description: 'The share of the time for which the deployment should be available, as a fraction (`0.999`) or, above 1 and up to 100, as a percentage (`99.9`). The control plane chooses as many clusters as it needs to reach this value. It does not change the number of clusters if `target_envs` names only clusters, `placement.clusters` is set, or the objects are on a volume.'
+          x-default: 'the setting `crm.planning.availability` (0.99)'
+          x-change: placement
+        cpu_utilization_target:
+          type: number
+          nullable: true
+          description: 'Has no effect. It is stored and sent to the CRM, but the platform''s CRM drops it. It must be a fraction, or a percentage above 1 and up to 100.'
+          x-change: nothing
     Telemetry:
       type: object
+      description: 'OpenTelemetry settings for the data grid and the functions'' containers, which get them as `OTEL_` environment variables. The CRM''s own settings name the collector that receives the data.'
+      x-default: 'the CRM''s setting `OPRC_CRM_OTEL_ENABLED` decides'
+      x-change: grid
       properties:
-        enabled: {type: boolean}
-        traces: {type: boolean}
-        metrics: {type: boolean}
-        logs: {type: boolean}
-        sampling_rate: {type: number}
-        service_name: {type: string}
+        enabled:
+          type: boolean
+          description: 'If true, the data grid and the functions are told to export telemetry. If false, they are not, whatever the CRM''s own settings say.'
+          x-default: 'true if `telemetry` is present'
+        traces:
+          type: boolean
+          description: 'If true, traces are exported. It sets the variable `OTEL_TRACES_ENABLED`.'
+          x-default: 'true'
+        metrics:
+          type: boolean
+          description: 'Has no effect. The platform''s CRM does not pass it on to the pods, but a change still replaces the data grid.'
+        logs:
+          type: boolean
+          description: 'If true, logs are exported. It sets the variable `OTEL_LOGS_ENABLED`.'
+        sampling_rate:
+          type: number
+          description: 'The fraction of traces that are recorded, from 0 (none) to 1 (all).'
+          x-default: '0.1'
+        service_name:
+          type: string
+          description: 'The service name under which the data grid and all functions report. It sets the variable `OTEL_SERVICE_NAME`.'
+          x-default: 'the unit''s id, with `-odgm` added for the data grid'
         resource_attributes:
           type: object
+          description: 'Attributes that are added to all exported data, such as `{team: shop}`. A name must not contain `,` or `=`. In a value, write a comma as `%2C`.'
           additionalProperties: {type: string}
     Methods:
       type: object
+      description: "The methods of a deployment, returned with `view=methods`."
       required: [methods]
       properties:
         methods:
@@ -4401,11 +4844,12 @@ components:
             type: object
             properties:
               name: {type: string}
-              stateless: {type: boolean, description: a call names no object}
-              gateway_path: {type: string, description: "where the platform's gateway takes a POST for partition 0; ID stands for the object"}
-              gateway_url: {type: string, description: 'the whole URL, if a gateway is configured'}
+              stateless: {type: boolean, description: "True if the method is called without an object."}
+              gateway_path: {type: string, description: "The path at which the platform's gateway accepts a POST that calls the method in partition 0. Replace `ID` with the ID of the object."}
+              gateway_url: {type: string, description: "The full URL of `gateway_path`. Absent if no gateway is configured."}
     ObjectPage:
       type: object
+      description: "A page of a deployment's objects, ordered by collection, partition and ID."
       required: [objects, collections]
       properties:
         objects:
@@ -4417,36 +4861,37 @@ components:
               id: {type: string}
               collection: {type: string}
               partition: {type: integer}
-              entry_count: {type: integer, format: int64}
-              version: {type: integer, format: int64, description: counts its changes}
-        next_cursor: {type: string, description: 'absent on the last page, which may be empty'}
+              entry_count: {type: integer, format: int64, description: "The number of entries (keys with values) in the object."}
+              version: {type: integer, format: int64, description: "A counter of the object's changes."}
+        next_cursor: {type: string, description: "The `cursor` for the next page. Absent on the last page. The last page may be empty."}
         collections:
           type: array
-          description: all collections of the data grids that run
+          description: "All collections of the deployment's running data grids."
           items:
             type: object
             required: [name, partitions]
             properties:
               name: {type: string}
-              partitions: {type: integer}
+              partitions: {type: integer, description: "The number of partitions in the collection."}
     Object:
       type: object
-      description: each entry is in one of entries, text, base64 and crdt_maps
+      description: "An object of a class. Each of its entries (a key with a value) appears in exactly one of `entries`, `text`, `base64` and `crdt_maps`."
       required: [id]
       properties:
         id: {type: string}
-        collection: {type: string, description: absent for the first}
-        partition: {type: integer, description: absent for 0}
-        entries: {type: object, additionalProperties: {}, description: values that are compact JSON}
-        text: {type: object, additionalProperties: {type: string}, description: other readable values}
-        base64: {type: object, additionalProperties: {type: string, format: byte}, description: other bytes}
-        crdt_maps: {type: object, additionalProperties: {type: string, format: byte}, description: values of the type CRDT_MAP}
+        collection: {type: string, description: "The collection that holds the object. Absent for the deployment's first collection."}
+        partition: {type: integer, description: "The partition that holds the object. Absent for partition 0."}
+        entries: {type: object, additionalProperties: {}, description: "The entries whose values are compact JSON."}
+        text: {type: object, additionalProperties: {type: string}, description: "The entries whose values are other readable text."}
+        base64: {type: object, additionalProperties: {type: string, format: byte}, description: "The entries whose values are binary data, encoded in base64."}
+        crdt_maps: {type: object, additionalProperties: {type: string, format: byte}, description: "The entries whose values have the platform's type `CRDT_MAP`, encoded in base64."}
         triggers:
           type: object
+          description: "The calls that the data grid makes when something happens to the object. Absent if none are stored."
           properties:
             func_trigger:
               type: object
-              description: by method
+              description: "The calls to make after a method completes or fails, keyed by the name of the method."
               additionalProperties:
                 type: object
                 properties:
@@ -4454,7 +4899,7 @@ components:
                   on_error: {$ref: '#/components/schemas/TriggerTargets'}
             data_trigger:
               type: object
-              description: by the key of an entry
+              description: "The calls to make after an entry is created, updated or deleted, keyed by the entry's key."
               additionalProperties:
                 type: object
                 properties:
@@ -4463,23 +4908,25 @@ components:
                   on_delete: {$ref: '#/components/schemas/TriggerTargets'}
     TriggerTargets:
       type: array
+      description: "The method calls that a trigger makes."
       items:
         type: object
         required: [cls_id, fn_id]
         properties:
-          cls_id: {type: string, description: a collection}
-          partition_id: {type: integer}
-          object_id: {type: string, description: absent for a stateless method}
-          fn_id: {type: string, description: a method}
-          req_options: {type: object, additionalProperties: {type: string}}
+          cls_id: {type: string, description: "The collection to call."}
+          partition_id: {type: integer, description: "The partition to call. Absent for partition 0."}
+          object_id: {type: string, description: "The ID of the object to call. Absent for a stateless method."}
+          fn_id: {type: string, description: "The name of the method to call."}
+          req_options: {type: object, additionalProperties: {type: string}, description: "The options to pass with the call."}
     ImportResult:
       type: object
       required: [written, unchanged, failed, data_grids]
       properties:
-        written: {type: integer}
-        unchanged: {type: integer, description: objects that were there already}
+        written: {type: integer, description: "The number of objects that were written."}
+        unchanged: {type: integer, description: "The number of objects that already existed with the same contents."}
         failed:
           type: array
+          description: "The objects that were not stored as sent."
           items:
             type: object
             required: [id, collection, partition, reason, message]
@@ -4487,14 +4934,15 @@ components:
               id: {type: string}
               collection: {type: string}
               partition: {type: integer}
-              reason: {type: string, enum: [differs, hidden, too_large, refused]}
+              reason: {type: string, enum: [differs, hidden, too_large, refused], description: "Why the object was not imported. `differs`: it exists with different contents. `hidden`: its ID was deleted, and the data grid hides that ID permanently. `too_large`: one of its entries exceeds the data grid's request size limit. `refused`: the data grid rejected it for another reason."}
               message: {type: string}
-        data_grids: {type: string, description: 'changes when a data grid starts again, which can lose the objects of earlier batches'}
+        data_grids: {type: string, description: "An opaque value that changes when one of the deployment's data grids restarts. If it differs between two batches of an import, the objects of the earlier batches may have been lost."}
     FunctionRestart:
       type: object
+      description: "The progress of a restart of a deployment's functions."
       required: [state, clusters]
       properties:
-        state: {type: string, description: that of the cluster that is furthest from done}
+        state: {type: string, description: "The overall state, which is the state of the cluster that is furthest from `done`."}
         clusters:
           type: array
           items:
@@ -4502,13 +4950,14 @@ components:
             required: [cluster, state]
             properties:
               cluster: {type: string}
-              state: {type: string, description: 'failed; restarting; done: all pods are new and ready, and the old ones are gone; no_pods: all functions are WebAssembly modules'}
-              message: {type: string, description: 'why it failed, or what it waits for'}
+              state: {type: string, description: "The state of the restart in this cluster. `failed`: the cluster did not accept the restart, or cannot report its progress. `restarting`: the restart is in progress. `done`: all pods are new and ready, and the old pods are gone. `no_pods`: all functions are WebAssembly modules, so there is nothing to restart."}
+              message: {type: string, description: "Why the restart failed, or what it is waiting for."}
     Logs:
       type: object
       properties:
         lines:
           type: array
+          description: "The log lines, sorted by time."
           items:
             type: object
             properties:
@@ -4516,107 +4965,238 @@ components:
               cluster: {type: string}
               pod: {type: string}
               text: {type: string}
-        notes: {type: array, items: {type: string}, description: why lines are missing}
-        next: {type: string}
+        notes: {type: array, items: {type: string}, description: "Messages that explain why the lines of a pod or cluster are missing."}
+        next: {type: string, description: "Pass this value as `after` in the next request to get only newer lines."}
     Volume:
       type: object
-      description: for a class with state_spec.persistent, in one cluster
+      description: 'The volume for the objects of a class with `state_spec.persistent: true`; it outlives the deployment. If you set this field, even to `{}`, the deployment waits until its cluster can provide a volume instead of starting in memory. It is refused for a deployment in several clusters.'
+      x-default: 'for a persistent class, 10Gi of the cluster''s default storage class'
+      x-change: nothing
       properties:
-        size: {type: string, description: 'the least size; 10Gi by default'}
-        storage_class: {type: string, description: "by default that of the cluster"}
+        size:
+          type: string
+          description: 'The minimum size of the volume, such as `20Gi`, and at least `1Mi`. A volume never shrinks, and it grows only if its storage class allows that; otherwise the rollout fails while the class keeps running. If the disk was full, raise the size and then run `oprc-pm rollout restart`.'
+          x-default: '`10Gi`'
+        storage_class:
+          type: string
+          description: 'The Kubernetes storage class of the volume, as `kubectl get storageclasses` lists it. It must support the access mode `ReadWriteOncePod`. An existing volume cannot change its class: if you name another one, each rollout fails until you correct it, while the objects stay available.'
+          x-default: 'the cluster''s default storage class'
     UnitVolume:
       type: object
-      description: where on disk the data grid keeps its objects
+      description: 'The place on disk where a unit''s data grid keeps its objects.'
       properties:
-        claim: {type: string}
-        path: {type: string}
-        collections: {type: array, items: {type: string}}
-        partitions: {type: integer}
+        claim:
+          type: string
+          description: 'The name of the PersistentVolumeClaim in the CRM''s namespace. The claim outlives the unit and the deployment.'
+        path:
+          type: string
+          description: 'The directory in the data grid''s pod that has a folder for each partition of each collection.'
+        collections:
+          type: array
+          description: 'The collections that the data grid stores on the volume.'
+          items: {type: string}
+        partitions:
+          type: integer
+          description: 'The number of partitions of each collection.'
         request:
           $ref: '#/components/schemas/Volume'
     DataGrid:
       type: object
+      description: 'Settings for the data grid (ODGM), which stores the objects of the class and routes calls to its functions. Each cluster of the deployment runs one data grid.'
       properties:
         collections:
           type: array
+          description: 'The names under which the data grid stores objects, at most 1,000. Callers use such a name in the gateway''s paths, as in `/api/class/NAME/0/objects/ID`. On a volume, removing or renaming a collection makes its objects unreachable, so that change waits for permission too.'
+          x-default: 'one collection named `PACKAGE.CLASS`'
+          x-change: grid
           items: {type: string}
-        partition_count: {type: integer}
-        replica_count: {type: integer}
-        shard_type: {type: string}
-        options: {type: object, additionalProperties: {type: string}, description: for the data grid; they win over those of the class}
-        zenoh_mode: {type: string, enum: [peer, client, router]}
+        partition_count:
+          type: integer
+          description: 'The number of partitions into which each collection is divided, at least 1. Callers choose the partition of an object by its number, from 0, as in `/api/class/NAME/PARTITION/objects/ID`. On a volume, lowering the number makes the objects of the removed partitions unreachable, so that change waits for permission too.'
+          x-default: '1'
+          x-change: grid
+        replica_count:
+          type: integer
+          description: 'The number of data grids that hold each partition, at least 1. A value above the number of clusters counts as that number, and on a volume it is always 1. With the shard type `mst`, a change replaces only the data grids that gain or lose a partition.'
+          x-default: 'the number of clusters'
+          x-change: grid
+        shard_type:
+          type: string
+          description: 'How the data grids replicate objects: `mst` copies them between all clusters every five seconds, `raft` uses Raft consensus, and `none` does not replicate. Only `mst` keeps the objects when a deployment moves to another cluster or changes its number of clusters. The data grid treats an unknown value as `none`, and on a volume the type is always `none`.'
+          x-default: '`mst`, or `raft` for a `STRONG` class in one cluster; an existing deployment keeps its default'
+          x-change: grid
+        options:
+          type: object
+          description: 'Settings for the data grid, as names and text values, such as `{offload_max_pool_size: "32"}`. They override the class''s `options` by name. On a volume, `storage_path` must be below `/data` and `storage_backend` must be `fjall`, and changing either makes the stored objects unreachable.'
+          x-change: grid
+          additionalProperties: {type: string}
+        zenoh_mode:
+          type: string
+          enum: [peer, client, router]
+          description: 'How the data grid joins Zenoh, the platform''s messaging network. A `client` sends everything through the cluster''s router, a `peer` also connects directly to other peers, and a `router` also forwards messages for others. Adding `peer` to a file that left this field out also replaces the data grid.'
+          x-default: '`peer`, or `client` on a volume'
+          x-change: grid
         volume:
           $ref: '#/components/schemas/Volume'
-        log: {type: string}
+        log:
+          type: string
+          description: 'The log level of the data grid: `error`, `warn`, `info`, `debug` or `trace`, or a filter such as `warn,openraft=error`. Avoid `info`, `debug` and `trace`, because under load they can make the data grid stop accepting writes until it restarts. With `error`, the control plane cannot verify that WebAssembly modules have loaded.'
+          x-default: '`warn`'
+          x-change: grid
         env_node_ids:
           type: object
+          description: 'The numeric ids by which the data grids know each other, for each cluster or targeted environment, such as `{edge-1: [1], edge-2: [2]}`. A cluster''s data grid takes the first id of its list, and 0 and repeated ids are skipped. You rarely need to set this.'
+          x-default: 'ids that the control plane generates'
+          x-change: grid
           additionalProperties:
             type: array
             items: {type: integer}
     Deployment:
       type: object
       required: [key, package_name, class_key]
-      not: {required: [state, clusters]} # that is a DeploymentSummary
+      not: {required: [state, clusters]} # an object with these is a DeploymentSummary
+      description: 'A deployment asks the control plane to run one class of a package in one or more clusters. In each of these clusters it gets one unit, which consists of a data grid and the class''s functions.'
       properties:
-        resource_version: {type: integer, readOnly: true}
-        generation: {type: integer, readOnly: true}
-        created_at: {type: string, format: date-time, readOnly: true}
-        updated_at: {type: string, format: date-time, readOnly: true}
-        project: {type: string, readOnly: true, description: 'the project that it is in; absent: the default one'}
-        by: {type: string, readOnly: true, description: 'whose request led to the present generation, as token:ID or local:UID, where that is known'}
-        by_name: {type: string, readOnly: true, description: 'the name that he had then, if any; others may have the same'}
+        resource_version:
+          type: integer
+          readOnly: true
+          description: 'The index of the last change to this document. It is also the value of the `ETag` header.'
+        generation:
+          type: integer
+          readOnly: true
+          description: 'A counter that starts at 1 and goes up each time the desired state changes.'
+        created_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was created.'
+        updated_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was last changed.'
+        project:
+          type: string
+          readOnly: true
+          description: 'The project that the document belongs to. It is absent for the default project.'
+        by:
+          type: string
+          readOnly: true
+          description: 'The caller whose request created the current generation, such as `token:ID` or `local:UID`. It is absent if the caller is unknown.'
+        by_name:
+          type: string
+          readOnly: true
+          description: 'The name that the caller had at that time, if any. Several callers can have the same name.'
         last_request:
           type: object
           readOnly: true
-          description: which request led to a generation, the newest one that a request led to
           required: [generation, id]
+          description: 'The most recent request that created a generation of the deployment.'
           properties:
-            generation: {type: integer}
-            id: {type: string, description: its X-Request-Id}
-            trace_parent: {type: string, description: 'its W3C trace context, if it is recorded'}
-        observed_generation: {type: integer, readOnly: true}
-        deletion_requested_at: {type: string, format: date-time, readOnly: true}
-        condition: {type: string, enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETED], readOnly: true}
+            generation:
+              type: integer
+              description: 'The generation that the request created.'
+            id:
+              type: string
+              description: 'The `X-Request-Id` of the request.'
+            trace_parent:
+              type: string
+              description: 'The W3C trace context of the request, if one was recorded.'
+        observed_generation:
+          type: integer
+          readOnly: true
+          description: 'The newest generation that the control plane has acted on. While it is lower than `generation`, the status describes an earlier desired state.'
+        deletion_requested_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the deletion was accepted. The deployment disappears once its last unit is removed.'
+        condition:
+          type: string
+          enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETED]
+          readOnly: true
+          description: 'The worst state of any of the deployment''s clusters. `PENDING` means that a unit is not accepted yet, `DEPLOYING` that a unit is starting or an older one still serves, and `RUNNING` that this generation runs in every selected cluster. `DOWN` means that no unit runs in some selected cluster, and `DELETED` that the deployment is being removed.'
         conditions:
           type: array
           readOnly: true
+          description: 'The details of the deployment''s state, in the form of Kubernetes conditions.'
           items:
             type: object
             required: [type, status, reason, last_transition_time]
             properties:
-              type: {type: string}
-              status: {type: string, enum: ['True', 'False', Unknown]}
-              reason: {type: string}
-              message: {type: string}
-              last_transition_time: {type: string, format: date-time}
+              type:
+                type: string
+                description: 'The name of the condition: `Planned`, `Dispatched`, `Ready`, `Progressing`, `Reachable` or, for a persistent class, `Persistent`.'
+              status:
+                type: string
+                enum: ['True', 'False', Unknown]
+                description: 'Whether the condition holds.'
+              reason:
+                type: string
+                description: 'The cause of the status as one word for programs, such as `NoFit`.'
+              message:
+                type: string
+                description: 'The cause of the status as text for people.'
+              last_transition_time:
+                type: string
+                format: date-time
+                description: 'The time when the status last changed.'
         status:
           type: object
           readOnly: true
+          description: 'A summary of where the deployment runs.'
           properties:
-            replication_factor: {type: integer}
+            replication_factor:
+              type: integer
+              description: 'The number of selected clusters.'
             selected_envs:
               type: array
+              description: 'The names of the selected clusters.'
               items: {type: string}
-            achieved_quorum_availability: {type: number}
-            last_error: {type: string}
-            object_places: {type: integer, description: 'in how many data grids each object is known to be, in memory'}
-        key: {type: string}
-        package_name: {type: string}
-        class_key: {type: string}
+            achieved_quorum_availability:
+              type: number
+              description: 'The estimated availability of the selected clusters together, as a fraction.'
+            last_error:
+              type: string
+              description: 'The most recent error, if there is one.'
+            object_places:
+              type: integer
+              description: 'The number of data grids that are known to hold each object in memory. With 1, the objects are lost when that data grid''s pod stops.'
+        key:
+          type: string
+          description: 'The name of the deployment, unique across all packages and projects. It has at most 253 letters, digits, `.`, `_` and `-`.'
+          x-change: identity
+        package_name:
+          type: string
+          description: 'The name of the package that defines the class. You can leave it out in a package''s own `deployments` list. Moving a deployment to another package needs `apply --take-over` or files that describe both packages, and it starts without the old objects, even on a volume.'
+          x-change: grid
+        class_key:
+          type: string
+          description: 'The `key` of the class to run. Together with the package, as `PACKAGE.CLASS`, it must have at most 63 characters. With another class, the deployment starts without the old objects, even on a volume.'
+          x-change: grid
         target_envs:
           type: array
+          description: 'The clusters or environments to run in, such as `[edge-1, production]`; an unknown name is stored with a warning. The deployment runs in each named cluster, and in as many clusters of each named environment as `placement.clusters` or `nfr_requirements.availability` requires. Objects move to a new cluster only with the shard type `mst`, never from a volume, and a change that would lose them waits for permission.'
+          x-default: 'for a new deployment without `available_envs` or `placement`, the setting `crm.default_cluster` if it is set; otherwise the control plane chooses'
+          x-change: placement
           items: {type: string}
         available_envs:
           type: array
+          description: 'The clusters or environments from which the control plane can choose if `target_envs` is empty. With `target_envs`, it only limits which clusters can replace a named cluster that is drained or lost. Unknown names are ignored.'
+          x-default: 'all clusters'
+          x-change: placement
           items: {type: string}
         nfr_requirements:
           $ref: '#/components/schemas/Requirements'
         env_templates:
           type: object
+          description: 'The template with which the CRM runs the functions, for each cluster or targeted environment, such as `{edge-1: k8s_deployment}`. `knative` runs them as Knative services, and `k8s_deployment`, `edge` and `dev` run them as Kubernetes Deployments. If the CRM does not know the name, it chooses a template itself.'
+          x-default: 'the CRM chooses'
+          x-change: grid
           additionalProperties: {type: string}
         env_overrides:
           type: object
-          description: What differs in a cluster, or in a targeted environment, from what the functions say. What is not given stays
+          description: 'Function settings that differ in one cluster or targeted environment, such as `{edge-1: {provision_config: {cpu_limit: 500m}}}`; settings that an entry leaves out keep their values. Each cluster uses only one entry: its own, or else that of the target that it replaces, or else that of its environment. An entry for an unknown cluster or function has no effect and gets a warning.'
           additionalProperties:
             type: object
             properties:
@@ -4624,6 +5204,8 @@ components:
                 $ref: '#/components/schemas/ProvisionConfig'
               config:
                 type: object
+                description: 'Environment variables to add to every function''s container in this cluster or environment. They replace variables of the same name.'
+                x-change: functions
                 additionalProperties: {type: string}
               secrets:
                 $ref: '#/components/schemas/Secrets'
@@ -4631,16 +5213,21 @@ components:
                 $ref: '#/components/schemas/PullSecrets'
               functions:
                 type: array
-                description: For single functions; it counts more than what is for all
+                description: 'Settings for single functions in this cluster or environment. They override the entry''s settings for all functions.'
                 items:
                   type: object
                   required: [function_key]
                   properties:
-                    function_key: {type: string}
+                    function_key:
+                      type: string
+                      description: 'The `key` of the function that these settings apply to. Each key can appear only once in the list.'
+                      x-change: functions
                     provision_config:
                       $ref: '#/components/schemas/ProvisionConfig'
                     config:
                       type: object
+                      description: 'Environment variables to add to this function''s container in this cluster or environment. They replace variables of the same name.'
+                      x-change: functions
                       additionalProperties: {type: string}
                     secrets:
                       $ref: '#/components/schemas/Secrets'
@@ -4648,16 +5235,31 @@ components:
                       $ref: '#/components/schemas/PullSecrets'
         functions:
           type: array
+          description: 'The complete list of functions to run, in place of those that the class binds in the package. An entry inherits nothing from the package, so it must repeat the image, variables and secrets, and later changes to the package''s functions do not reach it. To change only a few settings, use `env_overrides` or `replicas` instead.'
+          x-default: 'the functions that the class binds, as the package defines them'
           items:
             $ref: '#/components/schemas/FunctionDeployment'
         replicas:
           type: object
-          description: How many replicas of each function run in each cluster, where the function does not say so itself
+          description: 'The number of pods that each function runs in each cluster. A function''s own `min_scale` and `max_scale` override it. It does not apply to the data grid or to WebAssembly modules, and on Knative a change restarts the pods.'
+          x-change: scale
           properties:
-            min: {type: integer}
-            max: {type: integer}
-            target: {type: integer}
-        default_cluster: {type: string, readOnly: true, description: Where it belongs while it does not say where}
+            min:
+              type: integer
+              description: 'The number of pods of each function if `target` is not set. It must not exceed `target` or `max`.'
+              x-default: '1 (Knative may scale to 0)'
+            max:
+              type: integer
+              description: 'The largest number of pods of each function. Only Knative adds pods under load. Without Knative, it only limits the number of pods that `min_scale` and `nfr_requirements.min_throughput_rps` ask for.'
+              x-default: 'no limit'
+            target:
+              type: integer
+              description: 'The number of pods of each function; on Knative it is the minimum. It must be between `min` and `max`.'
+              x-default: 'the value of `min`'
+        default_cluster:
+          type: string
+          readOnly: true
+          description: 'The cluster that the deployment uses while it has no `target_envs`, `available_envs` or `placement`. It is taken from the setting `crm.default_cluster` when the deployment is created.'
         odgm:
           $ref: '#/components/schemas/DataGrid'
         telemetry:
@@ -4668,145 +5270,276 @@ components:
           $ref: '#/components/schemas/Failover'
         rollout:
           $ref: '#/components/schemas/Rollout'
-        rollback_on_partial: {type: boolean, description: give a generation up everywhere when it cannot be brought up somewhere}
-        revision: {type: integer, readOnly: true}
+        rollback_on_partial:
+          type: boolean
+          description: 'If true, a rollout that fails in one cluster is rolled back in all clusters, whatever `rollout.on_failure` says. It has the same effect as `rollout.on_failure: rollback`.'
+          x-default: 'the setting `crm.deploy.rollback_on_partial` (false)'
+          x-change: nothing
+        revision:
+          type: integer
+          readOnly: true
+          description: 'The number of the newest revision.'
         rollout_status:
           type: object
           readOnly: true
+          description: 'The progress of the newest rollout.'
           properties:
-            phase: {type: string, enum: [Progressing, Paused, Failed, RolledBack, Complete]}
-            generation: {type: integer}
-            revision: {type: integer}
-            updated: {type: integer}
-            total: {type: integer}
-            message: {type: string}
-            since: {type: string, format: date-time}
-        shard_type: {type: string, readOnly: true, description: of the data grids where odgm does not say}
-        volume_claim: {type: string, readOnly: true, description: the PersistentVolumeClaim with the objects}
+            phase:
+              type: string
+              enum: [Progressing, Paused, Failed, RolledBack, Complete]
+              description: 'The state of the rollout. `Paused` means that a user paused it or that it waits for permission or access. `RolledBack` means that it failed and its revision was abandoned.'
+            generation:
+              type: integer
+              description: 'The generation that is being rolled out.'
+            revision:
+              type: integer
+              description: 'The revision that is being rolled out.'
+            updated:
+              type: integer
+              description: 'The number of clusters that run this revision.'
+            total:
+              type: integer
+              description: 'The number of clusters that should run this revision.'
+            message:
+              type: string
+              description: 'What the rollout waits for, or why it failed.'
+            since:
+              type: string
+              format: date-time
+              description: 'The time when the phase began or the rollout last made progress.'
+        shard_type:
+          type: string
+          readOnly: true
+          description: 'The shard type that the data grids use if `odgm.shard_type` is not set. It is chosen when the deployment is created and does not change.'
+        volume_claim:
+          type: string
+          readOnly: true
+          description: 'The name of the PersistentVolumeClaim that holds the objects. It is absent if the objects are in memory.'
         placed_on:
           type: array
           readOnly: true
+          description: 'The clusters that the control plane has selected for the deployment.'
           items:
             $ref: '#/components/schemas/PlacedCluster'
         avoided_clusters:
           type: array
           readOnly: true
+          description: 'The clusters that the deployment was moved away from and does not use for now.'
           items:
             type: object
             properties:
-              cluster: {type: string}
-              reason: {type: string}
-              message: {type: string}
-              since: {type: string, format: date-time}
+              cluster:
+                type: string
+                description: 'The name of the cluster.'
+              reason:
+                type: string
+                description: 'Why the deployment left the cluster: `Failover` or `Drain`.'
+              message:
+                type: string
+                description: 'The reason as text for people.'
+              since:
+                type: string
+                format: date-time
+                description: 'The time since which the deployment has avoided the cluster.'
     Placement:
       type: object
+      description: 'Rules for choosing the deployment''s clusters. `selector`, `requirements` and required affinity rules also apply to the clusters that `target_envs` names. `oprc-pm plan -o wide` shows why each cluster is chosen or not.'
       properties:
-        clusters: {type: integer}
+        clusters:
+          type: integer
+          description: 'The number of clusters to choose, at least 1 and limited by the setting `crm.planning.max_clusters` (50 by default). It applies to each environment in `target_envs`, or to the whole deployment if there are no targets; named clusters are used whatever it says. Unless the shard type is `mst`, another number of clusters replaces all data grids.'
+          x-default: 'as many as `nfr_requirements.availability` needs'
+          x-change: placement
         selector:
           type: object
+          description: 'Labels that a cluster must have, with exactly these values, such as `{tier: edge}`. The deployment leaves a cluster that no longer matches, unless no other cluster fits.'
+          x-change: placement
           additionalProperties: {type: string}
         requirements:
           type: array
+          description: 'Conditions on a cluster''s labels, such as `[{key: region, operator: NotIn, values: [us]}]`. A cluster must meet all of them, as well as `selector`. The list has at most 100 entries.'
+          x-change: placement
           items:
             type: object
             properties:
-              key: {type: string}
-              operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+              key:
+                type: string
+                description: 'The name of the cluster label to check, such as `region`.'
+              operator:
+                type: string
+                enum: [In, NotIn, Exists, DoesNotExist]
+                description: 'With `In`, the label must have one of the `values`; with `NotIn`, it must be absent or have none of them. With `Exists`, the label must be present; with `DoesNotExist`, it must be absent.'
               values:
                 type: array
+                description: 'The label values to compare with, at most 100. `In` and `NotIn` need at least one, and `Exists` and `DoesNotExist` allow none.'
                 items: {type: string}
         spread:
           type: array
+          description: 'Rules that spread the chosen clusters evenly over the values of a label, such as `[{label: zone}]`. List the most important rule first. The rules apply when a cluster is chosen, so a change does not move existing units.'
+          x-change: nothing
           items:
             type: object
             properties:
-              label: {type: string}
-              max_skew: {type: integer}
-              required: {type: boolean}
+              label:
+                type: string
+                description: 'The name of the cluster label to spread over, such as `zone`. Each label can appear only once in the list.'
+              max_skew:
+                type: integer
+                description: 'The largest allowed difference between the numbers of chosen clusters for any two values of the label, at least 1. It is enforced only with `required: true`.'
+                x-default: '1'
+              required:
+                type: boolean
+                description: 'If true, the deployment runs in fewer clusters rather than exceed `max_skew`. If false, the control plane spreads the clusters as evenly as it can.'
         affinity:
           type: array
+          description: 'Rules that attract the deployment to clusters where certain other deployments run, such as `[{class: shop.Catalogue, weight: 80}]`. Only a change to a required rule can move existing units. The deployment does not follow the others when they move later.'
+          x-change: placement
           items:
             $ref: '#/components/schemas/AffinityTerm'
         anti_affinity:
           type: array
+          description: 'Rules that keep the deployment away from clusters where certain other deployments run, such as `[{deployment: batch, required: true}]`. Only a change to a required rule can move existing units. The deployment does not leave when one of the others arrives later.'
+          x-change: placement
           items:
             $ref: '#/components/schemas/AffinityTerm'
         weights:
           type: object
+          description: 'Weights that replace the clusters'' own `weight` for this deployment, by cluster name, such as `{edge-7: 200}`. A weight is between 0 and 10,000, and a higher one makes the cluster a more likely choice. With 0, the cluster is chosen only if the deployment names it.'
+          x-default: 'each cluster''s own `weight`'
+          x-change: nothing
           additionalProperties: {type: integer}
     AffinityTerm:
       type: object
+      description: 'A rule about the clusters in which other deployments run. It names either a class or a deployment.'
       properties:
-        class: {type: string}
-        deployment: {type: string}
-        required: {type: boolean}
-        weight: {type: integer, minimum: 1, maximum: 100}
+        class:
+          type: string
+          description: 'The class whose deployments the rule refers to, as `PACKAGE.CLASS`, or as `CLASS` for a class of the same package. Set either this field or `deployment`.'
+        deployment:
+          type: string
+          description: 'The `key` of another deployment that the rule refers to. Set either this field or `class`.'
+        required:
+          type: boolean
+          description: 'If true, only clusters that satisfy the rule can be chosen. If false, the rule is a preference with the given `weight`.'
+        weight:
+          type: integer
+          minimum: 1
+          maximum: 100
+          description: 'How much the rule counts if it is not required, from 1 to 100. At 75, it counts as much as the number of units that a cluster already has.'
+          x-default: '50'
+          x-change: nothing
     Failover:
       type: object
+      description: 'What happens when one of the deployment''s clusters is lost. By default, the deployment waits for the cluster to return. If a cluster is already lost, a change here can start a move at once.'
+      x-change: nothing
       properties:
-        enabled: {type: boolean}
-        toleration: {type: string}
+        enabled:
+          type: boolean
+          description: 'If true, another cluster replaces a cluster that has been `Unhealthy` for the time in `toleration`. The old unit is removed once the new one runs and the old cluster is reachable again. A deployment on a volume waits for permission instead, because the volume cannot move.'
+        toleration:
+          type: string
+          description: 'How long a cluster must be `Unhealthy` before the deployment leaves it. Write a duration such as `90s` or `2m`, or a number of seconds.'
+          x-default: 'the setting `crm.failover.toleration` (5 minutes)'
         backups:
           type: array
+          description: 'The clusters that can replace a target that is lost or drained, in order of preference. If none of them fits, the deployment stays where it is. A name must not also be in `target_envs`.'
+          x-default: 'for a named cluster, any cluster in `available_envs` that fits; for an environment, its other clusters'
           items: {type: string}
-        failback: {type: boolean}
+        failback:
+          type: boolean
+          description: 'If true, the deployment returns from a replacement to the cluster or environment that `target_envs` names, once that target is healthy again. If false, it stays in the replacement. A deployment without targets never moves back.'
+          x-default: 'true'
+          x-change: placement
     Rollout:
       type: object
+      description: 'How a change reaches the deployment''s clusters. By default, all clusters change at once. A new deployment always starts in all its clusters at once.'
+      x-change: nothing
       properties:
-        strategy: {type: string, enum: [parallel, waves]}
-        wave: {type: string, description: a count or a percentage}
-        max_unavailable: {type: string, description: a count or a percentage}
-        soak: {type: string}
-        progress_deadline: {type: string}
-        on_failure: {type: string, enum: [pause, rollback, continue]}
-        paused: {type: boolean}
-        return_to: {type: integer, description: 'written by a rollback: the revision whose content this is'}
-        lose_objects: {type: string, description: 'written by lose-objects: the plan that may end data grids with the objects they hold'}
+        strategy:
+          type: string
+          enum: [parallel, waves]
+          description: 'With `parallel`, all clusters change at once, and `wave`, `max_unavailable` and `soak` are ignored. With `waves`, a few clusters change at a time, and the next wave starts when their units run.'
+          x-default: '`waves` if `wave`, `max_unavailable` or `soak` is set, otherwise `parallel`'
+        wave:
+          type: string
+          description: 'How many clusters change together in one wave. Write a number such as `2`, or a percentage of the deployment''s clusters such as `25%`, which is rounded up.'
+          x-default: '1'
+        max_unavailable:
+          type: string
+          description: 'While this many of the deployment''s clusters have no running unit, the rollout changes no further cluster that is still serving. Write a number such as `2`, or a percentage such as `25%`, which is rounded up.'
+          x-default: '1'
+        soak:
+          type: string
+          description: 'How long the units of a wave must run before the next wave starts. Write a duration such as `90s` or `2m`, or a number of seconds.'
+          x-default: '`0s`'
+        progress_deadline:
+          type: string
+          description: 'How long the rollout can go without progress before it fails, such as `90s` or `10m`. The time starts again whenever a wave begins, a cluster finishes, or a data grid has compiled its modules for another partition.'
+          x-default: '`10m`'
+        on_failure:
+          type: string
+          enum: [pause, rollback, continue]
+          description: 'What happens when a cluster refuses the change or `progress_deadline` passes. `pause` starts no further wave until you run `oprc-pm rollout resume`, and `continue` changes the remaining clusters and reports the failure at the end. `rollback` returns to the last revision that ran in all clusters or, if there is none, removes the new units.'
+          x-default: '`pause`'
+        paused:
+          type: boolean
+          description: 'If true, clusters that have begun to change finish, and no further cluster changes. `oprc-pm rollout pause` and `oprc-pm rollout resume` set this field. `oprc-pm apply` never ends a pause, even if the file says `false`.'
+        return_to:
+          type: integer
+          description: 'The number of the revision that a rollback restored. A rollback writes this field, and applying the deployment''s own file clears it. Setting it yourself does not roll anything back; use `oprc-pm rollout undo` for that.'
+        lose_objects:
+          type: string
+          description: 'Your permission for one waiting change to replace data grids and lose their objects. The flag `--lose-objects` of `oprc-pm rollout resume` and `oprc-pm apply` writes this value, so do not write it yourself. It identifies exactly that change, and the next such change waits again.'
     Rollback:
       type: object
       properties:
-        revision: {type: integer, description: 0 or absent is the last good one}
+        revision: {type: integer, description: "The revision to restore. If 0 or absent, the last good revision is restored. A revision is good once it has run in all its clusters."}
     Revision:
       type: object
+      description: "A desired state that a deployment has had, with everything needed to restore it."
       properties:
-        revision: {type: integer}
+        revision: {type: integer, description: "The number of the revision, counted from 1."}
         deployment_key: {type: string}
         generation: {type: integer}
-        package_resource_version: {type: integer}
-        bindings: {type: array, items: {type: string}}
-        template: {type: string}
+        package_resource_version: {type: integer, description: "The resource version of the package with which the revision was planned."}
+        bindings: {type: array, items: {type: string}, description: "The names of the class's function bindings."}
+        template: {type: string, description: "A digest of what the revision's units have in common. Revisions with the same digest describe the same desired state."}
         created_at: {type: string, format: date-time}
-        good_since: {type: string, format: date-time}
-        cause: {type: string}
-        changed: {type: string, description: 'what changed with it: deployment, package, or "deployment and package"'}
-        request_id: {type: string, description: the X-Request-Id of the request that made it}
-        by: {type: string, description: 'who changed the deployment, or its package, as token:ID or local:UID, where that is known'}
-        by_name: {type: string, description: 'the name that he had then, if any'}
+        good_since: {type: string, format: date-time, description: "When the revision first ran in all its clusters. Absent if it never did."}
+        cause: {type: string, description: "A note that a rollback created the revision, or that the revision equals an earlier one."}
+        changed: {type: string, description: "What changed in this revision: `deployment`, `package`, or `deployment and package`. Absent for the first revision, and if only the planning changed."}
+        request_id: {type: string, description: "The `X-Request-Id` of the request that created the revision. Absent if unknown."}
+        by: {type: string, description: "The principal that changed the deployment or its package, such as `token:ID` or `local:UID`. Absent if unknown."}
+        by_name: {type: string, description: "The display name of that principal at the time. Absent if it had none."}
         deployment:
           $ref: '#/components/schemas/Deployment'
     PlacedCluster:
       type: object
+      description: "A cluster in which a deployment is placed."
       properties:
         cluster: {type: string}
         node_ids:
           type: array
+          description: "The IDs of the data grid's nodes in this cluster."
           items: {type: integer}
-        for: {type: string, description: the target that the cluster stands in for}
-        replaces: {type: string, description: the cluster whose unit goes when the one here runs}
-        unfit: {type: boolean, description: 'the place is not what was asked for; there is no better one'}
-        wish: {type: string, description: digest of what the place was chosen by}
-        needed: {type: integer}
+        for: {type: string, description: "The target cluster for which this cluster is a substitute. Absent if it is not a substitute."}
+        replaces: {type: string, description: "The cluster whose unit is removed once the unit in this cluster is running."}
+        unfit: {type: boolean, description: "True if the cluster does not meet the deployment's requirements, but is kept because no other cluster is eligible."}
+        wish: {type: string, description: "A digest of the criteria by which the cluster was chosen."}
+        needed: {type: integer, description: "The number of clusters that those criteria required."}
     Plan:
       type: object
+      description: "Where a deployment would run, why it would run there, and the changes needed to get there."
       required: [id, would, units, placed_on, requirements, verdicts, changes, shortfall, unknown_envs, stranded, template]
       properties:
-        id: {type: string}
-        would: {type: string, enum: [create, update, roll, nothing]}
-        revision: {type: integer, description: that a return would lead to}
-        reason: {type: string, description: why there is no plan}
-        message: {type: string}
+        id: {type: string, description: "The key of the deployment."}
+        would: {type: string, enum: [create, update, roll, nothing], description: "What the request would do to the deployment. `roll` means that its document stays the same, but its units change."}
+        revision: {type: integer, description: "The revision that a rollback would restore."}
+        reason: {type: string, description: "A machine-readable reason why the deployment cannot be planned. Absent if there is a plan."}
+        message: {type: string, description: "A human-readable explanation of `reason`."}
         units:
           type: array
+          description: "The units that the clusters would run."
           nullable: true
           items:
             $ref: '#/components/schemas/Unit'
@@ -4816,50 +5549,55 @@ components:
             $ref: '#/components/schemas/PlacedCluster'
         requirements:
           type: object
+          description: "The requirements that the planner derived from the deployment."
           properties:
-            clusters: {type: integer}
-            availability: {type: number}
-            achieved_availability: {type: number}
-            quorum: {type: boolean}
-            min_scale: {type: integer}
+            clusters: {type: integer, description: "The number of clusters that the deployment needs."}
+            availability: {type: number, description: "The requested availability."}
+            achieved_availability: {type: number, description: "The availability that the selected clusters achieve."}
+            quorum: {type: boolean, description: "True if a majority of the clusters must be up, rather than just one."}
+            min_scale: {type: integer, description: "The minimum number of replicas of each function in each cluster, derived from the requested throughput. 0 if no throughput was requested."}
             notes:
               type: array
+              description: "Human-readable explanations of these numbers."
               items: {type: string}
         verdicts:
           type: array
+          description: "Why each cluster was or was not selected."
           items:
             type: object
             properties:
               cluster: {type: string}
               selected: {type: boolean}
-              score: {type: number}
+              score: {type: number, description: "The score by which eligible clusters are ranked, highest first. 0 if the cluster is not eligible or is targeted by name."}
               reasons:
                 type: array
                 items: {type: string}
         changes:
           type: array
+          description: "The steps that lead from the current units to the planned units."
           items:
             $ref: '#/components/schemas/PlanChange'
-        waits: {type: string, description: 'why the change waits: which objects would be lost, or where secrets cannot be set'}
-        objects: {type: string, description: where they will be}
-        warning: {type: string, description: about the volume of a persistent class}
+        waits: {type: string, description: "Why the change is on hold: the objects that it would lose, or the clusters in which secrets cannot be set. Absent if it is not on hold."}
+        objects: {type: string, description: "A description of where the deployment's objects will be stored."}
+        warning: {type: string, description: "A warning about the volume of a persistent class."}
         ways:
           type: array
-          description: what can be done about a change that waits
+          description: "The actions that you can take if the change is on hold."
           items: {type: string}
-        shortfall: {type: string}
+        shortfall: {type: string, description: "Why fewer clusters were selected than the deployment needs. Empty if there are enough."}
         unknown_envs:
           type: array
+          description: "The targets that match no cluster or environment."
           items: {type: string}
         stranded:
           type: array
-          description: clusters that the deployment should leave, and cannot
+          description: "The clusters that the deployment should leave but cannot."
           items: {type: string}
-        stays: {type: string, description: why it cannot leave them}
-        template: {type: string}
+        stays: {type: string, description: "Why the deployment cannot leave the clusters in `stranded`."}
+        template: {type: string, description: "A digest of what the planned units have in common, as in `Revision`."}
     Unit:
       type: object
-      description: what a cluster is told to run
+      description: "The specification of one deployment in one cluster, which that cluster's CRM is asked to run."
       properties:
         id: {type: string}
         deployment_key: {type: string}
@@ -4879,27 +5617,32 @@ components:
         nfr_requirements:
           $ref: '#/components/schemas/Requirements'
         odgm:
+          description: "The configuration of the unit's data grid, which holds the objects."
           allOf:
             - $ref: '#/components/schemas/DataGrid'
             - type: object
               properties:
-                odgm_node_id: {type: integer}
+                odgm_node_id: {type: integer, description: "The ID of this unit's data grid node."}
                 collection_assignments:
                   type: object
+                  description: "Maps each collection to the assignments of its partitions, in partition order."
                   additionalProperties:
                     type: array
                     items:
                       type: object
                       properties:
-                        primary: {type: integer}
+                        primary: {type: integer, description: "The ID of the primary shard, which is the first in `shard_ids`."}
                         replica:
                           type: array
+                          description: "The IDs of the data grid nodes that hold the partition."
                           items: {type: integer}
                         shard_ids:
                           type: array
+                          description: "The IDs of the partition's shards, in the same order as `replica`."
                           items: {type: integer}
                 invocations:
                   type: object
+                  description: "Maps the name of each function binding to the function that it calls."
                   additionalProperties:
                     type: object
                     properties:
@@ -4910,9 +5653,10 @@ components:
         selected_template: {type: string}
     Rehearsal:
       type: object
+      description: "The result of simulating a change or the loss of a cluster."
       required: [at, steps, short, unfinished, harm]
       properties:
-        at: {type: string, format: date-time, description: of when the state was that it began with}
+        at: {type: string, format: date-time, description: "The time of the state from which the rehearsal started."}
         steps:
           type: array
           items:
@@ -4920,23 +5664,24 @@ components:
             required: [step, seconds, rested, units, objects_lost, brake]
             properties:
               step: {type: string}
-              seconds: {type: number, description: until nothing moved any more}
-              rested: {type: boolean, description: nothing moves any more}
+              seconds: {type: number, description: "The time that the step would take to settle, in seconds."}
+              rested: {type: boolean, description: "True if the step settled, which means that nothing was changing any more."}
               units:
                 type: array
+                description: "The units that start, stop, move or change in this step."
                 items:
                   type: object
                   properties:
                     deployment: {type: string}
-                    action: {type: string, enum: [starts, ends, moves, replaced, changes, lost]}
+                    action: {type: string, enum: [starts, ends, moves, replaced, changes, lost], description: "What happens to the unit. `starts`: the deployment enters the cluster. `ends`: it leaves the cluster. `moves`: the unit stops in `from`, and a new one starts in `cluster`. `replaced`: a new unit replaces it in the same cluster. `changes`: it is changed in place and keeps its data grid. `lost`: its cluster stops responding, and nothing replaces it."}
                     cluster: {type: string}
-                    from: {type: string}
-                    unit: {type: string}
-                    replaces: {type: string}
+                    from: {type: string, description: "The cluster from which the unit moves."}
+                    unit: {type: string, description: "The ID of the new unit or, if there is none, of the unit that stops."}
+                    replaces: {type: string, description: "The ID of the unit that is replaced."}
                     reason: {type: string}
               objects_lost:
                 type: array
-                description: data grids that end with the objects that only they hold
+                description: "The data grids that stop while they hold the only copy of some objects."
                 items:
                   type: object
                   properties:
@@ -4944,36 +5689,38 @@ components:
                     cluster: {type: string}
                     unit: {type: string}
                     reason: {type: string}
-              brake: {type: string, enum: ["off", "on", released], description: what became of the failover brake}
+              brake: {type: string, enum: ["off", "on", released], description: "What happened to the failover brake, which suspends failover while most clusters appear to be lost. `off`: it did not engage in this step. `on`: it engaged. `released`: failover resumed."}
         short:
           type: array
-          description: deployments that run in fewer places than they want
+          description: "The deployments that end up running in fewer clusters than they need."
           items:
             type: object
             properties:
               deployment: {type: string}
-              running: {type: integer}
-              wanted: {type: integer}
+              running: {type: integer, description: "The number of clusters in which the deployment runs."}
+              wanted: {type: integer, description: "The number of clusters that the deployment needs."}
               reason: {type: string}
-              before: {type: boolean, description: it was so before}
+              before: {type: boolean, description: "True if the shortage already existed before the rehearsal."}
         unfinished:
           type: array
-          description: deployments that do not get where they should by themselves
+          description: "The deployments that do not reach their desired state without intervention."
           items:
             type: object
             properties:
               deployment: {type: string}
               reason: {type: string}
               message: {type: string}
-              before: {type: boolean}
-        harm: {type: boolean}
+              before: {type: boolean, description: "True if the problem already existed before the rehearsal."}
+        harm: {type: boolean, description: "True if objects are lost, if a deployment newly appears in `short` or `unfinished`, or if a step did not settle."}
     Applied:
       type: object
+      description: "The result of applying a manifest."
       required: [stored, things, problems]
       properties:
-        stored: {type: boolean, description: 'false: this is what would be'}
+        stored: {type: boolean, description: "True if the manifest was stored. If false, the response only predicts the result."}
         things:
           type: array
+          description: "The result for each resource in the manifest."
           items:
             type: object
             required: [kind, name, outcome, diff]
@@ -4981,41 +5728,42 @@ components:
               kind: {type: string, enum: [cluster, package, deployment, runtime-state]}
               name: {type: string}
               outcome: {type: string, enum: [created, updated, unchanged]}
-              line: {type: integer, description: where the text describes it}
-              diff: {type: string, description: 'from what was stored to the text, as YAML; empty: nothing differs'}
+              line: {type: integer, description: "The line of the manifest at which the resource is defined."}
+              diff: {type: string, description: "A diff from the stored resource to the one in the manifest, both written as YAML. Empty if they are equal."}
               plan:
                 $ref: '#/components/schemas/AppliedPlan'
-              rolls: {type: integer, description: how many deployments of the package get other units}
+              rolls: {type: integer, description: "For a package, the number of its deployments whose units change."}
               others:
                 type: array
-                description: those of them that the text does not describe
+                description: "For a package, the plans of the affected deployments that are not in the manifest."
                 items:
                   $ref: '#/components/schemas/AppliedPlan'
-              omitted: {type: integer, description: deployments that were not looked at}
+              omitted: {type: integer, description: "For a package, the number of its deployments that were not evaluated because there are too many."}
         problems:
           type: array
-          description: 'what does not keep the text from being stored: mistakes, fields without effect, switches that stay'
+          description: "Warnings that do not prevent the manifest from being stored. They report probable mistakes, fields that have no effect, and any pause, cordon or drain that stays in effect although the manifest omits it."
           items:
             type: object
             required: [path, message]
             properties:
               path: {type: string}
               message: {type: string}
-              line: {type: integer}
-              mistake: {type: boolean, description: 'hardly meant so: a field that is not known, a function without an image or a module'}
+              line: {type: integer, description: "The line in the manifest, counted from 1. Absent if unknown."}
+              mistake: {type: boolean, description: "True if the problem is a probable mistake, such as an unknown field, or a function with neither an image nor a module."}
     AppliedPlan:
       type: object
+      description: "A short form of `Plan` that describes what happens to the units of one deployment."
       required: [id, would, changes]
       properties:
-        id: {type: string}
-        would: {type: string, enum: [create, update, roll, nothing]}
-        reason: {type: string}
-        message: {type: string}
-        shortfall: {type: string}
-        waits: {type: string, description: it waits until the loss of objects is allowed or secrets can be set}
+        id: {type: string, description: "The key of the deployment."}
+        would: {type: string, enum: [create, update, roll, nothing], description: "What the request would do to the deployment. `roll` means that its document stays the same, but its units change."}
+        reason: {type: string, description: "A machine-readable reason why the deployment cannot be planned. Absent if there is a plan."}
+        message: {type: string, description: "A human-readable explanation of `reason`."}
+        shortfall: {type: string, description: "Why fewer clusters were selected than the deployment needs. Absent if there are enough."}
+        waits: {type: string, description: "Why the change is on hold. It proceeds once a user allows the loss of objects, or once secrets can be set. Absent if it is not on hold."}
         ways:
           type: array
-          description: what can be done about a change that waits
+          description: "The actions that you can take if the change is on hold."
           items: {type: string}
         changes:
           type: array
@@ -5023,21 +5771,24 @@ components:
             $ref: '#/components/schemas/PlanChange'
     PlanChange:
       type: object
+      description: "One step from a deployment's current units to its planned units."
       properties:
-        action: {type: string, enum: [create, keep, replace, remove, change]}
+        action: {type: string, enum: [create, keep, replace, remove, change], description: "What happens to the unit. `change` updates it in place, whereas `replace` creates a new unit."}
         cluster: {type: string}
         unit: {type: string}
-        replaces: {type: string}
+        replaces: {type: string, description: "The ID of the unit that is deleted once this unit is running."}
         reason: {type: string}
-        waits: {type: boolean, description: it waits until the loss of objects is allowed or secrets can be set}
+        waits: {type: boolean, description: "True if the step is on hold until a user allows the loss of objects, or until secrets can be set."}
     PackagePlan:
       type: object
+      description: "The predicted result of storing a package."
       required: [id, would]
       properties:
-        id: {type: string}
-        would: {type: string, enum: [create, update, nothing]}
+        id: {type: string, description: "The name of the package."}
+        would: {type: string, enum: [create, update, nothing], description: "What the request would do to the package."}
         deployments:
           type: array
+          description: "The effect on the package's deployments. The fields have the same meaning as in `Plan`."
           items:
             type: object
             properties:
@@ -5052,44 +5803,47 @@ components:
               shortfall: {type: string}
         plans:
           type: array
-          description: of the embedded deployments
+          description: "The full plans of the deployments that are embedded in the package."
           items:
             $ref: '#/components/schemas/Plan'
-        omitted: {type: integer}
+        omitted: {type: integer, description: "The number of deployments that were not evaluated because there are too many."}
     Event:
       type: object
+      description: "A record of a decision or a change. Only a limited number of events is kept, and the oldest are dropped first."
       properties:
-        sequence: {type: integer}
+        sequence: {type: integer, description: "The sequence number of the event, counted from 1."}
         at: {type: string, format: date-time}
-        type: {type: string, enum: [Normal, Warning, Alarm]}
-        kind: {type: string, enum: [deployment, cluster, package, node]}
-        name: {type: string}
-        reason: {type: string}
+        type: {type: string, enum: [Normal, Warning, Alarm], description: "The severity of the event. An `Alarm` needs a person's attention."}
+        kind: {type: string, enum: [deployment, cluster, package, node], description: "The kind of resource that the event is about."}
+        name: {type: string, description: "The name of that resource. `*` means all clusters."}
+        reason: {type: string, description: "A machine-readable reason, in CamelCase."}
         message: {type: string}
         cluster: {type: string}
         unit: {type: string}
-        request_id: {type: string, description: the X-Request-Id of the request that led to it}
-        trace_id: {type: string, description: "the request's trace, where it was traced"}
-        project: {type: string, description: 'the project of the deployment or package; absent: the default one, or none'}
-        by: {type: string, description: 'who wanted what it tells of, as token:ID or local:UID; absent where nobody did, and where that is not known'}
-        by_name: {type: string, description: 'the name that he had then, if any'}
+        request_id: {type: string, description: "The `X-Request-Id` of the request that caused the event. Absent if unknown."}
+        trace_id: {type: string, description: "The trace ID of that request. Absent if the request was not traced."}
+        project: {type: string, description: "The project of the deployment or package. Absent for the default project, and for resources that belong to no project."}
+        by: {type: string, description: "The principal that requested the change, such as `token:ID` or `local:UID`. Absent if no user requested it, or if the user is unknown."}
+        by_name: {type: string, description: "The display name of that principal at the time. Absent if it had none."}
     DeploymentStatus:
       type: object
+      description: "The status of a deployment or of a single unit."
       required: [id, status, phase, message, last_updated]
       properties:
         id: {type: string}
-        status: {type: string, description: 'Running, Down or Pending'}
+        status: {type: string, description: "The overall status: `Running`, `Down` or `Pending`."}
         phase: {type: string}
         message: {type: string, nullable: true}
         last_updated: {type: string}
-        condition: {type: string, description: only of a deployment}
+        condition: {type: string, description: "The condition of the deployment. Absent in the status of a unit."}
         units:
           type: array
-          description: only of a deployment
+          description: "The units of the deployment. Absent in the status of a unit."
           items:
             $ref: '#/components/schemas/UnitStatus'
     DeploymentRecord:
       type: object
+      description: "A unit as reported by the CRM that runs it."
       required: [id, deployment_unit_id, package_name, class_key, target_environment, cluster_name, status, nfr_compliance, resource_refs, created_at, updated_at, partition_count]
       properties:
         id: {type: string}
@@ -5122,6 +5876,7 @@ components:
                   last_transition_time: {type: string, nullable: true}
         nfr_compliance:
           type: object
+          description: "Whether the unit meets its non-functional requirements."
           nullable: true
           properties:
             overall_status: {type: string}
@@ -5131,6 +5886,7 @@ components:
             last_checked: {type: string}
         resource_refs:
           type: array
+          description: "The Kubernetes resources that belong to the unit."
           items:
             type: object
             properties:
@@ -5179,215 +5935,320 @@ components:
             nanos: {type: integer}
     UnitStatus:
       type: object
+      description: "The control plane's record of a unit, which is one deployment in one cluster."
       properties:
         id: {type: string}
         deployment_key: {type: string}
         cluster: {type: string}
         generation: {type: integer}
-        phase: {type: string, enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETING]}
-        crm_id: {type: string}
+        phase: {type: string, enum: [PENDING, DEPLOYING, RUNNING, DOWN, DELETING], description: "The stage of the unit's life cycle. `PENDING`: the CRM has not confirmed the unit yet. `DEPLOYING`: the CRM accepted it and is starting it. `RUNNING`: the CRM reports that it runs. `DOWN`: the CRM reports that it is down, or rejected it permanently. `DELETING`: its removal is not confirmed yet."}
+        crm_id: {type: string, description: "The ID by which the CRM knows the unit. Absent until the CRM has responded."}
         message: {type: string}
         last_error: {type: string}
         attempts: {type: integer}
         last_transition_time: {type: string, format: date-time}
-        next_retry_at: {type: string, format: date-time}
-        revision: {type: integer}
-        stands_for: {type: string, description: 'the id that a new unit with its content would have, where it was changed in place'}
-        runs: {type: string}
-        grid: {type: string, description: digest of what its data grid is}
-        stateful: {type: boolean, description: 'its data grid holds objects, which end with it'}
-        copies: {type: boolean, description: 'its data grid copies its objects to those of the other units'}
-        served: {type: boolean, description: it ran at some time}
-        grid_pod: {type: string}
+        next_retry_at: {type: string, format: date-time, description: "When the last failed call to the CRM will be retried. Absent if no call failed."}
+        revision: {type: integer, description: "The revision of the deployment to which the unit belongs."}
+        stands_for: {type: string, description: "The ID that a new unit with the same desired content would have. It differs from `id` if the unit was changed in place."}
+        runs: {type: string, description: "Identifies the unit's previous content until the cluster has accepted the change to `stands_for`. Absent if no change is in progress."}
+        grid: {type: string, description: "A digest of the settings with which the unit's data grid was created. Absent if unknown."}
+        stateful: {type: boolean, description: "True if the unit's data grid holds objects. Objects that exist only in its memory are lost when it stops."}
+        copies: {type: boolean, description: "True if the unit's data grid replicates its objects to the data grids of the deployment's other units."}
+        served: {type: boolean, description: "True if the unit has run at some point, so its data grid may hold objects."}
+        grid_pod: {type: string, description: "Identifies the data grid's process when the unit was last seen running. The value changes when the data grid restarts. Absent if unknown."}
         modules:
           type: object
-          description: whether its data grid has loaded its WebAssembly modules
+          description: "Whether the unit's data grid has loaded its WebAssembly modules."
           properties:
-            state: {type: string, enum: [compiling, loaded, failed, unverified]}
-            message: {type: string}
-            grid_pod: {type: string, description: the process that was checked}
-            shards: {type: integer, description: the most shards that were open while it compiled}
-            retries: {type: integer}
-            never_ran: {type: boolean}
-            inherited: {type: boolean, description: the process may be older than this release}
+            state: {type: string, enum: [compiling, loaded, failed, unverified], description: "The state of the modules. `unverified` means that the unit runs, but the control plane cannot check its modules."}
+            message: {type: string, description: "An explanation of any state other than `loaded`."}
+            grid_pod: {type: string, description: "Identifies the data grid process that was checked."}
+            shards: {type: integer, description: "The highest number of shards that were seen open while the modules were compiling."}
+            retries: {type: integer, description: "The number of data grid processes that followed a failed one since the modules last loaded."}
+            never_ran: {type: boolean, description: "True if the unit was seen before its data grid first started, and has not run since."}
+            inherited: {type: boolean, description: "True if the data grid process may have started before this release of the control plane was running."}
         volume:
           $ref: '#/components/schemas/UnitVolume'
-        adoption: {type: string}
+        adoption: {type: string, description: "Present only while a unit of the platform's legacy package manager is being taken over. `open`: the unit is adopted as soon as the deployment's plan has a unit in this cluster. `held`: the legacy package manager replaced the unit, and it is left unchanged until its deployment is deleted."}
     RuntimeState:
       type: object
+      description: "The status, health and metrics of a class runtime. The control plane writes runtime states for its units, and clients can write their own."
       required: [key]
       properties:
         resource_version: {type: integer, readOnly: true}
         generation: {type: integer, readOnly: true}
         created_at: {type: string, format: date-time, readOnly: true}
         updated_at: {type: string, format: date-time, readOnly: true}
-        project: {type: string, readOnly: true, description: 'the project that it is in; absent: the default one'}
-        by: {type: string, readOnly: true, description: 'whose request led to the present generation, as token:ID or local:UID, where that is known'}
-        by_name: {type: string, readOnly: true, description: 'the name that he had then, if any; others may have the same'}
-        cluster: {type: string, readOnly: true, description: 'that runs the unit; absent: somebody wrote the state'}
-        key: {type: string, description: 'of a state that the control plane wrote: the id of the unit'}
+        project: {type: string, readOnly: true, description: "The project to which the runtime state belongs. Absent for the default project."}
+        by: {type: string, readOnly: true, description: "The principal whose request created the current generation, such as `token:ID` or `local:UID`. Absent if unknown."}
+        by_name: {type: string, readOnly: true, description: "The display name of that principal at the time. Absent if it had none. Display names are not unique."}
+        cluster: {type: string, readOnly: true, description: "The cluster that runs the unit. Absent if a client wrote the runtime state."}
+        key: {type: string, description: "The key of the runtime state. If the control plane wrote the state, this is the ID of the unit."}
         class_key: {type: string}
         deployment_id: {type: string}
-        status: {type: string, description: 'of a unit: PENDING, DEPLOYING, RUNNING, DOWN or DELETING'}
-        health: {type: string, description: 'of a unit: HEALTHY, DEGRADED, UNHEALTHY or UNKNOWN'}
+        status: {type: string, description: "The status of the runtime. For a unit, it is `PENDING`, `DEPLOYING`, `RUNNING`, `DOWN` or `DELETING`."}
+        health: {type: string, description: "The health of the runtime. For a unit, it is `HEALTHY`, `DEGRADED`, `UNHEALTHY` or `UNKNOWN`."}
         metrics:
           $ref: '#/components/schemas/RuntimeMetrics'
         last_updated: {type: string, format: date-time}
     RuntimeMetrics:
       type: object
       properties:
-        cpu_usage: {type: number, description: in cores}
-        memory_usage: {type: number, description: in bytes}
+        cpu_usage: {type: number, description: "The CPU usage, in cores."}
+        memory_usage: {type: number, description: "The memory usage, in bytes."}
         request_count: {type: integer}
         error_count: {type: integer}
-        average_latency: {type: number, description: in milliseconds}
+        average_latency: {type: number, description: "The average latency, in milliseconds."}
     ClusterInfo:
       type: object
+      description: "A cluster with its health, as shown in lists."
       properties:
         name: {type: string}
         health:
           $ref: '#/components/schemas/ClusterHealth'
-        base_url: {type: string}
+        base_url: {type: string, description: "The address of the cluster's CRM."}
         protocol: {type: string, enum: [http, grpc]}
         labels:
           type: object
           additionalProperties: {type: string}
         environments:
           type: array
+          description: "Additional names by which deployments can target the cluster."
           items: {type: string}
-        weight: {type: integer}
-        cordoned: {type: boolean}
-        draining: {type: boolean}
-        managed_by: {type: string, enum: [config, api]}
-        units: {type: integer}
-        capacity: {type: integer}
+        weight: {type: integer, description: "The cluster's relative share of the load. A cluster of weight 200 gets twice as many units as one of weight 100. With 0, it gets only deployments that target it by name."}
+        cordoned: {type: boolean, description: "True if nothing new is placed in the cluster."}
+        draining: {type: boolean, description: "True if the cluster's units are being moved to other clusters."}
+        managed_by: {type: string, enum: [config, api], description: "Whether the cluster comes from the nodes' configuration or was added through the API."}
+        units: {type: integer, description: "The number of units recorded in the cluster."}
+        capacity: {type: integer, description: "The maximum number of units. Absent if there is no limit."}
         resource_version: {type: integer}
     Cluster:
       type: object
       required: [name, base_url]
+      description: 'A cluster is a Kubernetes cluster with a CRM, in which deployments can run. This document says how to reach the CRM and which deployments the cluster can get. It holds no credentials: each node of the control plane reads them from the folder with the cluster''s name below `crm.secrets_dir`.'
       properties:
-        resource_version: {type: integer, readOnly: true}
-        generation: {type: integer, readOnly: true}
-        created_at: {type: string, format: date-time, readOnly: true}
-        updated_at: {type: string, format: date-time, readOnly: true}
-        by: {type: string, readOnly: true, description: 'whose request led to the present generation, as token:ID or local:UID, where that is known'}
-        by_name: {type: string, readOnly: true, description: 'the name that he had then, if any; others may have the same'}
-        name: {type: string}
-        base_url: {type: string, description: 'http:// or https://; url is accepted too'}
-        protocol: {type: string, enum: [http, grpc], description: 'left out, it is found out: http until the CRM turns out to speak grpc'}
+        resource_version:
+          type: integer
+          readOnly: true
+          description: 'The index of the last change to this document. It is also the value of the `ETag` header.'
+        generation:
+          type: integer
+          readOnly: true
+          description: 'A counter that starts at 1 and goes up each time the desired state changes.'
+        created_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was created.'
+        updated_at:
+          type: string
+          format: date-time
+          readOnly: true
+          description: 'The time when the document was last changed.'
+        by:
+          type: string
+          readOnly: true
+          description: 'The caller whose request created the current generation, such as `token:ID` or `local:UID`. It is absent if the caller is unknown.'
+        by_name:
+          type: string
+          readOnly: true
+          description: 'The name that the caller had at that time, if any. Several callers can have the same name.'
+        name:
+          type: string
+          description: 'The name by which deployments target the cluster. It has at most 63 letters, digits, `_` and `-`.'
+          x-change: identity
+        base_url:
+          type: string
+          description: 'The address of the cluster''s CRM, such as `http://crm.edge-1:8088`; you can also write this field as `url`. It begins with `http://` or `https://` and has no credentials, query or fragment, and for gRPC no path. If a new address leads to another CRM, the units are created there without their objects, and nothing stops those at the old address.'
+          x-change: nothing
+        protocol:
+          type: string
+          enum: [http, grpc]
+          description: 'How the control plane calls the CRM. The platform''s CRM uses `grpc`, and `http` is for CRMs with a REST API.'
+          x-default: 'detected: `http` until the CRM turns out to use gRPC; `grpc` if `kubernetes` is set'
+          x-change: nothing
         labels:
           type: object
+          description: 'Up to 100 labels that a deployment''s `placement` can refer to, such as `{zone: eu-1}`. Names and values follow the rules for Kubernetes labels. If a changed label no longer meets a deployment''s `selector` or `requirements`, the deployment leaves the cluster, unless no other cluster fits.'
+          x-change: placement
           additionalProperties: {type: string}
         environments:
           type: array
+          description: 'The environments that the cluster belongs to, such as `[production]`; a deployment that targets an environment runs in some of its clusters. A name has at most 63 letters, digits, `_` and `-`. If a cluster has the same name as an environment, a target with that name means the cluster.'
+          x-change: placement
           items: {type: string}
-        weight: {type: integer, description: 100 when absent}
-        capacity: {type: integer}
-        cordoned: {type: boolean}
-        draining: {type: boolean}
-        timeout: {type: string}
-        retry_attempts: {type: integer}
-        max_concurrency: {type: integer}
+        weight:
+          type: integer
+          description: 'The cluster''s share of new units, from 0 to 10,000: with 200 it gets about twice as many as a cluster of the same size with 100. With 0, it gets only the deployments that name it. A change does not move existing units.'
+          x-default: '100'
+          x-change: nothing
+        capacity:
+          type: integer
+          description: 'The largest number of units in the cluster, from 1 to 1,000,000. A full cluster gets no new deployments, not even those that name it. Lowering the number does not remove existing units.'
+          x-default: 'the limit that the CRM reports, otherwise no limit'
+          x-change: nothing
+        cordoned:
+          type: boolean
+          description: 'If true, the cluster gets no new deployments, and those that it has stay. `oprc-pm cordon` and `oprc-pm uncordon` set this field. `oprc-pm apply` never ends a cordon, even if the file says `false`.'
+          x-change: nothing
+        draining:
+          type: boolean
+          description: 'If true, the cluster gets no new deployments, and those that it has move away, unless they fit nowhere else or would lose objects. `oprc-pm drain` sets this field and `oprc-pm uncordon` clears it. `oprc-pm apply` never ends a drain, even if the file says `false`.'
+          x-change: placement
+        timeout:
+          type: string
+          description: 'How long one call to the CRM can take. Write a duration above zero such as `30s`, or a number of seconds.'
+          x-default: '`10s`'
+          x-change: nothing
+        retry_attempts:
+          type: integer
+          description: 'How many times in total a read from the CRM is attempted before it fails, up to 100; 0 and 1 both mean once. It does not limit the calls that deploy, change or delete units, which are repeated until they succeed.'
+          x-default: '3'
+          x-change: nothing
+        max_concurrency:
+          type: integer
+          description: 'The largest number of calls that the leader makes to the CRM at the same time to manage units, from 1 to 10,000. On each node, reads for users have a separate limit of the same size.'
+          x-default: '8'
+          x-change: nothing
         auth:
           type: object
+          description: 'How the control plane authenticates to the CRM. The credentials are not part of this document. Put them on every node, in the folder with the cluster''s name below `crm.secrets_dir`.'
+          x-default: 'a bearer token if the node has one for the cluster, otherwise no authentication'
+          x-change: nothing
           properties:
-            type: {type: string, enum: [none, bearer, basic, certificate]}
-            username: {type: string}
+            type:
+              type: string
+              enum: [none, bearer, basic, certificate]
+              description: '`bearer` sends the token from the file `token`, and `basic` sends `username` with the password from the file `password`. `certificate` uses the client certificate in the files `tls.crt` and `tls.key`, and needs an `https://` address. `none` sends no token or password.'
+              x-default: '`none` if `auth` is present'
+            username:
+              type: string
+              description: 'The user name for the type `basic`, which requires it; other types refuse it. It has at most 256 bytes and no colon.'
         tls:
           type: object
+          description: 'How the control plane verifies the CRM''s certificate. It applies only if `base_url` begins with `https://`; otherwise calls are not encrypted.'
+          x-change: nothing
           properties:
-            ca_pem: {type: string}
-            server_name: {type: string}
-            insecure: {type: boolean}
+            ca_pem:
+              type: string
+              description: 'The certificates of the authorities to trust, as PEM text. Any other content, such as a private key, is refused.'
+              x-default: 'the file `ca.crt` in the cluster''s folder below `crm.secrets_dir`, otherwise the system''s authorities'
+            server_name:
+              type: string
+              description: 'The host name that the CRM''s certificate must contain.'
+              x-default: 'the host in `base_url`'
+            insecure:
+              type: boolean
+              description: 'If true, the CRM''s certificate is not verified. Anyone on the network path can then pose as the CRM, so use this only for tests.'
         kubernetes:
           type: object
-          description: 'where the CRM makes its units; credentials are found on each node by the name of the cluster'
+          description: 'Access to the Kubernetes API of a cluster with the protocol `grpc`. The control plane needs it to change functions without losing objects, and for volumes, secrets, logs and `invoke`. Each node uses the file `kubeconfig` in the cluster''s folder below `crm.secrets_dir`, or else the service account of its own pod.'
+          x-default: 'detected by the control plane'
+          x-change: nothing
           properties:
-            namespace: {type: string}
-            context: {type: string}
+            namespace:
+              type: string
+              description: 'The Kubernetes namespace in which the CRM creates its units.'
+              x-default: 'the namespace of the kubeconfig''s context, or of the node''s own pod'
+            context:
+              type: string
+              description: 'The context to use from the cluster''s kubeconfig.'
+              x-default: 'the kubeconfig''s current context'
         detected:
           type: array
-          description: 'members that nobody gave: the control plane finds them out and fills them in'
+          description: 'The fields, `protocol` or `kubernetes`, whose values the control plane detects because you left them out. The control plane maintains this list, so you do not need to write it. To set such a field yourself in an exported file, also remove it from this list.'
+          x-change: nothing
           items: {type: string, enum: [protocol, kubernetes]}
-        managed_by: {type: string, enum: [config, api], readOnly: true}
+        managed_by:
+          type: string
+          enum: [config, api]
+          readOnly: true
+          description: 'Where the cluster is defined. With `config`, it comes from the setting `crm.clusters` and can be changed only there, apart from cordons and drains. With `api`, a user added it.'
         health:
           readOnly: true
+          description: 'The health of the cluster, as the probes of its CRM show it.'
           allOf:
             - $ref: '#/components/schemas/ClusterHealth'
-        units: {type: integer, readOnly: true}
+        units:
+          type: integer
+          readOnly: true
+          description: 'The number of units in the cluster.'
     ClusterHealth:
       type: object
+      description: "The health of a cluster, based on the leader's probes and on what the cluster's CRM reports."
       properties:
         cluster_name: {type: string}
-        status: {type: string}
+        status: {type: string, description: "The health status: `Healthy`, `Degraded`, `Unhealthy` or `Unknown`."}
         crm_version: {type: string, nullable: true}
-        last_seen: {type: string, format: date-time, nullable: true, description: 'null only with the setting compatible: never'}
+        last_seen: {type: string, format: date-time, nullable: true, description: "When the CRM was last reached. If it has never been reached, the value is `0001-01-01T00:00:00Z`, or null if the setting `compatible` is `field`."}
         stale:
           type: boolean
-          description: 'recorded before the present leader began, which has not asked the CRM yet: for a moment after a change of leader'
+          description: "True if this health was recorded before the current leader took over, and the leader has not probed the CRM yet. This lasts only a moment after a change of leader."
         node_count: {type: integer, nullable: true}
         ready_nodes: {type: integer, nullable: true}
         availability: {type: number, nullable: true}
-        reason: {type: string, description: 'of the status; of a healthy cluster: what it lacks, if anything'}
-        message: {type: string}
-        since: {type: string, format: date-time}
-        circuit: {type: string, enum: [closed, open, half_open]}
-        in_place: {type: boolean, description: units there can be changed without ending their objects}
+        reason: {type: string, description: "A machine-readable reason for the status. For a healthy cluster, it names something that the cluster still lacks, if anything."}
+        message: {type: string, description: "A human-readable explanation of `reason`."}
+        since: {type: string, format: date-time, description: "When the status last changed. Absent if the status was never known."}
+        circuit: {type: string, enum: [closed, open, half_open], description: "The state of the circuit breaker for calls to the CRM. `closed`: calls are sent. `open`: no calls are sent. `half_open`: only probes are sent. Absent if the cluster is not being probed."}
+        in_place: {type: boolean, description: "True if units in this cluster can be changed in place, without losing their objects."}
         fence:
           type: object
-          description: 'by which terms the CRM knows a control plane, so that it can refuse one that was replaced'
+          description: "The fencing state, which lets the CRM reject calls from a control plane or leader that was replaced. Calls carry the leader's election term, and the CRM rejects terms older than those it has seen."
           properties:
-            holder: {type: string, description: 'the control plane that the CRM obeyed last, as far as is known here'}
-            address: {type: string, description: 'where it did'}
-            base: {type: integer, description: 'what is added to the terms that the CRM is shown'}
-            proven: {type: boolean, description: 'it has made a change for the holder; that it answers questions says less'}
+            holder: {type: string, description: "The last control plane that the CRM is known to have obeyed."}
+            address: {type: string, description: "The address of the CRM at that time."}
+            base: {type: integer, description: "The offset that is added to the terms sent to the CRM, because it has seen higher terms than this control plane's."}
+            proven: {type: boolean, description: "True if the CRM has made a change for the holder. A successful read is not proof, because not every CRM checks the term of a read."}
         load:
           type: object
+          description: "The load of the cluster. Absent if the CRM does not report it."
           properties:
-            units: {type: integer}
-            capacity: {type: integer}
-            cpu: {type: number}
-            memory: {type: number}
+            units: {type: integer, description: "The current number of units."}
+            capacity: {type: integer, description: "The maximum number of units."}
+            cpu: {type: number, description: "The fraction of CPU in use, from 0 to 1."}
+            memory: {type: number, description: "The fraction of memory in use, from 0 to 1."}
     RestoreOutcome:
       type: object
       properties:
         status: {type: string, enum: [restored]}
-        index: {type: integer, description: "of the state now"}
-        from_cluster: {type: string}
-        from_index: {type: integer}
-        content_digest: {type: string}
+        index: {type: integer, description: "The log index of the state after the restore."}
+        from_cluster: {type: string, description: "The ID of the control plane that was backed up."}
+        from_index: {type: integer, description: "The log index at which the backup was taken."}
+        content_digest: {type: string, description: "A digest of the backup's contents. It is the same for the same state, whichever control plane holds it."}
         documents:
           type: object
-          description: How many of each kind
+          description: "The number of restored documents of each kind."
           additionalProperties: {type: integer}
     StoredBackup:
       type: object
       properties:
         name: {type: string}
-        destination: {type: string}
+        destination: {type: string, description: "The location of the backup, without credentials."}
         created_at: {type: string, format: date-time}
-        index: {type: integer}
-        size: {type: integer}
-        cluster_id: {type: string, description: "of the control plane it was made of"}
+        index: {type: integer, description: "The log index at which the backup was taken."}
+        size: {type: integer, description: "The size of the backup, in bytes."}
+        cluster_id: {type: string, description: "The ID of the control plane that was backed up."}
     RunningBackup:
       type: object
-      description: "the backup that the node which answers is making"
+      description: "The backup that the responding node is currently creating."
       required: [since, destination, step, done, size]
       properties:
         since: {type: string, format: date-time}
         destination: {type: string}
-        step: {type: string, enum: [reads, writes, checks]}
-        done: {type: integer, description: "bytes of this step"}
-        size: {type: integer, description: "bytes in all; 0 while that is not known"}
+        step: {type: string, enum: [reads, writes, checks], description: "The current step. `reads`: the state is read into a file on the node. `writes`: the file is written to the destination. `checks`: the backup is read back to verify it."}
+        done: {type: integer, description: "The number of bytes processed so far in this step."}
+        size: {type: integer, description: "The total number of bytes in this step, or 0 while it is unknown."}
     Grant:
       type: object
+      description: "Gives a role to a principal or a group, in one project or in all projects."
       properties:
         id: {type: string}
-        principal: {type: string, description: "token:ID or ISSUER:SUBJECT; left out where a group is named"}
-        group: {type: string, description: "ISSUER:GROUP"}
+        principal: {type: string, description: "The principal that has the role, as `token:ID` or `ISSUER:SUBJECT`. Absent if `group` is set."}
+        group: {type: string, description: "The group that has the role, as `ISSUER:GROUP`. Absent if `principal` is set."}
         role: {type: string, enum: [viewer, developer, operator, admin]}
-        project: {type: string, description: "* stands for all"}
-        managed_by: {type: string, description: "config: it comes from auth.grants_file"}
+        project: {type: string, description: "The project in which the role applies. `*` means all projects."}
+        managed_by: {type: string, description: "Set to `config` if the grant comes from the file named by the setting `auth.grants_file`."}
         created_at: {type: string, format: date-time}
         created_by: {type: string}
     Project:
@@ -5395,26 +6256,27 @@ components:
       properties:
         name: {type: string}
         created_at: {type: string, format: date-time, readOnly: true}
-        created_by: {type: string, readOnly: true, description: "told to admins"}
+        created_by: {type: string, readOnly: true, description: "The principal that created the project. Shown only to admins."}
         limits: {$ref: '#/components/schemas/ProjectLimits'}
         usage:
           type: object
           readOnly: true
-          description: "what it holds"
+          description: "The current usage of each resource that `limits` can restrict."
           required: [packages, deployments, bytes]
           properties:
             packages: {type: integer}
-            deployments: {type: integer, description: "also those that are being deleted"}
-            bytes: {type: integer}
+            deployments: {type: integer, description: "The number of deployments, including those that are being deleted."}
+            bytes: {type: integer, description: "The stored size of what users wrote in the project's documents, in bytes."}
     ProjectLimits:
       type: object
-      description: "what a project may hold; absent or 0: any number"
+      description: "The quotas of a project. A quota that is absent or 0 means no limit."
       properties:
-        packages: {type: integer, minimum: 0}
-        deployments: {type: integer, minimum: 0}
-        bytes: {type: integer, minimum: 0, description: "of what people wrote in packages, deployments and runtime states"}
+        packages: {type: integer, minimum: 0, description: "The maximum number of packages."}
+        deployments: {type: integer, minimum: 0, description: "The maximum number of deployments."}
+        bytes: {type: integer, minimum: 0, description: "The maximum total size of what users wrote in packages, deployments and runtime states, in bytes."}
     ProjectMove:
       type: object
+      description: "The result of moving packages to a project."
       required: [project, packages, deployments]
       properties:
         project:
@@ -5424,7 +6286,7 @@ components:
           enum: [updated, unchanged]
         would:
           type: string
-          description: In place of status, for a dry run
+          description: "What the request would do. Returned instead of `status` in a dry run."
           enum: [update, nothing]
         packages:
           type: array
@@ -5432,49 +6294,51 @@ components:
             type: string
         deployments:
           type: array
-          description: Those of the packages
+          description: "The deployments of those packages, which move with them."
           items:
             type: string
         secrets:
           type: object
-          description: By deployment, the full names of the Secrets that it uses in the new project
+          description: "Maps each deployment to the full names of the Kubernetes Secrets that it uses in the new project."
           additionalProperties:
             type: array
             items:
               type: string
     Artifact:
       type: object
+      description: "A stored WebAssembly module."
       required: [id, size, url, has_source]
       properties:
-        id: {type: string, description: its SHA-256}
-        size: {type: integer}
-        url: {type: string, description: where units find it}
+        id: {type: string, description: "The SHA-256 hash of the module, in hexadecimal."}
+        size: {type: integer, description: "The size of the module, in bytes."}
+        url: {type: string, description: "The URL from which units download the module."}
         has_source: {type: boolean}
         source_package: {type: string}
-        source_function: {type: string, description: the key of the class}
+        source_function: {type: string, description: "The key of the class from whose source the module was built."}
         built_at: {type: string, format: date-time}
-        unused: {type: boolean, description: in a list; no stored document names it}
+        unused: {type: boolean, description: "True if no stored document refers to the module. Reported only in lists."}
     ScriptRequest:
       type: object
+      description: "A request to build, deploy or test a script, which is the source code of a class."
       required: [source]
       properties:
-        source: {type: string, description: at most 1 MiB}
+        source: {type: string, description: "The source code, at most 1 MiB."}
         language: {type: string, default: typescript}
-        package_name: {type: string, description: for build and deploy}
-        class_key: {type: string, description: for build and deploy}
+        package_name: {type: string, description: "The name of the package. Used to build and deploy."}
+        class_key: {type: string, description: "The key of the class. Used to build and deploy."}
         function_bindings:
           type: array
-          description: "for deploy: the methods that can be called; without any, the stored ones, or else one with the name of the class"
+          description: "The methods that can be called. Used only to deploy. If absent or empty, the stored bindings are kept. If none are stored either, one binding is created with the name of the class."
           items:
             type: object
             required: [name]
             properties:
               name: {type: string}
               stateless: {type: boolean}
-        target_envs: {type: array, description: 'for deploy; without any, the stored ones', items: {type: string}}
-        method_name: {type: string, description: for test}
-        payload: {description: 'for test: any JSON'}
-        initial_state: {description: 'for test: any JSON'}
+        target_envs: {type: array, description: "The clusters to deploy to. Used only to deploy. If absent or empty, the stored targets are kept.", items: {type: string}}
+        method_name: {type: string, description: "The method to call. Used only to test."}
+        payload: {description: "The payload of the call, as any JSON value. Used only to test."}
+        initial_state: {description: "The state of the object before the call, as any JSON value. Used only to test."}
     ScriptAnswer:
       type: object
       required: [success]
@@ -5483,18 +6347,18 @@ components:
         deployment_key: {type: string}
         artifact_id: {type: string}
         artifact_url: {type: string}
-        wasm_size: {type: integer}
+        wasm_size: {type: integer, description: "The size of the compiled module, in bytes."}
         source_stored: {type: boolean}
         errors: {type: array, items: {type: string}}
         message: {type: string}
-        warnings: {type: array, items: {type: string}, description: 'what the Warning headers say'}
+        warnings: {type: array, items: {type: string}, description: "The messages of the response's `Warning` headers."}
     ScriptTest:
       type: object
       required: [success, logs, durationMs]
       properties:
         success: {type: boolean}
-        result: {description: any JSON}
-        finalState: {description: any JSON}
+        result: {description: "The value that the method returned, as any JSON value."}
+        finalState: {description: "The state of the object after the call, as any JSON value."}
         logs:
           type: array
           items:
@@ -5517,80 +6381,82 @@ components:
       type: object
       required: [name]
       properties:
-        name: {type: string, description: "lower-case letters, digits and dashes; shared may be read by all who may read in any project"}
+        name: {type: string, description: "The name of the project: up to 63 lower-case letters, digits and dashes, starting with a letter. The project named `shared` is special, because anyone who can read any project can also read it."}
         limits: {$ref: '#/components/schemas/ProjectLimits'}
     NewGrant:
       type: object
       properties:
-        principal: {type: string}
-        group: {type: string}
+        principal: {type: string, description: "The principal that gets the role, as `token:ID` or `ISSUER:SUBJECT`. Set either `principal` or `group`."}
+        group: {type: string, description: "The group that gets the role, as `ISSUER:GROUP`."}
         role: {type: string, enum: [viewer, developer, operator, admin]}
-        project: {type: string, description: "where the role holds, if it is not operator; * or absent: in all projects, or the only one that the caller is admin of"}
+        project: {type: string, description: "The project in which the role applies, or `*` for all projects. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project. The role `operator` cannot be limited to one project."}
     WebhookStatus:
       type: object
+      description: "The delivery status of a webhook. The counters are reset when the leader changes."
       required: [name, target, delivered, failed, lost]
       properties:
         name: {type: string}
-        target: {type: string, description: "scheme and host of its address"}
-        delivered: {type: integer, description: "events that it took, since this node leads"}
-        failed: {type: integer, description: "attempts that came to nothing"}
-        lost: {type: integer, description: "events that made room for newer ones before it took them"}
-        last_delivered: {type: string, format: date-time}
-        waiting_since: {type: string, format: date-time, description: "when the oldest event happened that it has not taken; absent: there is none"}
-        error: {type: string, description: "why it has not"}
-        next_attempt: {type: string, format: date-time}
+        target: {type: string, description: "The scheme and host of the webhook's URL."}
+        delivered: {type: integer, description: "The number of events that the receiver has accepted since the current leader took over."}
+        failed: {type: integer, description: "The number of failed delivery attempts."}
+        lost: {type: integer, description: "The number of events that were dropped before delivery to make room for newer events."}
+        last_delivered: {type: string, format: date-time, description: "When the receiver last accepted an event."}
+        waiting_since: {type: string, format: date-time, description: "The time of the oldest undelivered event. Absent if no event is waiting."}
+        error: {type: string, description: "Why delivery failed."}
+        next_attempt: {type: string, format: date-time, description: "When delivery will be retried."}
     WebhookTest:
       type: object
+      description: "The result of sending a test event to a webhook."
       required: [name, target, delivered, duration_ms]
       properties:
         name: {type: string}
-        target: {type: string, description: "scheme and host of its address"}
-        delivered: {type: boolean}
-        error: {type: string, description: "why not"}
+        target: {type: string, description: "The scheme and host of the webhook's URL."}
+        delivered: {type: boolean, description: "True if the receiver accepted the event."}
+        error: {type: string, description: "Why delivery failed. Absent if it succeeded."}
         duration_ms: {type: integer}
     AuditHash:
       type: object
       properties:
         node: {type: string}
-        sequence: {type: integer, description: "the number of a line in the node's record"}
-        hash: {type: string, description: "of that line, and so of all before it"}
+        sequence: {type: integer, description: "The number of a line in the node's audit log."}
+        hash: {type: string, description: "The hash of that line. It also covers all earlier lines, because the hashes form a chain."}
         at: {type: string, format: date-time}
     Door:
       type: object
-      description: An issuer at which people sign in
+      description: "An issuer (identity provider) at which users can sign in."
       required: [name, url, client_id, scopes]
       properties:
         name: {type: string}
-        url: {type: string, description: "what the issuer calls itself, and is asked below"}
-        client_id: {type: string, description: "as whom a command line asks it"}
-        client_secret: {type: string, description: "of that client, for issuers that want one from desktop programs"}
+        url: {type: string, description: "The issuer's URL. It identifies the issuer, and is the base URL for requests to it."}
+        client_id: {type: string, description: "The client ID that a command-line client uses at the issuer."}
+        client_secret: {type: string, description: "The secret of that client. Present only for issuers that require a secret even from desktop applications."}
         scopes: {type: array, items: {type: string}}
-        groups_claim: {type: string, description: "if the ID token lacks this claim, send the access token with it"}
-        refusal: {type: string, description: "why the node would refuse a sign-in now"}
+        groups_claim: {type: string, description: "The claim that lists the user's groups. If the ID token lacks this claim, send the access token together with the ID token."}
+        refusal: {type: string, description: "Why the node would currently reject a sign-in. Absent if it knows of no reason."}
     AccessToken:
       type: object
       properties:
-        warning: {type: string, description: "after a sign-in: why the person's groups are unknown"}
+        warning: {type: string, description: "Why the user's groups are unknown. Present only in the response to a sign-in."}
         id: {type: string}
         name: {type: string}
-        principal: {type: string, description: "how its bearer is called in grants"}
-        roles: {type: array, items: {type: string}, description: "those that hold in all projects"}
-        projects: {type: object, additionalProperties: {type: string}, description: "the roles that hold in one project each, by its name"}
-        project: {type: string, description: "the one that it was made for: its admins may change it, and it gets no role elsewhere"}
+        principal: {type: string, description: "The principal by which grants refer to the token's bearer."}
+        roles: {type: array, items: {type: string}, description: "The token's roles that apply in all projects."}
+        projects: {type: object, additionalProperties: {type: string}, description: "Maps the name of a project to the token's role in that project."}
+        project: {type: string, description: "The project for which the token was created. The admins of that project can change the token, and the token cannot get a role elsewhere. Absent if the token is not tied to a project."}
         expires_at: {type: string, format: date-time}
-        rotating: {type: boolean, description: "the secret before is still good, too"}
+        rotating: {type: boolean, description: "True if the token is being rotated, so its previous secret is still valid too."}
         managed_by: {type: string}
         created_at: {type: string, format: date-time}
         created_by: {type: string}
-        token: {type: string, description: "the token itself, only in the answer to who makes it"}
+        token: {type: string, description: "The secret token. It is returned only once, to the caller that requested it."}
     NewToken:
       type: object
       properties:
-        name: {type: string}
-        role: {type: string, enum: [viewer, developer, operator, admin]}
-        ttl: {type: string, description: "how long it is good, as 720h; 90 days otherwise"}
-        first: {type: boolean, description: "only if nothing says yet who may do what"}
-        project: {type: string, description: "where the role holds; absent: in all projects, or the only one that the caller is admin of"}
+        name: {type: string, description: "A display name of at most 128 bytes."}
+        role: {type: string, enum: [viewer, developer, operator, admin], description: "The role to grant to the token. If absent, the token gets no role."}
+        ttl: {type: string, description: "How long the token is valid, such as `720h`. Defaults to 90 days."}
+        first: {type: boolean, description: "If true, create the token only if no permissions have been set up yet."}
+        project: {type: string, description: "The project in which the role applies. Defaults to all projects. For a caller who is an admin of only one project, it defaults to that project."}
     ServerOutcome:
       type: object
       properties:
@@ -5601,24 +6467,25 @@ components:
       type: object
       properties:
         node: {type: string}
-        snapshot: {type: boolean, description: "a snapshot was made; none is when nothing changed since the last"}
-        before_bytes: {type: integer, description: "size of the state file before"}
-        after_bytes: {type: integer, description: "and after"}
+        snapshot: {type: boolean, description: "True if a snapshot was taken. No snapshot is taken if nothing has changed since the last one."}
+        before_bytes: {type: integer, description: "The size of the state file before the compaction, in bytes."}
+        after_bytes: {type: integer, description: "The size of the state file after the compaction, in bytes."}
     TransferLeader:
       type: object
       properties:
-        to: {type: string, description: "name or id of the server; empty: the one that is least behind"}
+        to: {type: string, description: "The name or ID of the node that should become the leader. If empty or absent, the most up-to-date node is chosen."}
     JoinAddrs:
       type: object
       properties:
         addrs:
           type: array
+          description: "The gossip addresses of 1 to 64 nodes to join, each as `HOST` or `HOST:PORT`."
           items: {type: string}
     ControlPlaneHealth:
       type: object
       properties:
         healthy: {type: boolean}
-        failure_tolerance: {type: integer, description: "how many voters may fail before nothing can be written"}
+        failure_tolerance: {type: integer, description: "The number of voters that can fail while the control plane still accepts writes."}
         voters: {type: integer}
         leader: {type: string}
         servers:
@@ -5627,28 +6494,30 @@ components:
             $ref: '#/components/schemas/ServerHealth'
         warnings:
           type: array
-          description: "what an operator should know and what harms nothing yet"
+          description: "Issues that an operator should know about, but that cause no harm yet."
           items: {type: string}
     ServerHealth:
       type: object
+      description: "The health of a control plane node, as seen by the leader."
       properties:
         id: {type: string}
         name: {type: string}
-        cluster_addr: {type: string}
+        cluster_addr: {type: string, description: "The node's address for Raft and for calls between nodes."}
         version: {type: string}
         role: {type: string, enum: [leader, follower]}
-        voter: {type: boolean}
-        alive: {type: boolean}
-        healthy: {type: boolean}
-        leaving: {type: boolean}
-        stable_since: {type: string, format: date-time}
-        last_contact_ms: {type: integer, description: "-1: unknown"}
-        last_index: {type: integer}
-        lag: {type: integer}
-        silent_ms: {type: integer}
+        voter: {type: boolean, description: "True if the node counts towards the majority."}
+        alive: {type: boolean, description: "True if the node responded to the leader's last poll."}
+        healthy: {type: boolean, description: "True if the node is alive, is in contact with the leader, and is not far behind it."}
+        leaving: {type: boolean, description: "True if the node has asked to be removed."}
+        stable_since: {type: string, format: date-time, description: "When `healthy` last changed."}
+        last_contact_ms: {type: integer, description: "The time since the node last heard from the leader, in milliseconds, or -1 if unknown."}
+        last_index: {type: integer, description: "The index of the last entry in the node's log."}
+        lag: {type: integer, description: "The number of log entries by which the node is behind the leader."}
+        silent_ms: {type: integer, description: "The time since the node last responded, or since this leader began to poll it, in milliseconds."}
         reason: {type: string}
     Member:
       type: object
+      description: "A node of the control plane."
       properties:
         name: {type: string}
         id: {type: string}
@@ -5656,18 +6525,18 @@ components:
         voter: {type: boolean}
         alive: {type: boolean}
         http_addr: {type: string}
-        cluster_addr: {type: string}
+        cluster_addr: {type: string, description: "The node's address for Raft and for calls between nodes."}
         version: {type: string}
         term: {type: integer}
         applied_index: {type: integer}
         commit_index: {type: integer}
-        digest: {type: string}
+        digest: {type: string, description: "A hash of the replicated state at `digest_index`. All nodes have the same digest at the same index."}
         digest_index: {type: integer}
-        last_contact_ms: {type: integer}
-        security: {type: string, enum: [accept, send, require], description: "how the node talks to the others; absent: in plain text"}
+        last_contact_ms: {type: integer, description: "The time since the node last heard from the leader, in milliseconds, or -1 if unknown."}
+        security: {type: string, enum: [accept, send, require], description: "The node's mode of encryption towards other nodes. `accept`: it sends plain text and also accepts encrypted traffic. `send`: it sends encrypted traffic and also accepts plain text. `require`: it allows only encrypted traffic. Absent if the node uses only plain text."}
         gossip_keys:
           type: array
-          description: "fingerprints of its gossip keys, the one that it sends with first"
+          description: "The fingerprints of the node's gossip keys. The first is the key that it uses to send."
           items: {type: string}
         error: {type: string}
     Health:
@@ -5686,21 +6555,21 @@ components:
             details: {$ref: '#/components/schemas/EtcdDetails'}
     EtcdDetails:
       type: object
-      description: What a node over etcd (`storage.type` etcd) knows of itself and of etcd; absent with other drivers.
+      description: "The state of the node and of etcd. Present only if the setting `storage.type` is `etcd`."
       required: [applied_index, digest, digest_index, last_contact_ms, etcd]
       properties:
-        applied_index: {type: integer, description: Index that the node's copy shows}
-        digest: {type: string, description: Digest of the state at `digest_index`}
+        applied_index: {type: integer, description: "The index up to which the node's local copy of the state is current."}
+        digest: {type: string, description: "A hash of the state at `digest_index`."}
         digest_index: {type: integer}
-        last_contact_ms: {type: integer, description: 'Time since etcd answered; negative before it ever did'}
+        last_contact_ms: {type: integer, description: "The time since etcd last responded, in milliseconds. Negative if it has never responded."}
         etcd:
           type: array
           nullable: true
-          description: The servers behind the endpoints as they were asked last; null before they were
+          description: "The etcd servers behind the configured endpoints, as of the last check. Null before the first check."
           items: {$ref: '#/components/schemas/EtcdServer'}
         rejected:
           type: array
-          description: Keys under which an earlier package manager wrote what this node could not take over
+          description: "The etcd keys that a legacy package manager wrote, and whose values this node could not take over."
           items:
             type: object
             required: [key, reason]
@@ -5718,8 +6587,8 @@ components:
         db_size_bytes: {type: integer}
         db_in_use_bytes: {type: integer}
         db_quota_bytes: {type: integer}
-        alarms: {type: array, items: {type: string}, description: 'What the server says is wrong, as NOSPACE'}
-        error: {type: string, description: Why it did not answer}
+        alarms: {type: array, items: {type: string}, description: "The alarms that the server reports, such as `NOSPACE`."}
+        error: {type: string, description: "Why the server did not respond."}
     Ready:
       type: object
       properties:

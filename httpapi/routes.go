@@ -196,6 +196,7 @@ var routes = []route{
 	{get, "/readyz", "readyz", (*Server).handleReadyz, access.Public, access.Read, access.Everywhere, healthCheck},
 	{get, "/metrics", "metrics", (*Server).handleMetrics, access.Metrics, access.Read, access.Everywhere, healthCheck},
 	{get, "/openapi.yaml", "openapi", (*Server).handleOpenAPI, access.Public, access.Read, access.Everywhere, 0},
+	{get, "/schema.json", "schema", (*Server).handleSchema, access.Public, access.Read, access.Everywhere, 0},
 	{get, consolePath, "console", (*Server).handleConsole, access.Public, access.Read, access.Everywhere, 0},
 	{get, "/", "ui", (*Server).handleUI, access.Public, access.Read, access.Everywhere, 0},
 }

@@ -9,7 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"bytes"
+
 	"github.com/oprc/oprc-pm/httpapi"
+	"github.com/oprc/oprc-pm/internal/manifest"
 	"github.com/oprc/oprc-pm/model"
 	"github.com/oprc/oprc-pm/storage"
 )
@@ -148,5 +151,8 @@ func TestWebPage(t *testing.T) {
 	spec := a.must(a.get("/openapi.yaml"), 200)
 	if ct := spec.header.Get("Content-Type"); !strings.HasPrefix(ct, "application/yaml") || !strings.HasPrefix(string(spec.body), "openapi: 3") {
 		t.Errorf("openapi: %q %.40q", ct, spec.body)
+	}
+	if schema := a.must(a.get("/schema.json"), 200); !bytes.Equal(schema.body, manifest.Schema) {
+		t.Errorf("schema: %.40q", schema.body)
 	}
 }

@@ -183,7 +183,9 @@ func (s Deployments) Units(ctx context.Context, key string, opts ...Option) iter
 
 // Tree returns a deployment with its clusters, units and their parts, each with its state.
 func (s Deployments) Tree(ctx context.Context, key string, opts ...Option) (model.ResourceNode, error) {
-	return get[model.ResourceNode](ctx, s.c, read(nil, core.Deployments, key, "tree"), opts)
+	k := read(nil, core.Deployments, key, "tree")
+	k.uses |= useReplicas
+	return get[model.ResourceNode](ctx, s.c, k, opts)
 }
 
 // EndUnit deletes a unit that is held because an earlier package manager replaced it with another

@@ -128,12 +128,14 @@ var operations = map[string]calls{
 		return only(c.Deployments.LoseObjects(ctx, "x", client.IfVersion(4)))
 	}},
 	"listDeploymentEvents": {func(ctx context.Context, c pm) error { return drain(c.Deployments.Events(ctx, "x", event, fresh...)) }},
-	"getDeploymentTree":    {func(ctx context.Context, c pm) error { return only(c.Deployments.Tree(ctx, "x", fresh...)) }},
-	"getPackageTree":       {func(ctx context.Context, c pm) error { return only(c.Packages.Tree(ctx, "x", fresh...)) }},
-	"getTrends":            {func(ctx context.Context, c pm) error { return only(c.Trends(ctx)) }},
-	"listUnits":            {func(ctx context.Context, c pm) error { return drain(c.Deployments.Units(ctx, "x", fresh...)) }},
-	"endUnit":              {func(ctx context.Context, c pm) error { return only(c.Deployments.EndUnit(ctx, "x", "y")) }},
-	"getClusterMappings":   {func(ctx context.Context, c pm) error { return only(c.Deployments.CRMIDs(ctx, "x", fresh...)) }},
+	"getDeploymentTree": {func(ctx context.Context, c pm) error {
+		return only(c.Deployments.Tree(ctx, "x", append(fresh, client.WithReplicas())...))
+	}},
+	"getPackageTree":     {func(ctx context.Context, c pm) error { return only(c.Packages.Tree(ctx, "x", fresh...)) }},
+	"getTrends":          {func(ctx context.Context, c pm) error { return only(c.Trends(ctx)) }},
+	"listUnits":          {func(ctx context.Context, c pm) error { return drain(c.Deployments.Units(ctx, "x", fresh...)) }},
+	"endUnit":            {func(ctx context.Context, c pm) error { return only(c.Deployments.EndUnit(ctx, "x", "y")) }},
+	"getClusterMappings": {func(ctx context.Context, c pm) error { return only(c.Deployments.CRMIDs(ctx, "x", fresh...)) }},
 
 	"listClasses": {func(ctx context.Context, c pm) error {
 		return drain(c.Packages.Classes(ctx, client.PartFilter{Package: "p", KeyPattern: "k"}, fresh...))
@@ -255,6 +257,7 @@ var operations = map[string]calls{
 	"livez":   {func(ctx context.Context, c pm) error { return c.Nodes.Live(ctx) }},
 	"readyz":  {func(ctx context.Context, c pm) error { return only(c.Nodes.Ready(ctx)) }},
 	"metrics": {func(ctx context.Context, c pm) error { return only(c.Nodes.Metrics(ctx)) }},
+	"schema":  {func(ctx context.Context, c pm) error { return only(c.Nodes.Schema(ctx)) }},
 	"openapi": {func(ctx context.Context, c pm) error { return only(c.Nodes.OpenAPI(ctx)) }},
 }
 

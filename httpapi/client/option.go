@@ -26,6 +26,7 @@ type uses uint
 const (
 	useFresh uses = 1 << iota
 	useRefresh
+	useReplicas
 	useCluster
 	useVersion
 	useAbsent
@@ -56,6 +57,9 @@ func AtLeast(index uint64) Option {
 
 // Refresh probes the clusters' health now.
 func Refresh() Option { return query(useRefresh, "Refresh", "refresh", "true") }
+
+// WithReplicas makes a deployment's tree count the pods of each function, by asking Kubernetes.
+func WithReplicas() Option { return query(useReplicas, "WithReplicas", "replicas", "true") }
 
 // InCluster limits a call to one cluster.
 func InCluster(name string) Option { return query(useCluster, "InCluster", "cluster", name) }

@@ -84,3 +84,10 @@ func (s Nodes) OpenAPI(ctx context.Context) (string, error) {
 	k.Path = core.Path("openapi.yaml")
 	return s.c.text(ctx, k, nil)
 }
+
+// Schema returns the JSON Schema of the files that Apply takes.
+func (s Nodes) Schema(ctx context.Context) (string, error) {
+	k := read(nil)
+	k.Path = core.Path("schema.json")
+	return s.c.text(ctx, k, nil)
+}
